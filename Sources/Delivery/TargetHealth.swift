@@ -17,6 +17,12 @@ struct TargetHealth {
     private var pausedSince: Timestamp?
     /// Targets ask for shorter pauses also when they are only a little too busy.
     private static let shortPause = Duration.seconds(5)
+    /// When retries were allowed last.
+    private var retriedAt: Timestamp?
+    /// Whether the target was still getting the events of an earlier outage when the pause began.
+    private var wasCatchingUp = false
+    /// The ramp allows a retry at least once a second, so a target without one for this long has caught up.
+    private static let caughtUp = Duration.seconds(2)
     /// How often the driver was told that the target is back.
     private(set) var returns = 0
     /// The rate of first attempts, for a target that gets little more than that when it is back; nil for others.
@@ -55,6 +61,7 @@ struct TargetHealth {
     mutating func notePause(now: Timestamp) {
         guard isGentle, isClosed, pausedSince == nil else { return }
         pausedSince = now
+        wasCatchingUp = ramp.isActive && retriedAt.map { now - $0 < Self.caughtUp } ?? false
         freshRate?.outageBegan(now: now)
     }
 
@@ -83,7 +90,9 @@ extension TargetHealth {
             wanted = granted
         }
         guard wanted > 0 else { return 0 }
-        return drainPacer?.pacer.take(upTo: wanted, now: now) ?? ramp.take(upTo: wanted, now: now)
+        let granted = drainPacer?.pacer.take(upTo: wanted, now: now) ?? ramp.take(upTo: wanted, now: now)
+        if granted > 0 { retriedAt = now }
+        return granted
     }
 
     /// Gives back permissions for retries that are not made, as when the events are too large to be read together.
@@ -138,7 +147,7 @@ extension TargetHealth {
         let isShort = change != .closed && pausedSince.map { now - $0 < Self.shortPause } ?? false
         pausedSince = nil
         // Otherwise, retries would never get beyond the beginning of the ramp.
-        if isShort, ramp.isActive { return true }
+        if isShort, wasCatchingUp { return true }
         ramp.begin(now: now, from: (freshRate?.former).map { max(1, $0 / 10) } ?? .infinity)
         return true
     }

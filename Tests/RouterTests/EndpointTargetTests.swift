@@ -371,6 +371,32 @@ import Testing
         #expect(bench.scene.book(bench.scene.bus()).delivered == UInt64(22 * rate))
     }
 
+    @Test func aShortPauseLongAfterAnOutageBeginsANewRamp() throws {
+        var outage: ScriptedHTTPClient.Reply?
+        let bench = EndpointScene { _ in outage ?? Self.ok }
+        bench.connect()
+        bench.putRule()
+        func send(seconds: Int) {
+            for _ in 0..<seconds * 50 {
+                bench.scene.put("shop")
+                bench.scene.shard.advance(by: .milliseconds(20))
+            }
+        }
+        send(seconds: 2)
+        outage = Self.outages[0]
+        send(seconds: 8)
+        outage = nil
+        send(seconds: 60)
+        #expect(bench.scene.book(bench.scene.bus()).waiting == 0)
+        outage = .response(HTTPResponse(status: 503, headers: [HTTPField("retry-after", "4")]))
+        send(seconds: 1)
+        outage = nil
+        bench.client.sent = []
+        send(seconds: 6)
+        let first = try #require(bench.client.sent.first?.time)
+        #expect(bench.client.sent.count { $0.time < first + .seconds(1) } <= 60)
+    }
+
     @Test func aHangingEndpointHoldsUpNoOther() {
         let bench = EndpointScene { $0.host == "hooks.example.com" ? .silence : Self.ok }
         bench.connect()
