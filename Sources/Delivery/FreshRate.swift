@@ -1,24 +1,26 @@
 import SansIO
 
 /// The rate of a target's first attempts, and what it was before the last outage.
-struct FreshRate {
+public struct FreshRate {
     /// Attempts a second before the last outage.
-    private(set) var former = 0.0
+    public private(set) var former = 0.0
     private var latest = 0.0
     private var count = 0
     private var start: Timestamp
 
     private static let window = Duration.seconds(5)
 
-    init(now: Timestamp) { start = now }
+    /// Begins to measure.
+    public init(now: Timestamp) { start = now }
 
-    mutating func note(_ attempts: Int, now: Timestamp) {
+    /// Counts attempts.
+    public mutating func note(_ attempts: Int, now: Timestamp) {
         if now - start >= Self.window { measure(now) }
         count += attempts
     }
 
     /// Keeps the present rate. Attempts of the outage itself are few, and may count.
-    mutating func outageBegan(now: Timestamp) {
+    public mutating func outageBegan(now: Timestamp) {
         if now - start >= .seconds(1) || latest == 0 { measure(now) }
         former = latest
     }

@@ -46,6 +46,8 @@ public enum RouterNotice: Sendable {
     case overQuota(QuotaExcess)
     /// Events wait for a function that no worker runs. Told once until a worker comes.
     case noWorker(function: String)
+    /// The calls of a function's URL pause. Told once until a call succeeds.
+    case functionPaused(function: String, reason: String)
     /// An occurrence of a schedule, or the schedule of a rule, can never be taken.
     case scheduleRefused(schedule: String, reason: String)
     /// An intake record cannot be read; its deliveries are kept in the store.
@@ -75,6 +77,7 @@ public enum RouterNotice: Sendable {
         case .replayFailed: "replayFailed"
         case .overQuota: "overQuota"
         case .noWorker: "noWorker"
+        case .functionPaused: "functionPaused"
         case .scheduleRefused: "scheduleRefused"
         case .unreadableEvent: "unreadableEvent"
         }

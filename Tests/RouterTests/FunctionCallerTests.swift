@@ -141,23 +141,97 @@ import Testing
 
     @Test func anErrorForOneEventDelaysNoOther() {
         let client = begin { request in
-            String(decoding: request.body, as: UTF8.self).contains("bad") ? answer(500, "") : answer(200, "")
+            String(decoding: request.body, as: UTF8.self).contains("poison") ? answer(500, "") : answer(200, "")
         }
-        scene.put("shop", detail: #"{"n":"bad"}"#)
+        scene.put("shop", detail: #"{"n":"poison"}"#)
         for _ in 0..<5 { scene.put("shop") }
         #expect(client.sent.count >= 6)
         #expect(scene.book(scene.bus()).delivered == 5)
     }
 
-    @Test func eventsThatAlwaysFailDelayNoOther() {
+    /// Status 502 may also mean that the service is gone, so each further event costs a second.
+    @Test(arguments: [(500, 100, 0), (502, 4, 0), (502, 100, 100)])
+    func eventsThatAlwaysFailHoldUpTheOthersForLittleTime(status: Int, count: Int, seconds: Int) {
         let client = begin { request in
-            String(decoding: request.body, as: UTF8.self).contains("bad") ? answer(500, "") : answer(200, "")
+            String(decoding: request.body, as: UTF8.self).contains("poison") ? answer(status, "") : answer(200, "")
         }
-        for number in 0..<4 { scene.put("shop", detail: #"{"n":"bad\#(number)"}"#) }
+        for number in 0..<count { scene.put("shop", detail: #"{"n":"poison\#(number)"}"#) }
+        scene.put("shop")
+        scene.shard.advance(by: .seconds(seconds) + .milliseconds(100))
+        #expect(scene.book(scene.bus()).delivered == 1)
+        // Their retries delay nothing.
         scene.shard.advance(by: .seconds(1_800))
-        #expect(client.sent.count > 20)
+        #expect(client.sent.count > 5 * count)
         scene.put("shop")
         scene.shard.advance(by: .milliseconds(100))
-        #expect(scene.book(scene.bus()).delivered == 1)
+        #expect(scene.book(scene.bus()).delivered == 2)
+    }
+
+    @Test(arguments: [10, 50], [1, 8])
+    func aServiceThatIsBackGetsLittleMoreThanBefore(rate: Int, concurrency: Int) throws {
+        var isDown = false
+        var times: [Timestamp] = []
+        _ = begin(concurrency: concurrency) { _ in
+            guard !isDown else { return .failure(HTTPClientFailure(.refused, "connection refused")) }
+            times.append(scene.shard.now)
+            return .response(HTTPResponse(status: 200), after: .milliseconds(5))
+        }
+        func send(seconds: Int) {
+            for _ in 0..<seconds * rate {
+                scene.put("shop")
+                scene.shard.advance(by: .milliseconds(1_000 / rate))
+            }
+        }
+        for _ in 0..<2 {
+            send(seconds: 10)
+            isDown = true
+            send(seconds: 10)
+            (isDown, times) = (false, [])
+            send(seconds: 30)
+            let first = try #require(times.first)
+            #expect((rate / 2...rate * 6 / 5).contains(times.count { $0 - first < .seconds(1) }))
+            #expect(scene.book(scene.bus()).waiting == 0)
+        }
+    }
+
+    @Test func theLogAndTheDeadLetterTellWhyTheURLFails() throws {
+        _ = begin { _ in .failure(HTTPClientFailure(.refused, "connection refused")) }
+        let dead = scene.createQueue("dead")
+        let definition: JSONObject = [
+            "RetryPolicy": .object(["MaximumEventAgeInSeconds": 60]),
+            "DeadLetterConfig": .object(["Arn": .string(dead)]),
+        ]
+        scene.putRule("d", pattern: #"{"source":["till"]}"#, on: scene.bus(), targets: [(function.arn, definition)])
+        scene.put("till")
+        scene.shard.advance(by: .seconds(600))
+        let told = scene.notices.compactMap { notice -> String? in
+            guard case .functionPaused(let function, let reason) = notice else { return nil }
+            return "\(function) \(reason)"
+        }
+        #expect(told == ["\(function.arn) f.test:9000: connection refused"])
+        #expect(!scene.notices.contains { $0.kind == "noWorker" })
+        let values = try #require(scene.drain("dead").first).content.attributes.map { "\($0)" }
+        #expect(values.contains { $0.contains("The URL of the function fails: f.test:9000: connection refused") })
+    }
+
+    @Test func aFunctionIsNotServedUntilItsURLAnswersAgain() {
+        var isDown = true
+        _ = begin { _ in answer(isDown ? 503 : 200, "") }
+        #expect(scene.router.functions.isServed(function))
+        scene.put("shop")
+        #expect(!scene.router.functions.isServed(function))
+        let reason = scene.router.functions.whyUnserved(FunctionReference(function))
+        #expect(reason == "The URL of the function fails: f.test:9000 answered with status 503")
+        isDown = false
+        scene.shard.advance(by: .seconds(30))
+        #expect(scene.router.functions.isServed(function))
+    }
+
+    @Test func aServiceThatRefusesEachRequestGetsFewCalls() {
+        let client = begin { _ in .failure(HTTPClientFailure(.reset, "the stream was refused")) }
+        scene.put("shop")
+        scene.shard.advance(by: .seconds(3_600))
+        #expect(client.sent.count < 100)
+        #expect(scene.book(scene.bus()).failedAttempts == 0)
     }
 }

@@ -61,14 +61,16 @@ extension FunctionService {
             invocation.traceHeader = trace
             invocation.clientContext = context
             invocation.wantsAnswer = true
-            let refusal = router.functions.invoke(invocation) { outcome in
-                answer(Self.answer(outcome, to: invocation))
+            let refusal = router.functions.invoke(invocation) { [router] outcome in
+                answer(Self.answer(outcome, to: invocation, router.functions))
             }
-            if let refusal { answer(Self.answer(.returned(refusal), to: invocation)) }
+            if let refusal { answer(Self.answer(.returned(refusal), to: invocation, router.functions)) }
         }
     }
 
-    private static func answer(_ outcome: InvocationOutcome, to invocation: Invocation) -> APIResult {
+    private static func answer(_ outcome: InvocationOutcome, to invocation: Invocation, _ workers: FunctionWorkers)
+        -> APIResult
+    {
         var output: JSONObject = ["StatusCode": 200, "ExecutedVersion": "$LATEST", "ContentType": "application/json"]
         switch outcome {
         case .succeeded(let payload): output["Payload"] = .string(String(decoding: payload, as: UTF8.self))
@@ -81,7 +83,7 @@ extension FunctionService {
             let error: JSONObject = ["errorType": .string(FunctionError.timeout), "errorMessage": .string(text)]
             output["Payload"] = .string(JSONValue.object(error).text)
         case .returned(.noWorker):
-            return .failure(AWSError(.functionNotReady, InvocationRefusal.noWorkerText(invocation.function.arn)))
+            return .failure(AWSError(.functionNotReady, workers.whyUnserved(invocation.function)))
         case .returned(.noRoom), .returned(.moving): return .failure(AWSError(.functionThrottled, "Rate Exceeded."))
         }
         return .success(output)

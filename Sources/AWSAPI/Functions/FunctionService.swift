@@ -143,7 +143,7 @@ extension FunctionService {
             return members
         }
         members["State"] = "Inactive"
-        members["StateReason"] = .string(InvocationRefusal.noWorkerText(reference.arn))
+        members["StateReason"] = .string(router.functions.whyUnserved(reference))
         members["StateReasonCode"] = "Idle"
         return members
     }

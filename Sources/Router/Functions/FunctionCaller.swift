@@ -56,9 +56,13 @@ public final class FunctionCaller {
         var round = 0
         /// How many of them are not over.
         var pauses = 0
+        var pace: RecoveryPace
+        /// Whether the workers wait for the pace.
+        var isHeld = false
 
-        init(_ function: FunctionURL) {
+        init(_ function: FunctionURL, now: Timestamp) {
             self.function = function
+            pace = RecoveryPace(now: now)
             workers = (0..<function.concurrency).map { Worker("url/\($0)") }
             resting = workers
             limit = function.concurrency
@@ -67,9 +71,12 @@ public final class FunctionCaller {
 
     /// What the end of a call tells of the service.
     private enum Sign {
+        /// The function has run, whatever came of it.
         case works
         /// The call failed, perhaps because of its event.
         case hasFailed
+        /// The service has refused the call without reading it. A server that ends a connection does so with its last requests.
+        case hasRefused
         /// No event can succeed now. The service may ask for a pause.
         case isDown(pause: Duration = .zero)
     }
@@ -102,15 +109,25 @@ public final class FunctionCaller {
 
     /// Starts to run functions. The router must have started.
     public func start(_ functions: [FunctionURL]) {
-        for function in functions { goOn(Service(function)) }
+        for function in functions { goOn(Service(function, now: clock.now)) }
     }
 
     /// Has as many workers ask for events as may.
     private func goOn(_ service: Service) {
-        while service.pauses == 0, service.busy < service.limit, let worker = service.resting.popLast() {
+        while service.pauses == 0, !service.isHeld, service.busy < service.limit, !service.resting.isEmpty {
+            if case .wait(let until) = service.pace.take(now: clock.now) { return hold(service, until: until) }
+            let worker = service.resting.removeLast()
             service.busy += 1
             worker.round = service.round
             ask(worker, of: service)
+        }
+    }
+
+    private func hold(_ service: Service, until time: Timestamp) {
+        service.isHeld = true
+        _ = clock.schedule(after: max(.milliseconds(1), time - clock.now)) { [self] in
+            service.isHeld = false
+            goOn(service)
         }
     }
 
@@ -173,7 +190,7 @@ public final class FunctionCaller {
         ) { [self] result in
             if let trial { clock.cancel(trial) }
             // Before the report, which can bring the next event to another worker at once.
-            note(result, of: invocation.requestID, by: worker, of: service)
+            note(result, of: invocation.requestID, to: request.authority, by: worker, of: service)
             let outcome = Self.outcome(of: result, from: request)
             _ = router.functions.report(
                 outcome,
@@ -217,31 +234,47 @@ extension FunctionCaller {
     private func note(
         _ result: Result<HTTPResponse, HTTPClientFailure>,
         of event: String,
+        to authority: String,
         by worker: Worker,
         of service: Service
     ) {
         let isNew = worker.round == service.round
-        switch sign(of: result) {
-        case .works:
-            guard isNew else { return }
-            service.failures = 0
-            grow(service)
+        let sign = sign(of: result)
+        if case .works = sign { return isNew ? noteWorks(service) : () }
+        let reason =
+            switch result {
+            case .success(let response): "\(authority) answered with status \(response.status)"
+            case .failure(let failure): "\(authority): \(failure.message)"
+            }
+        switch sign {
+        case .works: break
         case .hasFailed:
             guard isNew, service.failed.insert(event, now: clock.now) else { return }
+            // The pauses do not grow. Otherwise, a hundred events that always fail would hold up the others for more than an hour.
+            service.failures = min(service.failures + 1, Self.patience)
+            if service.failures >= Self.patience { pause(service, because: reason) }
+        case .hasRefused:
+            guard isNew else { return }
             service.failures += 1
-            if service.failures >= Self.patience { pause(service) }
+            if service.failures >= Self.patience { pause(service, because: reason) }
         case .isDown(let pause):
             if isNew { service.failures = max(service.failures + 1, Self.patience) }
-            if isNew || pause > .zero { self.pause(service, for: pause) }
+            if isNew || pause > .zero { self.pause(service, for: pause, because: reason) }
         }
+    }
+
+    private func noteWorks(_ service: Service) {
+        router.functions.note(urlFailure: nil, of: service.function.function)
+        service.failures = 0
+        service.pace.noteAnswer(now: clock.now)
+        grow(service)
     }
 
     private func sign(of result: Result<HTTPResponse, HTTPClientFailure>) -> Sign {
         switch result {
-        case .success(let response): return sign(of: response)
-        // A server that ends a connection refuses its last requests.
-        case .failure(let failure) where !failure.mayHaveArrived: return failure.kind == .reset ? .hasFailed : .isDown()
-        case .failure(let failure): return failure.status.map { sign(of: HTTPResponse(status: $0)) } ?? .hasFailed
+        case .success(let response): sign(of: response)
+        case .failure(let failure) where !failure.mayHaveArrived: failure.kind == .reset ? .hasRefused : .isDown()
+        case .failure(let failure): failure.status.map { sign(of: HTTPResponse(status: $0)) } ?? .hasFailed
         }
     }
 
@@ -250,12 +283,22 @@ extension FunctionCaller {
         if case .wait(let pause)? = AnswerRules.retryAfter(response, now: clock.wall) {
             return .isDown(pause: min(pause, Self.longestPause))
         }
-        return response.status == 429 || response.status == 503 ? .isDown() : .hasFailed
+        switch response.status {
+        case 429, 503: return .isDown()
+        // A proxy answers so when the service is gone, but also when one event makes it crash or hang.
+        case 502, 504: return .hasFailed
+        default: return .works
+        }
     }
 
     /// Has the workers of a service ask for no event for a while, and then for one at first. Meanwhile, the function counts as one
     /// without a worker: its events wait untouched.
-    private func pause(_ service: Service, for duration: Duration = .zero) {
+    private func pause(_ service: Service, for duration: Duration = .zero, because reason: String) {
+        router.functions.note(urlFailure: reason, of: service.function.function)
+        if !service.pace.isDown {
+            service.pace.beginOutage(now: clock.now)
+            router.context.notice(.functionPaused(function: service.function.function.arn, reason: reason))
+        }
         service.round += 1
         service.pauses += 1
         service.busy = 0

@@ -19,6 +19,8 @@ public final class FunctionWorkers {
     private let use = FunctionUse()
     /// The functions that were found without a worker, and had none since.
     private var missed = RecentKeys<FunctionAddress>(lifetime: .seconds(86_400), limit: 10_000)
+    /// Why the calls of a function's URL pause.
+    private var urlFailures: [FunctionAddress: String] = [:]
     /// The invocations that have succeeded although nothing was known of them here, or no longer.
     private var finished: [AccountID: RecentKeys<Finished>] = [:]
     /// Longer ids are no ids of invocations.
@@ -42,9 +44,10 @@ public final class FunctionWorkers {
         self.isPaused = isPaused
     }
 
-    /// Whether a worker runs the function.
+    /// Whether a worker runs the function. One with a URL is not run from the beginning of an outage until a call succeeds.
     public func isServed(_ function: FunctionAddress) -> Bool {
-        lines[function]?.isServed(now: clock.now, patience: settings.patience) ?? false
+        guard urlFailures[function] == nil else { return false }
+        return lines[function]?.isServed(now: clock.now, patience: settings.patience) ?? false
     }
 
     /// Whether further invocations of a function can be given to a worker, or may wait for one in memory.
@@ -55,8 +58,21 @@ public final class FunctionWorkers {
         return !line.idle.isEmpty || hasRoom(for: Invocation.smallestSize, in: line)
     }
 
-    /// Notes that a function has no worker; true the first time, and again after a day.
-    func noteMissing(_ function: FunctionAddress) -> Bool { missed.insert(function, now: clock.now) }
+    /// Notes that a function has no worker; true the first time, and again after a day. False for a function whose URL fails.
+    func noteMissing(_ function: FunctionAddress) -> Bool {
+        urlFailures[function] == nil && missed.insert(function, now: clock.now)
+    }
+
+    /// Notes why the calls of a function's URL pause; nil when the URL works.
+    func note(urlFailure: String?, of function: FunctionAddress) { urlFailures[function] = urlFailure }
+
+    /// Why nobody runs a function, and what to do.
+    public func whyUnserved(_ reference: FunctionReference) -> String {
+        guard let failure = urlFailures[reference.function] else {
+            return "No worker runs \(reference.arn). Start one with `busbar function run`."
+        }
+        return "The URL of the function fails: \(failure)"
+    }
 
     /// The workers of a function.
     public func summary(of function: FunctionAddress) -> WorkerSummary {

@@ -169,6 +169,9 @@ final class RouterLog {
             log.error("a schedule cannot happen", metadata: ["schedule": "\(schedule)", "reason": "\(reason)"])
         case .noWorker(let function):
             log.warning("events wait for a function that no worker runs", metadata: ["function": "\(function)"])
+        case .functionPaused(let function, let reason):
+            let facts: Logger.Metadata = ["function": "\(function)", "reason": "\(reason)"]
+            log.warning("events wait for a function whose URL fails", metadata: facts)
         case .overQuota(let excess):
             log.notice("an account has reached a quota", metadata: ["what": "\(excess)"])
         case .loop, .peerRefused, .busPending, .beyondRate, .queueFull, .overflowed: writePeer(notice, to: log)

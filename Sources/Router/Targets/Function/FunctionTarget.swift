@@ -52,14 +52,14 @@ final class FunctionTarget: TargetKind {
         }
         if let failure = refusal(reference) { return report(.all(attempts.count, .failed(failure))) }
         let results = target.takePayloads(of: attempts, in: context) { index, payload in
-            let refusal = context.functions.invoke(invocation(payload, of: reference)) { [arn] outcome in
-                report([DeliveryResult(index, DeliveryOutcome(outcome, of: arn))])
+            let refusal = context.functions.invoke(invocation(payload, of: reference)) { [context] outcome in
+                report([DeliveryResult(index, DeliveryOutcome(outcome, of: reference, context.functions))])
             }
             guard let refusal else { return nil }
             if refusal == .noWorker, context.functions.noteMissing(reference.function) {
                 context.notice(.noWorker(function: arn))
             }
-            return DeliveryOutcome(.returned(refusal), of: arn)
+            return DeliveryOutcome(.returned(refusal), of: reference, context.functions)
         }
         if !results.isEmpty { report(results) }
     }
@@ -98,21 +98,15 @@ final class FunctionTarget: TargetKind {
             if context.functions.isServed(reference.function) {
                 return WalkStep(.target, arn, .delivered, reasons: reasons)
             }
-            return WalkStep(.target, arn, .waiting, reasons: reasons + [InvocationRefusal.noWorkerText(arn)])
+            return WalkStep(.target, arn, .waiting, reasons: reasons + [context.functions.whyUnserved(reference)])
         }
-    }
-}
-
-extension InvocationRefusal {
-    /// What to do when nobody runs a function.
-    public static func noWorkerText(_ arn: String) -> String {
-        "No worker runs \(arn). Start one with `busbar function run`."
     }
 }
 
 extension DeliveryOutcome {
     /// What an outcome of a function means for the delivery (spec: patterns §5.3, §5.4).
-    fileprivate init(_ outcome: InvocationOutcome, of arn: String) {
+    fileprivate init(_ outcome: InvocationOutcome, of reference: FunctionReference, _ workers: FunctionWorkers) {
+        var arn: String { reference.arn }
         var failure: DeliveryFailure
         switch outcome {
         case .succeeded:
@@ -131,7 +125,7 @@ extension DeliveryOutcome {
             failure = DeliveryFailure(code: "TIMEOUT", message: text, isRetryable: true)
             failure.isOfEvent = true
         case .returned(.noWorker):
-            let text = InvocationRefusal.noWorkerText(arn)
+            let text = workers.whyUnserved(reference)
             failure = DeliveryFailure(code: "CONNECTION_FAILURE", message: text, isRetryable: true, isOwn: true)
         case .returned(.noRoom):
             let text = "All workers of \(arn) are busy."
