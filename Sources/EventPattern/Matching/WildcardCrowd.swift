@@ -1,4 +1,4 @@
-/// Wildcards that await pieces with the same first bytes.
+/// Wildcards that await pieces whose first bytes have the same hash.
 ///
 /// The pieces are in byte order, so the text decides by halving which of them begin at a position. However many there are, a text
 /// that resembles all of them at every position is compared with a few.
@@ -22,8 +22,6 @@ struct WildcardCrowd {
     private var pieces: [Piece] = []
     /// Whether ``Piece/shorter`` is right.
     private var isLinked = true
-
-    var isEmpty: Bool { pieces.isEmpty }
 
     /// Lets a wildcard await a piece.
     mutating func add(_ waiter: Waiter, _ text: BytePointer, _ size: Int) {

@@ -6,29 +6,23 @@ struct WildcardScan {
     /// Wildcards are checked one by one against shorter strings.
     static let leastBytes = 4_096
     private static let headBytes = 8
-    private static let filterBits = 1 << 14
+    private static let placeBits: UInt64 = 13
 
     private typealias Waiter = WildcardCrowd.Waiter
 
-    /// The first bytes of a piece, as a little-endian word.
-    private struct Head: Hashable {
-        var bytes: UInt64
-        var length: Int
-
-        /// The index of its bit in the filter.
-        @inline(__always) var place: Int {
-            Int(truncatingIfNeeded: ((bytes &+ UInt64(length)) &* 0x9E37_79B9_7F4A_7C15) &>> 50)
-        }
+    /// The place in ``slots`` for the first bytes of a piece, which are a little-endian word.
+    @inline(__always) private static func place(of head: UInt64, length: Int) -> Int {
+        Int(truncatingIfNeeded: ((head &+ UInt64(length)) &* 0x9E37_79B9_7F4A_7C15) &>> (64 - placeBits))
     }
 
     private let text: BytePointer
     private let count: Int
-    private var crowds: [Head: WildcardCrowd] = [:]
+    private var crowds: [WildcardCrowd] = []
     private var waiting = 0
-    /// The places of all heads that were ever awaited.
-    private var filter = [UInt64](repeating: 0, count: filterBits / 64)
-    /// The lengths of these heads, one bit for each.
-    private var lengths: UInt64 = 0
+    /// For each place, the number of its crowd from 1 on, or zero. Different heads may share a crowd, which compares whole pieces.
+    private var slots = [UInt16](repeating: 0, count: 1 << Int(placeBits))
+    /// For each byte, the lengths of the heads that begin with it and were ever awaited, one bit for each.
+    private var lengths = [UInt8](repeating: 0, count: 256)
     /// The programs of the wildcards that match.
     private(set) var matching: [Block] = []
     /// How often awaited pieces were compared with the text.
@@ -61,11 +55,14 @@ struct WildcardScan {
             return
         }
         let length = min(size, Self.headBytes)
-        let head = Head(bytes: Self.word(piece + 4, length), length: length)
-        crowds[head, default: WildcardCrowd()].add(waiter, piece + 4, size)
+        let place = Self.place(of: Self.word(piece + 4, length), length: length)
+        if slots[place] == 0 {
+            crowds.append(WildcardCrowd())
+            slots[place] = UInt16(crowds.count)
+        }
+        crowds[Int(slots[place]) - 1].add(waiter, piece + 4, size)
         waiting += 1
-        filter[head.place >> 6] |= 1 << UInt64(head.place & 63)
-        lengths |= 1 << UInt64(length)
+        lengths[Int(piece[4])] |= 1 << (length - 1)
     }
 
     /// The first bytes of a text as a little-endian word.
@@ -77,31 +74,37 @@ struct WildcardScan {
 
     private mutating func run() {
         var position = 0
-        while position < count, waiting > 0 {
+        while waiting > 0 {
+            position = nextStart(from: position)
             let rest = count - position
+            guard rest > 0 else { return }
             let word =
                 rest >= Self.headBytes
                 ? UInt64(littleEndian: UnsafeRawPointer(text + position).loadUnaligned(as: UInt64.self))
                 : Self.word(text + position, rest)
-            var left = lengths
+            var left = UInt(lengths[Int(text[position])])
             while left != 0 {
-                let length = left.trailingZeroBitCount
+                let length = left.trailingZeroBitCount + 1
                 left &= left - 1
                 guard length <= rest else { break }
-                let head = Head(bytes: word & (.max &>> UInt64(64 - 8 * length)), length: length)
-                if filter[head.place >> 6] & 1 << UInt64(head.place & 63) != 0 { meet(head, at: position) }
+                let slot = slots[Self.place(of: word & (.max &>> UInt64(64 - 8 * length)), length: length)]
+                if slot != 0 { meet(Int(slot) - 1, at: position) }
             }
             position += 1
         }
     }
 
-    /// Handles the wildcards that await a piece with this head.
-    private mutating func meet(_ head: Head, at position: Int) {
-        let (start, rest) = (text + position, count - position)
-        guard let (met, compared) = crowds[head]?.take(start, rest, at: position) else { return }
+    /// The next position whose byte begins a piece, or the end of the text.
+    private func nextStart(from position: Int) -> Int {
+        var position = position
+        while position < count, lengths[Int(text[position])] == 0 { position &+= 1 }
+        return position
+    }
+
+    /// Handles the wildcards of a crowd whose piece begins at a position.
+    private mutating func meet(_ crowd: Int, at position: Int) {
+        let (met, compared) = crowds[crowd].take(text + position, count - position, at: position)
         comparisons += compared
-        guard !met.isEmpty else { return }
-        if crowds[head]?.isEmpty == true { crowds[head] = nil }
         waiting -= met.count
         for waiter in met {
             let size = Self.length(Program.bytes(waiter.program) + waiter.piece)
