@@ -278,6 +278,28 @@ import Transport
         }
     }
 
+    /// Long answers are sent in pieces, between which the socket is full.
+    @Test func largeResponsesToPipelinedRequestsDoNotMix() async throws {
+        let size = 12_000_001
+        let server = try await HTTPServer.answering { request, reply in
+            reply.send(HTTPResponse(status: 200, body: [UInt8](repeating: request.target == "/1" ? 1 : 2, count: size)))
+        }
+        try await server.use { server in
+            let client = try await RawClient.connect(to: server.port)
+            try await client.send("GET /1 HTTP/1.1\r\nHost: h\r\n\r\nGET /2 HTTP/1.0\r\n\r\n")
+            while await client.receiveMore() {}
+            let received = Array(client.received)
+            let first = try #require(received.firstIndex(of: 1))
+            let second = received.count - size
+            try #require((first + size..<first + size + 1_000).contains(second))
+            let areWhole =
+                Array(received[first..<first + size]) == [UInt8](repeating: 1, count: size)
+                && Array(received[second...]) == [UInt8](repeating: 2, count: size)
+            #expect(areWhole)
+            #expect(received[(first + size)...].starts(with: "HTTP/1.".utf8))
+        }
+    }
+
     @Test func theHandlerHearsOfAConnectionThatShutdownEnds() async throws {
         let held = HeldReplies()
         let server = try await HTTPServer.forTest(handler: held.hold)

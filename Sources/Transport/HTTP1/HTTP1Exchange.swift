@@ -9,6 +9,8 @@ final class HTTP1Exchange: HTTPReply {
     var heldBytes: HeldBytes?
     /// The answer, once there is one.
     private(set) var response: HTTPResponse?
+    /// How much of a long answer's body is sent; nil before its header is.
+    var sentBytes: Int?
     let isHead: Bool
     let isVersion10: Bool
     /// The connection closes after this answer.

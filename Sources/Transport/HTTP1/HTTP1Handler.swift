@@ -34,6 +34,7 @@ final class HTTP1Handler: ChannelInboundHandler {
     private var waitingSince: UInt64
     private var isHandling = false
     private var isAdvancing = false
+    private var awaitsNextPiece = false
     /// When the client ended its side, or when a handler got the present request if that was later; nil before.
     private var halfClosedSince: UInt64?
     private var discardedBytes = 0
@@ -197,8 +198,8 @@ final class HTTP1Handler: ChannelInboundHandler {
         while let exchange = queue.first, connection.phase == .http1 {
             if let response = exchange.response {
                 isHandling = false
-                queue.removeFirst()
-                write(response, exchange)
+                // Writing may close the connection, which empties the queue.
+                guard write(response, exchange), queue.popFirst() != nil else { return }
                 // Idleness counts from the last answer.
                 if wait == .request { waitFor(.request) }
                 if exchange.closesAfter {
@@ -230,7 +231,9 @@ final class HTTP1Handler: ChannelInboundHandler {
         return true
     }
 
-    private func write(_ response: HTTPResponse, _ exchange: HTTP1Exchange) {
+    /// Sends an answer, or goes on with it; false while a part of it is left.
+    private func write(_ response: HTTPResponse, _ exchange: HTTP1Exchange) -> Bool {
+        if exchange.sentBytes != nil { return writeBody(response.body, exchange) }
         if connection.isShuttingDown { exchange.closesAfter = true }
         shard.responseScratch.removeAll(keepingCapacity: true)
         let bodyFollows = HTTP1ResponseHead.append(
@@ -241,17 +244,38 @@ final class HTTP1Handler: ChannelInboundHandler {
         )
         guard bodyFollows else {
             shard.responseScratch.withUnsafeBytes(connection.send)
-            return
+            return true
         }
-        if response.body.count <= 8192 {
-            // One record instead of two.
-            shard.responseScratch.append(contentsOf: response.body)
-            shard.responseScratch.withUnsafeBytes(connection.send)
-        } else {
-            shard.responseScratch.withUnsafeBytes(connection.send)
-            response.body.withUnsafeBytes(connection.send)
+        // One record instead of two.
+        let isShort = response.body.count <= 8192
+        if isShort { shard.responseScratch.append(contentsOf: response.body) }
+        shard.responseScratch.withUnsafeBytes(connection.send)
+        return isShort || writeBody(response.body, exchange)
+    }
+
+    /// Sends the next piece of a body; true after the last one. To copy or encrypt many megabytes at once would hold up all other
+    /// connections.
+    private func writeBody(_ body: [UInt8], _ exchange: HTTP1Exchange) -> Bool {
+        guard exchange.sentBytes == nil || connection.isWritable else { return false }
+        let start = exchange.sentBytes ?? 0
+        let end = min(start + Self.pieceBytes, body.count)
+        exchange.sentBytes = end
+        body[start..<end].withUnsafeBytes(connection.send)
+        if end < body.count { drainAfterReading() }
+        return end == body.count
+    }
+
+    /// Goes on when the event loop has read from its sockets. It does that only while nothing is due, so there is a short delay.
+    private func drainAfterReading() {
+        guard !awaitsNextPiece else { return }
+        awaitsNextPiece = true
+        _ = shard.eventLoop.assumeIsolated().scheduleTask(in: .microseconds(200)) { [self, connection] in
+            awaitsNextPiece = false
+            connection.drain()
         }
     }
+
+    private static let pieceBytes = 1 << 20
 
     /// Closes when nothing is being handled; otherwise the next answer is the last.
     func beginShutdown() {

@@ -50,6 +50,7 @@ struct MetricsPage {
     }
 
     private static func escape(_ text: String) -> String {
+        guard text.utf8.contains(where: { "\\\"\n".utf8.contains($0) }) else { return text }
         var result = ""
         for character in text.unicodeScalars {
             switch character {
@@ -66,6 +67,8 @@ struct MetricsPage {
     mutating func add(books: [BusAddress: BusBook]) {
         let sorted = books.map { (arn: $0.key.arn, labels: Self.text($0.key), book: $0.value) }
             .sorted { $0.arn < $1.arn }
+        // A page of many megabytes is not copied as it grows. Each bus has 17 lines, with about 50 bytes besides the labels.
+        text.reserveCapacity(text.utf8.count + 17 * sorted.reduce(0) { $0 + $1.labels.utf8.count + 50 })
         func add(_ name: String, _ place: KeyPath<BusBook, UInt64>) {
             family(name)
             for (_, labels, book) in sorted { write(name, labels, book[keyPath: place]) }
