@@ -86,6 +86,12 @@ final class RocksTuning {
         rocksdb_block_based_options_set_block_cache(table, cache)
         rocksdb_block_based_options_set_block_size(table, family.isCompressed ? 16 << 10 : 4 << 10)
         rocksdb_block_based_options_set_format_version(table, 5)
+        if family.holdsBodies {
+            // Each open file has its index in memory, which would grow with the messages that wait. An index with two levels has only
+            // the small one there, and the other one in the cache.
+            let index = Int32(rocksdb_block_based_table_index_type_two_level_index_search)
+            rocksdb_block_based_options_set_index_type(table, index)
+        }
         if family == .parked || family == .message {
             // Most of these rows are looked up to see whether they exist, and most of them do not.
             rocksdb_options_set_memtable_prefix_bloom_size_ratio(options, 0.05)
