@@ -43,6 +43,7 @@ class Caller:
         self.address, self.account = address, account
         self.credentials = Credentials(key_of(account), SECRET)
         self.connection = http.client.HTTPConnection(address, timeout=120)
+        self.used = time.monotonic()
 
     def prepare(self, operation, body):
         """Headers and body of a call; they can be used for five minutes."""
@@ -55,6 +56,10 @@ class Caller:
         return dict(request.headers.items()), data
 
     def send(self, headers, data):
+        # The node closes a connection without calls after a while. The request opens a new one then.
+        if time.monotonic() - self.used > 30:
+            self.connection.close()
+        self.used = time.monotonic()
         self.connection.request("POST", "/", body=data, headers=headers)
         answer = self.connection.getresponse()
         text = answer.read()
