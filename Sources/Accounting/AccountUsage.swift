@@ -28,6 +28,8 @@ public final class AccountUsage {
     public private(set) var refusals: [Quota: UInt64] = [:]
 
     let node: NodeUsage
+    /// Until when the account counts as flooding, in milliseconds of uptime.
+    var floodsUntil = Int64.min
     private(set) var quotas: [Quota: Int] = [:]
     private var calls: Pacer?
     private var bytes: Pacer?

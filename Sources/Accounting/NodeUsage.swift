@@ -28,6 +28,9 @@ final class NodeUsage {
     var queues = 0
     var callsUnderWay = 0
     var connections = 0
+    let precedence: Precedence
+    /// Until when some account counts as flooding, in milliseconds of uptime.
+    var floodsUntil = Int64.min
     /// The accounts that a quota has refused something, in the order of the first refusals.
     var refused: [AccountID] = []
     /// The account that was active last, and when.
@@ -39,7 +42,10 @@ final class NodeUsage {
     /// An account without a call or event of another cell for this time is not active.
     static let activeTime = Duration.seconds(600)
 
-    init(clock: any ClockPort) { self.clock = clock }
+    init(clock: any ClockPort) {
+        self.clock = clock
+        precedence = Precedence(clock: clock)
+    }
 
     /// Notes that an account uses the node.
     func note(_ account: AccountID, now: Timestamp) {

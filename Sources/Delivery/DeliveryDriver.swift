@@ -271,7 +271,7 @@ public final class DeliveryDriver {
         let share = settings.pendingBytes / max(1, memorySharers.count)
         let surplus = min(pendingBytes - settings.pendingBytes, queue.line.freshBytes - share)
         // What waits only for the next part of the turns is about to begin.
-        let limit = settings.pendingPerTarget + (isYielding ? settings.inFlightPerTarget : 0)
+        let limit = settings.pendingPerTarget + (isYielding || queue.line.isPaused ? settings.inFlightPerTarget : 0)
         let excess = max(queue.fresh.number(worth: surplus), queue.fresh.count - limit)
         if excess > 0 { parkFresh(queue.fresh.take(excess), of: queue, due: now) }
     }

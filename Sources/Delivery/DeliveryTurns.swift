@@ -15,6 +15,8 @@ final class AccountLine: TurnTaker {
     var queues: TurnRing<TargetQueue>
     /// Whether the account waits for a turn.
     var isWaiting = false
+    /// Whether the account waits outside of the ring, for a short write of another one.
+    var isPaused = false
     /// Bytes of first attempts that wait in memory or are under way.
     var freshBytes = 0 {
         didSet {
@@ -97,6 +99,17 @@ struct DeliveryTurns {
         queue.line.queues.leave()
     }
 
+    /// Takes the account whose turn it is out of the ring until ``resume(_:)``. Its targets keep their places.
+    mutating func pause(_ line: AccountLine) {
+        line.isPaused = true
+        lines.leave()
+    }
+
+    mutating func resume(_ line: AccountLine) {
+        line.isPaused = false
+        lines.enter(line)
+    }
+
     /// The bytes that the target whose turn it is may use; any number if no other target waits.
     func allowance(of queue: TargetQueue) -> Int {
         guard lines.count > 1 || queue.line.queues.count > 1 else { return .max }
@@ -114,7 +127,9 @@ extension DeliveryDriver {
         isTakingTurns = true
         begunBytes = 0
         while !isStopped, busyBytes < settings.busyBytes, let queue = turns.next(), begunBytes < partBytes(of: queue) {
-            if queue.isDue {
+            if let usage = queue.line.usage, usage.givesWay {
+                giveWay(queue.line, usage.precedence)
+            } else if queue.isDue {
                 queue.isDue = false
                 drainNow(queue)
             } else if !pumpOnce(queue) {
@@ -127,6 +142,15 @@ extension DeliveryDriver {
         clock.yield { [weak self] in
             self?.isYielding = false
             self?.takeTurns()
+        }
+    }
+
+    /// Lets the deliveries of a flood wait for a short write of another account. Those of all other accounts go on.
+    private func giveWay(_ line: AccountLine, _ precedence: Precedence) {
+        turns.pause(line)
+        precedence.afterPause { [weak self] in
+            self?.turns.resume(line)
+            self?.scheduleFlush()
         }
     }
 

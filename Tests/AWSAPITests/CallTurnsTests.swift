@@ -62,6 +62,35 @@ import Testing
         #expect(log.accounts.count == 552)
     }
 
+    @Test func aFloodPausesUntilAWriteOfAnotherAccountIsAnswered() throws {
+        let url = try #require(scene.queues("CreateQueue", #"{"QueueName":"q"}"#, as: "b").body["QueueUrl"]?.string)
+        makeBothActive()
+        flood(500)
+        let body = #"{"QueueUrl":"\(url)","MessageBody":"m"}"#
+        let usage = scene.router.ledger[scene.accounts[0]]
+        #expect(!usage.givesWay)
+        scene.front.handle(scene.request("AmazonSQS.SendMessage", body, service: "sqs", as: "b"), Reply("b", log))
+        #expect(usage.givesWay)
+        scene.shard.run()
+        #expect(log.accounts.count == 501 && !usage.givesWay)
+    }
+
+    @Test func theCallsOfAFloodWaitForTheEndOfAPause() throws {
+        makeBothActive()
+        flood(500)
+        let quiet = scene.router.ledger[scene.accounts[1]]
+        let pass = try #require(quiet.goFirst())
+        let before = log.accounts.count
+        scene.shard.advance(by: .milliseconds(20))
+        flood(1)
+        scene.front.handle(request(as: "b"), Reply("b", log))
+        scene.shard.run()
+        #expect(log.accounts.dropFirst(before) == ["b"])
+        quiet.precedence.end(pass)
+        scene.shard.run()
+        #expect(log.accounts.count == 502)
+    }
+
     @Test func cloudEventsWaitForTheirTurnToo() {
         makeBothActive()
         flood(500)
@@ -77,15 +106,19 @@ import Testing
     }
 
     @Test func theShardDoesOtherThingsBetweenTheManyCallsOfALoneAccount() {
-        var answered: [Int] = []
-        for _ in 0..<10 { _ = scene.shard.schedule(after: .zero) { [log] in answered.append(log.accounts.count) } }
+        var answered = [0]
+        func look() {
+            answered.append(log.accounts.count)
+            if log.accounts.count < 500, answered.count < 1_000 { _ = scene.shard.schedule(after: .zero, look) }
+        }
+        _ = scene.shard.schedule(after: .zero, look)
         flood(10)
         #expect(log.accounts.count == 10, "a few calls do not wait")
         flood(490)
         #expect(log.accounts.count < 50 && !scene.front.hasWaitingCalls, "nothing waits for another account")
         scene.shard.run()
         #expect(log.accounts.count == 500)
-        #expect(answered.allSatisfy { $0 < 100 }, "\(answered)")
+        #expect(answered.last == 500 && zip(answered, answered.dropFirst()).allSatisfy { $1 - $0 < 50 }, "\(answered)")
         flood(1)
         #expect(log.accounts.count == 501)
     }

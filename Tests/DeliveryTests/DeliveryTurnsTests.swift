@@ -44,8 +44,10 @@ import Testing
     }
 
     /// The targets 1 to 3 belong to a, and 4 to b. All are queues of this cell.
-    private func dispatcher() throws -> (ScriptedDispatcher, a: AccountUsage, b: AccountUsage) {
-        let ledger = AccountLedger(clock: VirtualShard())
+    private func dispatcher(
+        clock: VirtualShard = VirtualShard()
+    ) throws -> (ScriptedDispatcher, a: AccountUsage, b: AccountUsage) {
+        let ledger = AccountLedger(clock: clock)
         let accounts = try ["111122223333", "444455556666"].map { ledger[try #require(AccountID($0))] }
         let dispatcher = ScriptedDispatcher()
         dispatcher.usages = [1: accounts[0], 2: accounts[0], 3: accounts[0], 4: accounts[1]]
@@ -59,6 +61,22 @@ import Testing
     private func delay(_ attempted: some BidirectionalCollection<String>) -> Int {
         let last = attempted.lastIndex { $0.hasPrefix("b") } ?? attempted.endIndex
         return attempted[..<last].filter { !$0.hasPrefix("b") }.reduce(0) { $0 + $1.utf8.count }
+    }
+
+    @Test func theDeliveriesOfAFloodWaitForTheEndOfAPause() throws {
+        let clock = VirtualShard()
+        let (dispatcher, a, b) = try dispatcher(clock: clock)
+        let scene = DeliveryScene(dispatcher: dispatcher)
+        a.noteFlood()
+        let pass = try #require(b.goFirst())
+        for number in 0..<10 { scene.accept("a", target: UInt64(number % 3 + 1)) }
+        scene.accept("b", target: 4)
+        scene.shard.run()
+        #expect(dispatcher.delivered == 1)
+        b.precedence.end(pass)
+        clock.run()
+        scene.shard.run()
+        #expect(dispatcher.delivered == 11)
     }
 
     @Test func aFloodOfLargeEventsDelaysAnotherAccountByOneTurn() throws {

@@ -48,6 +48,9 @@ public final class APIFront: HTTPRequestHandler {
     /// Whether calls wait for those of other accounts, or for the disk.
     public var hasWaitingCalls: Bool { turns.hasWaiting }
 
+    /// The operations for which floods of other accounts pause. They wait for one write to the disk.
+    private static let shortWrites = ["PutEvents", "SendMessage", "SendMessageBatch"]
+
     /// Creates a front.
     ///
     /// - Parameters:
@@ -280,8 +283,10 @@ public final class APIFront: HTTPRequestHandler {
             onClientEnd: { reply.onClientEnd = $0 }
         )
         rest.audited = trail.map { _ in AuditedCall(called, call) }
+        let pass = Self.shortWrites.contains(called.name) ? usage.goFirst() : nil
         called.operation.run(call) { [self, exchange = rest] result in
             usage.endCall()
+            if let pass { usage.precedence.end(pass) }
             switch result {
             case .success(let output):
                 let response = exchange.route.wire.response(output, of: called, requestID: exchange.requestID)

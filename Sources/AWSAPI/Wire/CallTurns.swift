@@ -12,7 +12,7 @@ import SansIO
 /// the disk go on meanwhile.
 ///
 /// While much is on its way to the disk, waiting calls that put events rest (``AccountUsage/isBehind``). So a flood becomes slower before
-/// a quota refuses it.
+/// a quota refuses it. All waiting calls of a flood rest while a short write of another account is under way (``Precedence``).
 final class CallTurns {
     private struct Call {
         /// Calls of an account run in the order of their numbers.
@@ -26,22 +26,29 @@ final class CallTurns {
     private final class Line: TurnTaker {
         let usage: AccountUsage
         var credit = 0
+        /// What the calls that wait count for.
+        var bytes = 0
         /// Calls that put events.
         private var puts = WaitingLine<Call>()
         private var others = WaitingLine<Call>()
-        /// Whether the account rests. All its calls that wait put events then, and it is not in the ring.
+        /// Whether the account rests. It is not in the ring then.
         var isResting = false
 
         init(_ usage: AccountUsage) { self.usage = usage }
 
         var isEmpty: Bool { puts.count + others.count == 0 }
 
+        /// Whether calls wait that put no events.
+        var hasOthers: Bool { others.count > 0 }
+
         func add(_ call: Call, putsEvents: Bool) {
+            bytes += call.bytes
             if putsEvents { puts.append(call) } else { others.append(call) }
         }
 
         /// Removes the call that comes next; nil while the account rests.
         func popNext(now: Int64) -> Call? {
+            guard !usage.givesWay else { return nil }
             guard let put = puts.first else { return others.popFirst() }
             // Calls that rest must not use up what the others need.
             let rests = usage.isBehind && usage.hasCallsToSpare && now - put.cameAt < CallTurns.longestRest
@@ -96,7 +103,8 @@ final class CallTurns {
 
     /// Whether a call may run now. An account with few calls does not wait for the many of others.
     func mayRun(bytes: Int, of usage: AccountUsage, putsEvents: Bool) -> Bool {
-        if let line = lines[usage.account], putsEvents || !line.isResting { return false }
+        guard !usage.givesWay else { return false }
+        if let line = lines[usage.account], putsEvents || !line.isResting || line.hasOthers { return false }
         return usage.hasNeighbours ? mayRun(bytes, besideOthers: usage.account) : mayRunAlone(bytes)
     }
 
@@ -132,7 +140,15 @@ final class CallTurns {
             run: run
         )
         line.add(call, putsEvents: putsEvents)
+        noteFlood(of: line)
         schedule()
+    }
+
+    /// An account whose few calls wait only because the node is busy does not flood it.
+    private func noteFlood(of line: Line) {
+        let usage = line.usage
+        guard line.bytes + usedBytes[usage.account, default: 0] > Self.accountBytes else { return }
+        usage.noteFlood()
     }
 
     private func schedule() {
@@ -159,6 +175,8 @@ final class CallTurns {
                 rest(line)
                 continue
             }
+            noteFlood(of: line)
+            line.bytes -= call.bytes
             line.credit -= call.bytes
             bytes += call.bytes
             // Before the call runs, because its end may bring the next one.
@@ -176,12 +194,17 @@ final class CallTurns {
         ring.leave()
         line.isResting = true
         resting += 1
-        _ = clock.schedule(after: Self.rest) { [weak self] in
+        let goOn = { [weak self] in
             guard let self else { return }
             line.isResting = false
             resting -= 1
             ring.enter(line)
             schedule()
+        }
+        if line.usage.givesWay {
+            line.usage.precedence.afterPause(goOn)
+        } else {
+            _ = clock.schedule(after: Self.rest, goOn)
         }
     }
 }

@@ -1,0 +1,69 @@
+import Accounting
+import EventModel
+import MemoryPorts
+import SansIO
+import Testing
+
+/// Floods pause for short writes of other accounts, and keep most of the time.
+@Suite struct PrecedenceTests {
+    private let shard = VirtualShard()
+    private let flooder: AccountUsage
+    private let quiet: AccountUsage
+
+    init() throws {
+        let ledger = AccountLedger(clock: shard)
+        flooder = ledger[try #require(AccountID("111122223333"))]
+        quiet = ledger[try #require(AccountID("444455556666"))]
+    }
+
+    @Test func onlyAQuietAccountBesideAFloodGoesFirst() {
+        #expect(quiet.goFirst() == nil)
+        flooder.noteFlood()
+        #expect(flooder.goFirst() == nil)
+        shard.advance(by: .milliseconds(100))
+        #expect(quiet.goFirst() == nil, "the flood is over")
+        quiet.noteFlood()
+        shard.advance(by: .milliseconds(1))
+        flooder.noteFlood()
+        #expect(quiet.goFirst() == nil, "both flood")
+        #expect(!flooder.givesWay && !quiet.givesWay)
+    }
+
+    @Test func aPauseEndsAfterItsLastCall() throws {
+        flooder.noteFlood()
+        let passes = try (0..<2).map { _ in try #require(quiet.goFirst()) }
+        #expect(flooder.givesWay && !quiet.givesWay)
+        var hasGoneOn = false
+        flooder.precedence.afterPause { hasGoneOn = true }
+        quiet.precedence.end(passes[0])
+        shard.run()
+        quiet.precedence.end(passes[1])
+        #expect(!hasGoneOn, "the answer is sent first")
+        shard.run()
+        #expect(hasGoneOn && !flooder.givesWay)
+    }
+
+    @Test func aCallThatTakesLongEndsNoLaterPause() throws {
+        flooder.noteFlood()
+        let slow = try #require(quiet.goFirst())
+        shard.advance(by: .milliseconds(24))
+        #expect(flooder.givesWay)
+        shard.advance(by: .milliseconds(1))
+        #expect(!flooder.givesWay)
+        _ = try #require(quiet.goFirst())
+        quiet.precedence.end(slow)
+        shard.run()
+        #expect(flooder.givesWay)
+    }
+
+    @Test func pausesTakeAQuarterOfTheTimeAtMost() {
+        var paused = 0
+        for _ in 0..<10_000 {
+            flooder.noteFlood()
+            _ = quiet.goFirst()
+            if flooder.givesWay { paused += 1 }
+            shard.advance(by: .milliseconds(1))
+        }
+        #expect((2_400...2_600).contains(paused))
+    }
+}
