@@ -66,7 +66,7 @@ import Testing
         let url = try #require(scene.queues("CreateQueue", #"{"QueueName":"q"}"#, as: "b").body["QueueUrl"]?.string)
         makeBothActive()
         flood(500)
-        let body = #"{"QueueUrl":"\(url)","MessageBody":"m"}"#
+        let body = #"{"QueueUrl":"\#(url)","MessageBody":"m"}"#
         let usage = scene.router.ledger[scene.accounts[0]]
         #expect(!usage.givesWay)
         scene.front.handle(scene.request("AmazonSQS.SendMessage", body, service: "sqs", as: "b"), Reply("b", log))

@@ -1,6 +1,7 @@
 import Delivery
 import EventModel
 import MemoryPorts
+import Queues
 import Router
 import SansIO
 import Testing
