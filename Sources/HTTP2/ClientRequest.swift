@@ -2,14 +2,31 @@ import SansIO
 
 /// A client's request, for every protocol version.
 package struct ClientRequest {
+    /// Copies of a request share its head, so that they cost little and are known at once to have the same one.
+    private final class Head: Sendable {
+        let method: String
+        let target: String
+        let authority: String
+        let headers: [HTTPField]
+
+        init(_ method: String, _ target: String, _ authority: String, _ headers: [HTTPField]) {
+            self.method = method
+            self.target = target
+            self.authority = authority
+            self.headers = headers
+        }
+    }
+
+    private let head: Head
+
     /// The method in upper case.
-    package var method: String
+    package var method: String { head.method }
     /// Path and query.
-    package var target: String
+    package var target: String { head.target }
     /// Host and port as the server knows them.
-    package var authority: String
+    package var authority: String { head.authority }
     /// The header fields without `host`.
-    package var headers: [HTTPField]
+    package var headers: [HTTPField] { head.headers }
     /// The whole body, or the first part of a body that is sent in parts.
     package var body: ArraySlice<UInt8>
     /// The limit for the response's body; ``HTTP2Settings/maximumBodyBytes`` applies, too.
@@ -24,10 +41,7 @@ package struct ClientRequest {
         body: ArraySlice<UInt8> = [],
         maximumResponseBytes: Int = .max
     ) {
-        self.method = method
-        self.target = target
-        self.authority = authority
-        self.headers = headers
+        head = Head(method, target, authority, headers)
         self.body = body
         self.maximumResponseBytes = maximumResponseBytes
     }
@@ -36,7 +50,8 @@ package struct ClientRequest {
 extension ClientRequest {
     /// Whether another request differs only in its body and the limit for its response.
     package func hasHead(of other: ClientRequest) -> Bool {
-        method == other.method && target == other.target && authority == other.authority
+        if head === other.head { return true }
+        return method == other.method && target == other.target && authority == other.authority
             && Self.areSame(headers, other.headers)
     }
 

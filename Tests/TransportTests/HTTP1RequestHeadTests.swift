@@ -5,9 +5,31 @@ import Testing
 @testable import Transport
 
 @Suite struct HTTP1RequestHeadTests {
+    private struct Parts {
+        var method = "POST"
+        var target: String
+        var authority: String
+        var headers: [HTTPField]
+        var body: ArraySlice<UInt8>
+
+        var request: ClientRequest {
+            ClientRequest(method: method, target: target, authority: authority, headers: headers, body: body)
+        }
+    }
+
+    /// Copies share their head.
+    @Test func aCopyOfARequestHasTheLengthOfItsOwnBody() {
+        var request = ClientRequest(target: "/a", authority: "h", body: [1, 2, 3])
+        var head = HTTP1RequestHead()
+        head.write(request)
+        request.body = [1]
+        head.write(request)
+        #expect(head.bytes == Array("POST /a HTTP/1.1\r\nhost: h\r\ncontent-length: 1\r\n\r\n".utf8))
+    }
+
     /// A server must not see anything of the request before.
     @Test func eachRequestHasItsOwnHeader() {
-        let first = ClientRequest(
+        let first = Parts(
             target: "/a",
             authority: "h",
             headers: [HTTPField("x-key", "e\u{301}"), HTTPField("x-b", "1")],
@@ -20,7 +42,7 @@ import Testing
             request.headers[1].name = name
             requests.append(request)
         }
-        func add(_ change: (inout ClientRequest) -> Void) {
+        func add(_ change: (inout Parts) -> Void) {
             var request = first
             change(&request)
             requests += [request, first]
@@ -35,7 +57,7 @@ import Testing
         add { $0.headers.removeLast() }
         add { $0.headers.swapAt(0, 1) }
         var head = HTTP1RequestHead()
-        for request in requests {
+        for request in requests.map(\.request) {
             var other = HTTP1RequestHead()
             other.write(request)
             head.write(request)

@@ -30,7 +30,7 @@ extension ClientConnection {
     func socketReceived(_ bytes: ByteBuffer) {
         lastReceivedAt = shard.now
         guard let tls else {
-            bytes.withUnsafeReadableBytes { http1?.receive($0) }
+            bytes.withUnsafeReadableBytes { http1?.receive($0, on: self) }
             return
         }
         pingSentAt = nil
@@ -66,7 +66,7 @@ extension ClientConnection {
         guard http1 != nil else { return }
         // The end of the answer must not start the next request on this connection.
         if phase == .open { phase = .leaving }
-        http1?.receiveEnd()
+        http1?.receiveEnd(on: self)
     }
 
     private func goOnWithHandshake(_ tls: TLSSession) {
@@ -90,7 +90,7 @@ extension ClientConnection {
     }
 
     private func beginHTTP1() {
-        http1 = HTTP1Client(connection: self)
+        http1 = HTTP1Client()
         becomeOpen()
     }
 
@@ -118,7 +118,7 @@ extension ClientConnection {
 
     private func received(_ bytes: UnsafeRawBufferPointer) {
         guard let session else {
-            http1?.receive(bytes)
+            http1?.receive(bytes, on: self)
             return
         }
         let limit = session.peerConcurrentStreams

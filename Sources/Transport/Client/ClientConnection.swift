@@ -33,7 +33,6 @@ protocol ClientConnectionOwner: AnyObject {
 /// Like a server's connection, it handles bytes as they come, and gathers output that ``drain()`` sends once in each turn.
 final class ClientConnection: ChannelInboundHandler, StreamCarrier {
     typealias InboundIn = ByteBuffer
-    typealias OutboundOut = ByteBuffer
 
     /// The stage of the connection's life.
     enum Phase {
@@ -53,6 +52,7 @@ final class ClientConnection: ChannelInboundHandler, StreamCarrier {
     let target: ClientTarget
     var phase = Phase.connecting
     var context: ChannelHandlerContext?
+    private var writer: SocketWriter?
     var tls: TLSSession?
     /// When the peer's certificate was found to be no longer valid, in monotonic nanoseconds.
     var distrustedAt: UInt64?
@@ -109,12 +109,14 @@ final class ClientConnection: ChannelInboundHandler, StreamCarrier {
 
     func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
+        writer = SocketWriter(context)
         begin()
     }
 
     func handlerRemoved(context: ChannelHandlerContext) {
         end()
         self.context = nil
+        writer = nil
     }
 
     func channelInactive(context: ChannelHandlerContext) {
@@ -192,7 +194,7 @@ final class ClientConnection: ChannelInboundHandler, StreamCarrier {
         stream.index = streams.count
         streams.append(stream)
         stream.started()
-        http1?.send(stream)
+        http1?.send(stream, on: self)
         scheduleDrain()
         return true
     }
@@ -271,17 +273,20 @@ final class ClientConnection: ChannelInboundHandler, StreamCarrier {
             return
         }
         drainIsScheduled = true
-        shard.eventLoop.assumeIsolated().execute { [self] in
-            drainIsScheduled = false
-            drain()
-        }
+        shard.drainSoon(self)
+    }
+
+    /// Sends what was gathered since ``scheduleDrain()``.
+    func drainAsScheduled() {
+        drainIsScheduled = false
+        drain()
     }
 
     /// Sends output while the channel takes it.
     func drain() {
-        guard let context, !isDraining else { return }
+        guard context != nil, !isDraining else { return }
         isDraining = true
-        while let session, let tls, context.channel.isWritable {
+        while let session, let tls, context?.channel.isWritable == true {
             let count = session.fill(into: shard.writeScratch)
             // Before any event: its receiver may make another connection use the same scratch memory.
             if count > 0, let error = tls.write(UnsafeRawBufferPointer(rebasing: shard.writeScratch[..<count])) {
@@ -302,11 +307,11 @@ final class ClientConnection: ChannelInboundHandler, StreamCarrier {
         }
     }
 
-    /// Encrypts the output of HTTP/1.1, or hands it to the channel of a plain connection.
+    /// Encrypts the output of HTTP/1.1, or writes it if the connection is a plain one.
     private func flushHTTP1() {
         guard plainOutput.readableBytes > 0, phase != .closed else { return }
         guard let tls else {
-            context?.writeAndFlush(wrapOutboundOut(plainOutput), promise: nil)
+            writer?.write(plainOutput)
             plainOutput.clear()
             return
         }
@@ -315,11 +320,11 @@ final class ClientConnection: ChannelInboundHandler, StreamCarrier {
         if let error { close(lost("cannot write to \(target.endpoint): \(error)")) }
     }
 
-    /// Hands the gathered output to the channel. The buffers keep their memory if the socket takes everything at once.
+    /// Writes the encrypted output. The buffers keep their memory if the socket takes everything at once.
     func flushOutput() {
-        guard let context, let tls, tls.outputBytes > 0 else { return }
+        guard let writer, let tls, tls.outputBytes > 0 else { return }
         tls.swapOutput(with: &outgoing)
-        context.writeAndFlush(wrapOutboundOut(outgoing), promise: nil)
+        writer.write(outgoing)
         outgoing.clear()
     }
 }

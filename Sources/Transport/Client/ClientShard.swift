@@ -44,6 +44,20 @@ final class ClientShard {
         writeScratch.deallocate()
     }
 
+    /// The connections that send in the loop's next turn.
+    private var draining: [ClientConnection] = []
+
+    /// Lets a connection send in the loop's next turn. One task of the loop serves all such connections.
+    func drainSoon(_ connection: ClientConnection) {
+        draining.append(connection)
+        guard draining.count == 1 else { return }
+        eventLoop.assumeIsolated().execute { [self] in
+            let connections = draining
+            draining = []
+            for connection in connections { connection.drainAsScheduled() }
+        }
+    }
+
     /// How many certificate chains may still be verified again in this sweep. After a reload every chain is, which must not
     /// occupy the loop for long.
     var trustChecksLeft = 0

@@ -3,68 +3,66 @@ import SansIO
 
 /// HTTP/1.1 on one connection of a client, with one request at a time.
 final class HTTP1Client {
-    /// It owns this object.
-    private unowned let connection: ClientConnection
     /// The request that waits for its answer, and what has come of the answer.
     private var exchange: (stream: ClientStream, reader: AnswerReader)?
 
     /// True while an answer is incomplete.
     var isInsideAnswer: Bool { exchange?.reader.hasBegun ?? false }
 
-    init(connection: ClientConnection) {
-        self.connection = connection
-    }
-
     /// Sends a request; no other may be open.
-    func send(_ stream: ClientStream) {
+    func send(_ stream: ClientStream, on connection: ClientConnection) {
         let shard = connection.shard
-        let settings = shard.http2
+        let request = stream.request
         let limits = AnswerReader.Limits(
-            headerBytes: settings.maximumHeaderListBytes,
-            fields: settings.maximumHeaderCount,
+            headerBytes: shard.http2.maximumHeaderListBytes,
+            fields: shard.http2.maximumHeaderCount,
             bodyBytes: connection.bodyLimit(of: stream)
         )
-        let isHead = stream.request.method == "HEAD"
+        let isHead = request.method == "HEAD"
         exchange = (stream, AnswerReader(isHead: isHead, needsFields: !stream.ignoresFields, limits: limits))
-        shard.header.write(stream.request)
-        connection.send(shard.header.bytes, stream.request.body)
+        shard.header.write(request)
+        connection.send(shard.header.bytes, request.body)
         stream.forgetBody()
     }
 
     /// Takes bytes from the server.
-    func receive(_ bytes: UnsafeRawBufferPointer) {
+    func receive(_ bytes: UnsafeRawBufferPointer, on connection: ClientConnection) {
         guard let stream = exchange?.stream, !connection.holdsRequest else {
-            return giveUp("answered without a request")
+            return giveUp(connection, "answered without a request")
         }
         do {
             let used = try exchange?.reader.take(bytes)
             // What follows an answer belongs to no request, and must not be taken for the next answer.
-            endIfComplete(isLast: used != bytes.count)
+            endIfComplete(on: connection, isLast: used != bytes.count)
         } catch {
             switch error {
             case .invalid(let text):
-                giveUp("broke HTTP/1.1: \(text)")
+                giveUp(connection, "broke HTTP/1.1: \(text)")
             case .tooLong:
                 // The server works; only this answer is not taken.
                 connection.noteAnswer()
                 let limit = connection.bodyLimit(of: stream)
-                giveUp("sent an answer of more than \(limit) bytes", status: exchange?.reader.response.status)
+                giveUp(
+                    connection,
+                    "sent an answer of more than \(limit) bytes",
+                    status: exchange?.reader.response.status
+                )
             }
         }
     }
 
     /// The server has closed its side, which can be the end of an answer.
-    func receiveEnd() {
-        if exchange?.reader.takeEnd() == true { endIfComplete(isLast: true) }
+    func receiveEnd(on connection: ClientConnection) {
+        if exchange?.reader.takeEnd() == true { endIfComplete(on: connection, isLast: true) }
     }
 
-    private func endIfComplete(isLast: Bool) {
+    private func endIfComplete(on connection: ClientConnection, isLast: Bool) {
         guard exchange?.reader.isComplete == true, let (stream, reader) = exchange.take() else { return }
         connection.answered(stream, reader.response, isLast: isLast || reader.closesAfter)
     }
 
     /// Closes the connection, because nothing valid can follow.
-    private func giveUp(_ what: String, status: Int? = nil) {
+    private func giveUp(_ connection: ClientConnection, _ what: String, status: Int? = nil) {
         exchange = nil
         var failure = connection.lost("\(connection.target.endpoint) \(what)", .broken)
         failure.status = status

@@ -2,11 +2,22 @@ import NIOCore
 
 /// The requests that wait for a connection of a ``ConnectionPool``: a line for each caller. Callers take turns.
 struct WaitingStreams {
-    /// Requests without a caller are in line 0.
-    private var lines: [UInt64: CircularBuffer<ClientStream>] = [:]
-    /// The callers with requests, in the order of their turns.
-    private var turns = CircularBuffer<UInt64>()
-    /// Callers with requests that wait until one of their own has ended. They have no turns.
+    /// The requests of one caller; never empty.
+    private final class Line {
+        /// Zero for requests without a caller.
+        let caller: UInt64
+        var streams: CircularBuffer<ClientStream>
+
+        init(_ caller: UInt64, _ stream: ClientStream) {
+            self.caller = caller
+            streams = [stream]
+        }
+    }
+
+    private var lines: [UInt64: Line] = [:]
+    /// The lines in the order of their turns.
+    private var turns = CircularBuffer<Line>()
+    /// Callers with requests that wait until one of their own has ended. Their lines have no turns.
     private var blocked: Set<UInt64> = []
     /// How many requests wait.
     private(set) var count = 0
@@ -14,54 +25,57 @@ struct WaitingStreams {
     var isEmpty: Bool { count == 0 }
 
     /// The caller whose turn it is.
-    var nextCaller: UInt64? { turns.first }
+    var nextCaller: UInt64? { turns.first?.caller }
 
     /// Whether other callers have turns, too.
     var hasSeveralTurns: Bool { turns.count > 1 }
 
     /// Adds a request. Urgent ones of a new caller are next.
     mutating func append(_ stream: ClientStream, isUrgent: Bool) {
-        let caller = stream.caller ?? 0
         count += 1
-        if lines[caller]?.append(stream) != nil { return }
-        lines[caller] = [stream]
-        enter(caller, isUrgent: isUrgent)
+        if let line = lines[stream.caller ?? 0] { return line.streams.append(stream) }
+        beginLine(with: stream, isUrgent: isUrgent)
     }
 
     /// Removes the first request of the caller whose turn it is.
     mutating func popFirst() -> ClientStream? {
-        guard let caller = turns.popFirst(), let stream = lines[caller]?.popFirst() else { return nil }
+        guard let line = turns.popFirst(), let stream = line.streams.popFirst() else { return nil }
         count -= 1
-        if lines[caller]?.isEmpty == true { lines[caller] = nil } else { turns.append(caller) }
+        if line.streams.isEmpty { lines[line.caller] = nil } else { turns.append(line) }
         return stream
     }
 
     /// Makes a request the first of its caller again.
     mutating func putBack(_ stream: ClientStream) {
-        let caller = stream.caller ?? 0
         count += 1
-        if lines[caller]?.prepend(stream) != nil { return }
-        lines[caller] = [stream]
-        enter(caller, isUrgent: true)
+        if let line = lines[stream.caller ?? 0] { return line.streams.prepend(stream) }
+        beginLine(with: stream, isUrgent: true)
     }
 
     /// Takes the turns of the caller whose turn it is, until ``unblock(_:isUrgent:)``.
     mutating func block() {
-        if let caller = turns.popFirst() { blocked.insert(caller) }
+        if let line = turns.popFirst() { blocked.insert(line.caller) }
     }
 
     mutating func unblock(_ caller: UInt64, isUrgent: Bool) {
-        if !blocked.isEmpty, blocked.remove(caller) != nil { enter(caller, isUrgent: isUrgent) }
+        guard !blocked.isEmpty, blocked.remove(caller) != nil, let line = lines[caller] else { return }
+        enter(line, isUrgent: isUrgent)
     }
 
     mutating func unblockAll() {
         guard !blocked.isEmpty else { return }
-        turns.append(contentsOf: blocked.sorted())
+        turns.append(contentsOf: blocked.sorted().compactMap { lines[$0] })
         blocked = []
     }
 
-    private mutating func enter(_ caller: UInt64, isUrgent: Bool) {
-        if isUrgent { turns.prepend(caller) } else { turns.append(caller) }
+    private mutating func beginLine(with stream: ClientStream, isUrgent: Bool) {
+        let line = Line(stream.caller ?? 0, stream)
+        lines[line.caller] = line
+        enter(line, isUrgent: isUrgent)
+    }
+
+    private mutating func enter(_ line: Line, isUrgent: Bool) {
+        if isUrgent { turns.prepend(line) } else { turns.append(line) }
     }
 
     /// Removes one request.
@@ -69,7 +83,7 @@ struct WaitingStreams {
 
     /// Removes and returns the requests whose time is up.
     mutating func removeExpired(_ now: UInt64) -> [ClientStream] {
-        guard lines.values.contains(where: { $0.contains { $0.deadline <= now } }) else { return [] }
+        guard lines.values.contains(where: { $0.streams.contains { $0.deadline <= now } }) else { return [] }
         return removeAll { $0.deadline <= now }
     }
 
@@ -77,13 +91,13 @@ struct WaitingStreams {
     mutating func removeAll(where matches: (ClientStream) -> Bool = { _ in true }) -> [ClientStream] {
         var removed: [ClientStream] = []
         for caller in lines.keys.sorted() {
-            guard let line = lines[caller], line.contains(where: matches) else { continue }
-            removed += line.filter(matches)
-            let rest = CircularBuffer(line.filter { !matches($0) })
-            lines[caller] = rest.isEmpty ? nil : rest
+            guard let line = lines[caller], line.streams.contains(where: matches) else { continue }
+            removed += line.streams.filter(matches)
+            line.streams = CircularBuffer(line.streams.filter { !matches($0) })
+            if line.streams.isEmpty { lines[caller] = nil }
         }
         count -= removed.count
-        turns = CircularBuffer(turns.filter { lines[$0] != nil })
+        turns = CircularBuffer(turns.filter { !$0.streams.isEmpty })
         blocked = blocked.filter { lines[$0] != nil }
         return removed
     }

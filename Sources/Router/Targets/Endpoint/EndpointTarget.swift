@@ -119,7 +119,7 @@ final class EndpointTarget: HTTPTarget {
     }
 
     private func send(
-        _ call: TargetCall,
+        _ call: consuming TargetCall,
         _ way: Way,
         at time: Timestamp? = nil,
         completion: @escaping (DeliveryOutcome) -> Void

@@ -53,15 +53,17 @@ final class TargetCalls {
     }
 
     /// Sends one call. The completion runs once, perhaps at once. Whoever has just read the clock gives the time.
-    func send(_ call: TargetCall, at time: Timestamp? = nil, completion: @escaping (DeliveryOutcome) -> Void) {
+    func send(_ call: consuming TargetCall, at time: Timestamp? = nil, completion: @escaping (DeliveryOutcome) -> Void)
+    {
         let began = time ?? context.clock.now
         guard began >= pauseEnd else { return completion(.failed(.paused(for: pauseEnd - began))) }
         guard let clients = context.clients else { return completion(.failed(.noClient)) }
         underWay += call.deliveries
-        var request = call.request
-        request.caller = caller
+        call.request.caller = caller
+        // The completion takes the call over, which needs no copy.
+        let call = consume call
         clients.client(for: call).send(
-            request,
+            call.request,
             timeout: call.timeout,
             maximumResponseBytes: call.maximumResponseBytes
         ) { [self] result in
