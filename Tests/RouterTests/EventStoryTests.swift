@@ -54,6 +54,38 @@ import Testing
         #expect(story.cause.kind == .inQueue)
     }
 
+    /// Adjacent events with the same bus and rules are counted and noted together.
+    @Test func eachEventOfACallHasItsOwnStoryAndCounts() throws {
+        scene.createBus(scene.bus("other"))
+        let queues = ["a", "b", "c"].map { scene.createQueue($0) }
+        scene.putRule("a", pattern: #"{"source":["a"]}"#, on: scene.bus(), targets: [(queues[0], [:])])
+        scene.putRule("b", pattern: #"{"source":["b"]}"#, on: scene.bus(), targets: [(queues[1], [:])])
+        scene.putRule("c", pattern: #"{"source":["a"]}"#, on: scene.bus("other"), targets: [(queues[2], [:])])
+        let events: [(source: String, bus: String?, queue: Int?)] = [
+            ("a", nil, 0), ("a", nil, 0), ("x", nil, nil), ("x", nil, nil), ("b", nil, 1), ("a", nil, 0),
+            ("a", "other", 2), ("a", "other", 2), ("b", "other", nil), ("b", nil, 1),
+        ]
+        let entries = events.map {
+            PutEventsEntry(source: $0.source, detailType: "T", detail: Array("{}".utf8), bus: $0.bus)
+        }
+        let root = "arn:aws:iam::\(RouterScene.a):root"
+        let putter = EventPutter(account: RouterScene.a, arn: root, region: "us-east-1", now: scene.shard.now)
+        var results: [PutEventsResult] = []
+        scene.router.putEvents(entries, by: putter) { results = (try? $0.get()) ?? [] }
+        scene.shard.run()
+        try #require(results.count == events.count)
+        for (event, result) in zip(events, results) {
+            guard case .accepted(let id) = result else { throw Refused() }
+            let story = try story(id)
+            #expect(story.arrivals.map(\.bus) == [scene.bus(event.bus ?? "default").arn])
+            #expect(targets(story).map(\.arn) == (event.queue.map { [queues[$0]] } ?? []))
+            #expect(targets(story).allSatisfy { $0.outcome == .delivered })
+        }
+        let (first, other) = (scene.book(scene.bus()), scene.book(scene.bus("other")))
+        #expect([first.accepted, first.matched, first.unmatched, first.created] == [7, 5, 2, 5])
+        #expect([other.accepted, other.matched, other.unmatched, other.created] == [3, 2, 1, 2])
+    }
+
     @Test func anEventIsFollowedToTheNextBus() throws {
         scene.createBus(scene.bus("in", of: RouterScene.b))
         scene.allow("111122223333", on: scene.bus("in", of: RouterScene.b))

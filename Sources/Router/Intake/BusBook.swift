@@ -35,15 +35,12 @@ public struct BusBook: Sendable, Equatable {
     /// Creates counters of zero.
     public init() {}
 
-    mutating func enter(_ outcome: BusMatcher.Outcome) {
-        accepted += 1
-        if outcome.matchedRules > 0 { matched += 1 } else { unmatched += 1 }
-        triggeredRules += UInt64(outcome.matchedRules)
-        created += UInt64(outcome.targets.count)
-    }
-
-    mutating func enter(_ outcomes: some Sequence<BusMatcher.Outcome>) {
-        for outcome in outcomes { enter(outcome) }
+    /// Counts so many events with one outcome.
+    mutating func enter(_ outcome: BusMatcher.Outcome, times: UInt64) {
+        accepted += times
+        if outcome.matchedRules > 0 { matched += times } else { unmatched += times }
+        triggeredRules += UInt64(outcome.matchedRules) * times
+        created += UInt64(outcome.targets.count) * times
     }
 
     /// Deliveries that still wait.

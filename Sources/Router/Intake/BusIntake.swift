@@ -17,9 +17,12 @@ enum IntakeVerdict {
 /// The events of one call, batch or frame that one write makes durable.
 struct IntakeBatch {
     // These are no tuples, because the runtime needs much longer to release an array of tuples.
-    fileprivate struct Entry {
+
+    /// Adjacent events with one path that match the same rules, as the events of a call mostly do.
+    fileprivate struct Run {
         var path: IntakePath
         var outcome: BusMatcher.Outcome
+        var count = 1
     }
 
     fileprivate struct Remembered {
@@ -39,7 +42,7 @@ struct IntakeBatch {
     /// Whether the events are accepted together or not at all, like those of a PutEvents call.
     let isWhole: Bool
     fileprivate(set) var records: [IntakeRecord] = []
-    fileprivate var entered: [Entry] = []
+    fileprivate var entered: [Run] = []
     fileprivate var remembered: [Remembered] = []
     /// The spans of traced events, which end with the write.
     var spans: [Span] = []
@@ -64,6 +67,15 @@ struct IntakeBatch {
     mutating func repeatDelivery(of event: [UInt8], to target: UInt64, for letter: MessageKey) {
         records.append(IntakeRecord(acceptedAt: now, event: event, targets: [target]))
         repeated.append(letter)
+    }
+
+    fileprivate mutating func enter(_ outcome: BusMatcher.Outcome, by path: IntakePath) {
+        let last = entered.count - 1
+        if last >= 0, entered[last].path === path, entered[last].outcome == outcome {
+            entered[last].count += 1
+        } else {
+            entered.append(Run(path: path, outcome: outcome))
+        }
     }
 
     fileprivate mutating func note(_ excess: QuotaExcess) { overQuota = ((overQuota?.count ?? 0) + 1, excess) }
@@ -140,8 +152,8 @@ final class BusIntake {
                 enter(event, by: path, outcome, into: &batch)
                 if let watched { batch.watched.append(watched) }
             } else {
-                context.books[path.destination, default: BusBook()].enter(outcome)
-                context.metrics.enter(CollectionOfOne(outcome), on: path.destination)
+                context.books[path.destination, default: BusBook()].enter(outcome, times: 1)
+                context.metrics.enter(outcome, times: 1, on: path.destination)
                 context.history?.note(event, by: path, at: batch.now)
                 if let renamed { note(renamed, at: batch.now) }
                 if let watched { context.tails.show(watched) }
@@ -201,7 +213,7 @@ final class BusIntake {
         _ outcome: BusMatcher.Outcome,
         into batch: inout IntakeBatch
     ) {
-        batch.entered.append(IntakeBatch.Entry(path: path, outcome: outcome))
+        batch.enter(outcome, by: path)
         if let history = context.history { batch.noted.append(event, history.latest) }
     }
 
@@ -272,13 +284,12 @@ final class BusIntake {
     /// Counts durable events and remembers their deliveries. Adjacent events usually have one path and are counted together.
     private func enter(_ batch: IntakeBatch, _ sequences: [UInt64] = []) {
         if let history = context.history { note(batch, sequences, in: history) }
-        var first = 0
-        while first < batch.entered.count {
-            let path = batch.entered[first].path
-            let run = batch.entered[first...].prefix { $0.path === path }
-            context.books[path.destination, default: BusBook()].enter(run.lazy.map(\.outcome))
-            context.metrics.enter(run.lazy.map(\.outcome), on: path.destination)
-            first = run.endIndex
+        var rest = batch.entered[...]
+        while let path = rest.first?.path {
+            let runs = rest.prefix { $0.path === path }
+            Self.count(runs, in: &context.books[path.destination, default: BusBook()])
+            for run in runs { context.metrics.enter(run.outcome, times: run.count, on: path.destination) }
+            rest = rest[runs.endIndex...]
         }
         for event in batch.watched { context.tails.show(event) }
         guard !batch.remembered.isEmpty else { return }
@@ -290,6 +301,10 @@ final class BusIntake {
         }
     }
 
+    private static func count(_ runs: ArraySlice<IntakeBatch.Run>, in book: inout BusBook) {
+        for run in runs { book.enter(run.outcome, times: UInt64(run.count)) }
+    }
+
     private func note(_ batch: IntakeBatch, _ sequences: [UInt64], in history: EventHistory) {
         for (index, letter) in batch.repeated.enumerated() {
             let record = batch.records[index]
@@ -299,23 +314,26 @@ final class BusIntake {
                 }
             }
         }
-        var index = 0
-        var next = 0
-        var last: IntakeBatch.Entry?
-        batch.noted.visit { event in
-            let one = batch.entered[index]
-            let hasTargets = !one.outcome.targets.isEmpty
-            history.note(
-                event,
-                by: one.path,
-                at: batch.now,
-                sequence: hasTargets ? sequences[next] : 0,
-                targets: one.outcome.targets,
-                isLikeLast: last.map { $0.path === one.path && $0.outcome.targets == one.outcome.targets } ?? false
-            )
-            if hasTargets { next += 1 }
-            index += 1
-            last = one
+        var runs = batch.entered.makeIterator()
+        if var run = runs.next() {
+            var (next, left, isLikeLast) = (0, run.count, false)
+            batch.noted.visit { event in
+                if left == 0, let following = runs.next() {
+                    isLikeLast = following.path === run.path && following.outcome.targets == run.outcome.targets
+                    (run, left) = (following, following.count)
+                }
+                let hasTargets = !run.outcome.targets.isEmpty
+                history.note(
+                    event,
+                    by: run.path,
+                    at: batch.now,
+                    sequence: hasTargets ? sequences[next] : 0,
+                    targets: run.outcome.targets,
+                    isLikeLast: isLikeLast
+                )
+                if hasTargets { next += 1 }
+                (left, isLikeLast) = (left - 1, true)
+            }
         }
         for one in batch.renamed { note(one, at: batch.now) }
     }

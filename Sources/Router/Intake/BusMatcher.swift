@@ -7,22 +7,33 @@ import EventPattern
 ///
 /// A changed copy shares all other rules with the original, so its cost does not depend on the number of rules.
 public struct BusMatcher: Sendable {
-    struct CompiledRule: Sendable {
+    /// A class, so that a match does not copy the rule.
+    private final class CompiledRule: Sendable {
         let name: String
         let pattern: String
-        var isEnabled: Bool
-        var targets: [UInt64]
+        let isEnabled: Bool
+        let targets: [UInt64]
         /// The mark of the rule, as a list that outcomes can share.
         let marks: [RuleMark]
+
+        init(_ rule: Rule, pattern: String, marks: [RuleMark]) {
+            name = rule.name
+            self.pattern = pattern
+            isEnabled = rule.state != .disabled
+            targets = rule.targets.map(\.key)
+            self.marks = marks
+        }
     }
 
     /// Identifies a rule for those who count its matches, faster than its name does.
-    final class RuleMark: Sendable {
+    final class RuleMark: Sendable, Equatable {
         let rule: String
 
         init(_ rule: String) {
             self.rule = rule
         }
+
+        static func == (left: RuleMark, right: RuleMark) -> Bool { left === right }
     }
 
     /// By the rules' numbers in `matcher`; nil where a rule was removed.
@@ -42,25 +53,16 @@ public struct BusMatcher: Sendable {
 
     /// Adds a rule or replaces the one of the same name. A rule without a pattern matches no events.
     mutating func put(_ rule: Rule) {
-        let targets = rule.targets.map(\.key)
-        let isEnabled = rule.state != .disabled
         // Most changes concern only the targets.
-        if let text = rule.pattern, let number = numbers[rule.name].map(Int.init),
-            rules[number]?.pattern.utf8.elementsEqual(text.utf8) == true
+        if let text = rule.pattern, let number = numbers[rule.name].map(Int.init), let former = rules[number],
+            former.pattern.utf8.elementsEqual(text.utf8)
         {
-            rules[number]?.targets = targets
-            rules[number]?.isEnabled = isEnabled
+            rules[number] = CompiledRule(rule, pattern: former.pattern, marks: former.marks)
             return
         }
         remove(rule.name)
         guard let text = rule.pattern, let pattern = try? Pattern.parse(text) else { return }
-        let compiled = CompiledRule(
-            name: rule.name,
-            pattern: text,
-            isEnabled: isEnabled,
-            targets: targets,
-            marks: [RuleMark(rule.name)]
-        )
+        let compiled = CompiledRule(rule, pattern: text, marks: [RuleMark(rule.name)])
         let number = free.popLast() ?? UInt32(rules.count)
         if Int(number) == rules.count { rules.append(compiled) } else { rules[Int(number)] = compiled }
         numbers[rule.name] = number
@@ -74,7 +76,7 @@ public struct BusMatcher: Sendable {
         free.append(number)
     }
 
-    struct Outcome {
+    struct Outcome: Equatable {
         var matchedRules = 0
         /// The keys of the matching rules' targets. Each occurs once, because a target revision belongs to one rule.
         var targets: [UInt64] = []

@@ -22,34 +22,18 @@ final class EventMetrics {
         return tallies.take()
     }
 
-    /// Counts events that entered a bus.
-    func enter(_ outcomes: some Sequence<BusMatcher.Outcome>, on bus: BusAddress) {
-        var (matched, created) = (0, 0)
-        // The events of a call often match the same rules, which are then counted once for all of them.
-        var (marks, times) = ([BusMatcher.RuleMark](), 0)
-        for outcome in outcomes where outcome.matchedRules > 0 {
-            matched += 1
-            created += outcome.targets.count
-            if !outcome.marks.elementsEqual(marks, by: { $0 === $1 }) {
-                note(matchesOf: marks, times: times, on: bus)
-                (marks, times) = (outcome.marks, 0)
-            }
-            times += 1
-            if let target = outcome.scheduled, let revision = context.catalog.state.revision(target) {
-                note(matchesIn: tally(of: target, revision), times: 1)
-            }
-        }
-        guard matched > 0 else { return }
-        note(matchesOf: marks, times: times, on: bus)
-        let tally = tally(of: bus)
-        tally.count(.matchedEvents, times: matched)
-        tally.count(.invocationsCreated, times: created)
-    }
-
-    private func note(matchesOf marks: [BusMatcher.RuleMark], times: Int, on bus: BusAddress) {
-        for mark in marks {
+    /// Counts so many events that entered a bus with one outcome.
+    func enter(_ outcome: BusMatcher.Outcome, times: Int, on bus: BusAddress) {
+        guard outcome.matchedRules > 0 else { return }
+        for mark in outcome.marks {
             note(matchesIn: tallies.tally(of: mark) { Self.subject(of: mark.rule, on: bus) }, times: times)
         }
+        if let target = outcome.scheduled, let revision = context.catalog.state.revision(target) {
+            note(matchesIn: tally(of: target, revision), times: times)
+        }
+        let tally = tally(of: bus)
+        tally.count(.matchedEvents, times: times)
+        tally.count(.invocationsCreated, times: outcome.targets.count * times)
     }
 
     private func note(matchesIn tally: Tally, times: Int) {
