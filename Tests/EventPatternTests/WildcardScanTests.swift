@@ -45,6 +45,15 @@ import Testing
         #expect(together == alone && !alone.isEmpty && alone.count < wildcards.count)
     }
 
+    /// More different runs occur than the scan remembers, and some only in the last three bytes.
+    @Test func eachRunIsFoundAmongManyThatRepeat() throws {
+        let text = (0..<2_000).map { "k\($0 * 7 % 300) " }.joined() + "xyz"
+        let wildcards = (0..<400).map { "*k\($0) *" } + ["*xyz*", "*yz*", "*z*", "*zy*"]
+        let (together, alone) = try verdicts(wildcards, text)
+        #expect(together == alone)
+        #expect(alone == Array(0..<300) + [400, 401, 402])
+    }
+
     /// How often 300 wildcards with these pieces were compared with a string, in which none of them is.
     private func comparisons(_ text: String, _ wildcard: (Int) -> String) throws -> Int {
         let text = Array(text.utf8)

@@ -110,6 +110,9 @@ enum TextProgram {
 
 /// Searches for the runs of bytes that wildcards have in their middle.
 enum GramScan {
+    /// How many runs are remembered after their lookup. A long text has the same ones again and again.
+    private static var remembered: Int { 64 }
+
     static func run(
         _ bytes: BytePointer,
         _ count: Int,
@@ -119,22 +122,48 @@ enum GramScan {
     ) {
         let lengths = GramFilter.at(grams).pointee.lengths
         let words = GramFilter.words(grams)
-        for length in 1...4 where lengths & 1 << UInt64(length) != 0 && length <= count {
-            let mask = UInt32.max &>> UInt32(32 - 8 * length)
-            for position in 0...(count - length) {
-                var gram: UInt32
-                if position &+ 4 <= count {
-                    gram =
-                        UInt32(littleEndian: UnsafeRawPointer(bytes + position).loadUnaligned(as: UInt32.self)) & mask
-                } else {
-                    gram = 0
-                    for index in 0..<length { gram |= UInt32(bytes[position + index]) << UInt32(8 * index) }
+        withUnsafeTemporaryAllocation(of: UInt32.self, capacity: remembered) { seen in
+            for length in 1...4 where lengths & 1 << UInt64(length) != 0 && length <= count {
+                seen.initialize(repeating: 0)
+                var position = 0
+                while let (found, gram) = next(bytes, count, from: position, length, words) {
+                    position = found + 1
+                    let slot = GramFilter.place(gram, length) & (remembered - 1)
+                    // Zero also marks a free slot.
+                    guard seen[slot] != gram || gram == 0 else { continue }
+                    seen[slot] = gram
+                    hit(bytes, found, length, count, path, &scratch)
                 }
-                let place = GramFilter.place(gram, length)
-                guard words[place >> 6] & 1 &<< UInt64(place & 63) != 0 else { continue }
-                hit(bytes, position, length, count, path, &scratch)
             }
         }
+    }
+
+    /// The next run of a length that passes the filter, as a little-endian word.
+    @inline(__always) private static func next(
+        _ bytes: BytePointer,
+        _ count: Int,
+        from start: Int,
+        _ length: Int,
+        _ words: UnsafeMutablePointer<UInt64>
+    ) -> (position: Int, gram: UInt32)? {
+        let passes = { (gram: UInt32) in
+            let place = GramFilter.place(gram, length)
+            return words[place &>> 6] & 1 &<< UInt64(truncatingIfNeeded: place) != 0
+        }
+        let mask = UInt32.max &>> UInt32(32 - 8 * length)
+        var position = start
+        while position <= count &- 4 {
+            let gram = UInt32(littleEndian: UnsafeRawPointer(bytes + position).loadUnaligned(as: UInt32.self)) & mask
+            if passes(gram) { return (position, gram) }
+            position &+= 1
+        }
+        while position <= count - length {
+            var gram: UInt32 = 0
+            for index in 0..<length { gram |= UInt32(bytes[position + index]) << UInt32(8 * index) }
+            if passes(gram) { return (position, gram) }
+            position += 1
+        }
+        return nil
     }
 
     private static func hit(

@@ -23,6 +23,8 @@ struct WildcardCrowd {
     /// Whether ``Piece/shorter`` is right.
     private var isLinked = true
 
+    var isEmpty: Bool { pieces.isEmpty }
+
     /// Lets a wildcard await a piece.
     mutating func add(_ waiter: Waiter, _ text: BytePointer, _ size: Int) {
         let (index, common, _) = last(notBehind: text, size)

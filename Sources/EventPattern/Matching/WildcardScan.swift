@@ -88,7 +88,7 @@ struct WildcardScan {
                 left &= left - 1
                 guard length <= rest else { break }
                 let slot = slots[Self.place(of: word & (.max &>> UInt64(64 - 8 * length)), length: length)]
-                if slot != 0 { meet(Int(slot) - 1, at: position) }
+                if slot != 0, !crowds[Int(slot) - 1].isEmpty { meet(Int(slot) - 1, at: position) }
             }
             position += 1
         }
