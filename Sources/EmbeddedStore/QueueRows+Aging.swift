@@ -2,14 +2,16 @@ import SansIO
 
 /// Operations on a whole queue: they remove old messages, and count messages.
 extension RocksEngine {
-    /// The most rows that one operation removes or counts, so that the operations of others wait for a few milliseconds only.
+    /// The most rows that one operation counts, so that the operations of others wait for a few milliseconds only.
     static let rowsPerPiece = 2_000
+    /// The most messages or deduplications that one operation removes, which takes longer than counting.
+    static let removalsPerPiece = 500
     /// The number of removed messages after which the first positions of a queue move.
     private static let removedPerPass: UInt64 = 4_096
     /// The most deliveries that one operation removes from a retry queue. They are cheaper, because neighbours go together.
     static let deliveriesPerPiece = 8_192
 
-    /// Removes old messages and old deduplications, at most ``rowsPerPiece`` of each.
+    /// Removes old messages and old deduplications, at most ``removalsPerPiece`` of each.
     ///
     /// - Returns: the number of messages, and whether there may be more to remove.
     func expireMessages(
@@ -21,10 +23,10 @@ extension RocksEngine {
         let remembersMore = try expireDeduplications(of: queue, now: now)
         guard queues[queue].count > 0 else { return (0, remembersMore) }
         var removed = try expireLine(queue, sentBefore)
-        if removed < Self.rowsPerPiece { removed += try expireOthers(queue, sentBefore, besides: removed) }
+        if removed < Self.removalsPerPiece { removed += try expireOthers(queue, sentBefore, besides: removed) }
         try flush()
         queues.tellSize(of: queue)
-        return (removed, remembersMore || removed >= Self.rowsPerPiece)
+        return (removed, remembersMore || removed >= Self.removalsPerPiece)
     }
 
     /// Removes old messages from the line, which is in the order of sending.
@@ -36,7 +38,7 @@ extension RocksEngine {
             before: RowKey(queue, .max, .max, .max)
         )
         var removed: UInt64 = 0
-        while rows.isValid, removed < Self.rowsPerPiece, RowKey.word(3, of: rows.key) < sentBefore.ordered {
+        while rows.isValid, removed < Self.removalsPerPiece, RowKey.word(3, of: rows.key) < sentBefore.ordered {
             let key = RowKey.message(of: rows.key)
             let message = QueuedKey(queue: queue, key: key)
             let sentAt = Timestamp(ordered: RowKey.word(3, of: rows.key))
@@ -89,7 +91,8 @@ extension RocksEngine {
             before: RowKey(queue, .max, .max, .max)
         )
         var removed: UInt64 = 0
-        while rows.isValid, removed + others < Self.rowsPerPiece, RowKey.word(1, of: rows.key) < sentBefore.ordered {
+        while rows.isValid, removed + others < Self.removalsPerPiece, RowKey.word(1, of: rows.key) < sentBefore.ordered
+        {
             let key = MessageKey(major: RowKey.word(2, of: rows.key), minor: RowKey.word(3, of: rows.key))
             let message = QueuedKey(queue: queue, key: key)
             if let row = try messageRow(message) {

@@ -25,7 +25,7 @@ extension RocksEngine {
             let key = RowKey.message(of: rows.key)
             size += UInt64(rows.value.count)
             if !found.isEmpty, size > bytes { break }
-            guard let row = try messageRow(QueuedKey(queue: queue, key: key)) else {
+            guard let row = try messageRow(QueuedKey(queue: queue, key: key), inLine: isNextInLine ? line : nil) else {
                 throw StoreError(.corrupt, "message \(key.major) of queue \(queue) has no row")
             }
             found.append(

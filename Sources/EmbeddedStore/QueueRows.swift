@@ -5,18 +5,16 @@ extension RocksEngine {
     private static let received: [UInt8] = [1]
     private static let fresh: [UInt8] = [0]
 
-    func messageRow(_ message: QueuedKey) throws(StoreError) -> MessageRow? {
+    /// The state of a message. Whoever walks the line gives its rows, which stand at the message; a search costs much more.
+    func messageRow(_ message: QueuedKey, inLine line: RocksRows? = nil) throws(StoreError) -> MessageRow? {
         if let known = overlay.messages[message] { return known }
         let state = queues[message.queue]
         guard state.count > 0 else { return nil }
         if let row = state.line.row(unwritten: message.key) { return row }
         if let row = try database.read(.message, message.row, { MessageRow($0) }) { return row }
         guard message.key >= state.line.unread else { return nil }
-        let rows = try database.rows(
-            .line,
-            from: message.row,
-            before: RowKey(message.queue, message.key.major, message.key.minor, .max)
-        )
+        let end = RowKey(message.queue, message.key.major, message.key.minor, .max)
+        let rows = if let line { line } else { try database.rows(.line, from: message.row, before: end) }
         try rows.check()
         guard rows.isValid else { return nil }
         let sentAt = Timestamp(ordered: RowKey.word(3, of: rows.key))

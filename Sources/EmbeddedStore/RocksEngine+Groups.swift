@@ -149,14 +149,14 @@ extension RocksEngine {
         _ = try removeDeduplications(of: queue, before: time, limit: Self.deduplicationsPerMessage * messages.count)
     }
 
-    /// Removes the deduplications that count no more, at most ``rowsPerPiece``. Every change of the queue must be written.
+    /// Removes the deduplications that count no more, at most ``removalsPerPiece``. Every change of the queue must be written.
     ///
     /// - Returns: whether there may be more.
     func expireDeduplications(of queue: UInt64, now: Timestamp) throws(StoreError) -> Bool {
         let time = now + (.zero - Deduplication.period)
         guard groups.isUsed(queue), groups[queue].firstDeduplication < time.ordered else { return false }
-        let count = try removeDeduplications(of: queue, before: time, limit: Self.rowsPerPiece)
-        guard count < Self.rowsPerPiece else { return true }
+        let count = try removeDeduplications(of: queue, before: time, limit: Self.removalsPerPiece)
+        guard count < Self.removalsPerPiece else { return true }
         let owner = GroupKeys.turns(queue)
         let rows = try database.rows(.age, from: RowKey(owner, time.ordered), before: RowKey(owner, .max))
         try rows.check()
