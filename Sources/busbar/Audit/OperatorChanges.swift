@@ -46,10 +46,11 @@ struct OperatorChanges {
             record.parameters = JSONObject(body.members.filter { shown.contains($0.key) })
         }
         return RecordingReply(reply) { [trail] response, send in
-            let answer = (try? JSONValue(parsing: response.body))?.object
+            // Read only if needed: the answer to a reload can have megabytes, and everybody waits meanwhile.
+            let answer = { (try? JSONValue(parsing: response.body))?.object }
             if response.status >= 400 {
-                record.error = (String(response.status), answer?["error"]?.string ?? "")
-            } else if path == Self.letters, answer?["done"]?.integer == 0 {
+                record.error = (String(response.status), answer()?["error"]?.string ?? "")
+            } else if path == Self.letters, answer()?["done"]?.integer == 0 {
                 // The command waits until there is room, and asks again and again.
                 return send()
             }
