@@ -160,7 +160,9 @@ import Testing
         try Data("\u{FEFF}\(text)\r\n".utf8).write(to: URL(fileURLWithPath: "\(folder)/deny.json"))
         let users = "    users: [{name: alice, policies: [{file: deny.json}]}]\n"
         let file = "\(folder)/node.yaml"
-        let reading = try ConfigurationFile.read(Self.node + users, file: file, environment: [:])
+        // After deploy/run, the working directory has a folder `data`, of which another warning would tell.
+        let node = Self.node.replacing("data: data", with: "data: \(folder)/data")
+        let reading = try ConfigurationFile.read(node + users, file: file, environment: [:])
         #expect(reading.problems == [])
         let warnings = reading.configuration.warnings
         #expect(warnings.count == 1 && warnings[0].hasPrefix("line 11: accounts[0].users[0].policies[0].file "))
