@@ -294,6 +294,11 @@ products() {
     (cd "$root" && swift build -c "$configuration" "$@" --show-bin-path)
 }
 
+# Builds the program for release. With Swift's libraries inside, it needs less processor time (decision 26).
+build_program() {
+    build release --static-swift-stdlib --product busbar
+}
+
 make_certificates() {
     say "Development certificates in certs/dev"
     "$root/certs/make-dev-certs"

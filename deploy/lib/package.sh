@@ -74,8 +74,8 @@ libraries() {
     sed -n -e 's/.* => \(\/[^ ]*\) (.*/\1/p' -e 's/^[[:space:]]*\(\/[^ ]*\) (.*/\1/p' <<<"$found"
 }
 
-# The libraries that go into the package: those that are no part of the system, which are Swift's, and RocksDB, whose name differs
-# between the releases of Debian.
+# The libraries that go into the package: RocksDB, whose name differs between the releases of Debian, and those that are no
+# part of the system: Swift's, for a program that was built without them inside.
 private_libraries() {
     local library
     for library in $(libraries "$1"); do
@@ -101,7 +101,7 @@ stage_program() {
 
 # The licences of all that the program contains. Those of the Swift packages come from the folders that it was built from.
 stage_licences() {
-    local program=$1 place=$2 file name library
+    local program=$1 place=$2 file name
     [ -d "$root/.build/checkouts" ] || (cd "$root" && swift package resolve)
     mkdir -p "$place/licences"
     install -m 644 "$root/deploy/debian/copyright" "$place/copyright"
@@ -110,9 +110,16 @@ stage_licences() {
         name=$(basename "$(dirname "$file")")
         install -m 644 "$file" "$place/licences/$name-$(basename "$file")"
     done
-    library=$(libraries "$program" | grep '/libswiftCore\.so') || library=$(dirname "$(readlink -f "$(command -v swift)")")/../lib/swift/linux/x
-    file=$(dirname "$library")/../../../share/swift/LICENSE.txt
-    install -m 644 "$file" "$place/licences/swift-LICENSE.txt"
+    install -m 644 "$(swift_of "$program")/share/swift/LICENSE.txt" "$place/licences/swift-LICENSE.txt"
+}
+
+# swift_of PROGRAM: the folder `usr` of the Swift whose shared libraries a program uses, or else of the Swift on the path.
+swift_of() {
+    local folder
+    folder=$(libraries "$1" | sed -n 's|/lib/swift/linux/libswiftCore\.so$||p')
+    [ -n "$folder" ] || folder=$(swiftc -print-target-info | sed -n 's|.*"runtimeResourcePath": "\(.*\)/lib/swift".*|\1|p')
+    [ -n "$folder" ] || die "Swift is missing on this machine; the package needs its licence"
+    echo "$folder"
 }
 
 # debian_version FILE: the Debian package that a file belongs to, with its version.
@@ -129,10 +136,8 @@ debian_version() {
 
 # write_versions VERSION PROGRAM TREE: what the packages contain, a line for each part.
 write_versions() {
-    local swift
     echo "busbar $1"
-    swift=$(libraries "$2" | sed -n 's|/lib/swift/linux/libswiftCore\.so$|/bin/swiftc|p')
-    echo "swift $("${swift:-swiftc}" --version 2>/dev/null | sed -n 's/.*Swift version \([^ ]*\).*/\1/p' | head -n 1)"
+    echo "swift $("$(swift_of "$2")/bin/swiftc" --version 2>/dev/null | sed -n 's/.*Swift version \([^ ]*\).*/\1/p' | head -n 1)"
     debian_version "$(libraries "$2" | grep '/librocksdb\.so')"
     echo "libraft $(pkg-config --modversion raft 2>/dev/null || echo "$raft_version")"
 }
