@@ -83,6 +83,9 @@ import Testing
         ("HTTP/1.1 200 OK\r\na: 1\r\nb: 2\r\nc: 3\r\nd: 4\r\n", "the header has more than 3 fields"),
         ("HTTP/1.1 200 OK\r\nx: 1\r\ncontent-length: 1\r\n 2\r\n", "the field content-length goes on in the next line"),
         ("HTTP/1.1 200 OK\r\na b: x\r\n", "a header field has no valid name"),
+        ("HTTP/1.1 200 OK\r\ncontent-length: 1\r\nCONTENT-LENGTH: 2\r\n", "the length of the body is not clear"),
+        ("HTTP/1.1 200 OK\r\ncontent-length: 1x\r\n", "the length of the body is not clear"),
+        ("HTTP/1.1 200 OK\r\ncontent-lengtx: 9\r\ncontent-length:\t1 \r\n\r\na", "200 [a]"),
     ])
     func theFieldsOfASuccessAreLeftOutIfNobodyNeedsThem(text: String, expected: String) {
         for size in [1, 7, 1000] {

@@ -206,8 +206,8 @@ final class ClientConnection: ChannelInboundHandler, StreamCarrier {
         scheduleDrain()
     }
 
-    /// Removes a stream that has ended.
-    func forget(_ stream: ClientStream) {
+    /// Removes a stream that has ended. Whoever has just read the clock gives the time.
+    func forget(_ stream: ClientStream, at time: UInt64? = nil) {
         let index = stream.index
         guard index >= 0 else { return }
         stream.index = -1
@@ -217,7 +217,7 @@ final class ClientConnection: ChannelInboundHandler, StreamCarrier {
             streams[index].index = index
         }
         _ = streams.popLast()
-        if streams.isEmpty { lastActiveAt = shard.now }
+        if streams.isEmpty { lastActiveAt = time ?? shard.now }
     }
 
     /// Removes and returns all streams, when the connection has ended.
@@ -242,7 +242,7 @@ final class ClientConnection: ChannelInboundHandler, StreamCarrier {
 
     /// A stream with HTTP/1.1 has its answer.
     func answered(_ stream: ClientStream, _ response: HTTPResponse, isLast: Bool) {
-        forget(stream)
+        forget(stream, at: lastReceivedAt)
         noteAnswer()
         if isLast, phase == .open { phase = .leaving }
         stream.receive(response)

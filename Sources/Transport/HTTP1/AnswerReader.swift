@@ -191,6 +191,10 @@ struct AnswerReader {
         framing = nil
         // The names that decide where the answer ends have these lengths.
         guard keepsFields || colon == 10 || colon == 14 || colon == 17 else { return nil }
+        if !keepsFields, colon == 14, Self.isLength(line[..<colon]) {
+            framing = "content-length"
+            return note(length: Self.number(Self.trimmed(line[(colon + 1)...]), radix: 10))
+        }
         let name = String(unsafeUninitializedCapacity: colon) { bytes in
             for index in 0..<colon { bytes[index] = HeaderRules.lower(line[index]) }
             return colon
@@ -203,9 +207,7 @@ struct AnswerReader {
         framing = field.name
         switch field.name {
         case "content-length":
-            let number = Self.number(field.value.utf8, radix: 10)
-            guard let number, length == nil || length == number else { return "the length of the body is not clear" }
-            length = number
+            return note(length: Self.number(field.value.utf8, radix: 10))
         case "transfer-encoding":
             coding = Self.options(field.value).last
         case "connection":
@@ -218,6 +220,18 @@ struct AnswerReader {
         default: framing = nil
         }
         return nil
+    }
+
+    private mutating func note(length number: Int?) -> String? {
+        guard let number, length == nil || length == number else { return "the length of the body is not clear" }
+        length = number
+        return nil
+    }
+
+    /// Whether a name is `content-length`, which most answers have and which needs no text.
+    private static func isLength(_ name: Slice<UnsafeRawBufferPointer>) -> Bool {
+        let wanted: StaticString = "content-length"
+        return wanted.withUTF8Buffer { name.elementsEqual($0) { HeaderRules.lower($0) == $1 } }
     }
 
     /// Decides where the body ends (RFC 9112 §6.3).
@@ -248,9 +262,13 @@ struct AnswerReader {
 
     /// The text of a value, without the white space around it.
     private static func text(_ bytes: Slice<UnsafeRawBufferPointer>) -> String {
+        String(decoding: UnsafeRawBufferPointer(rebasing: trimmed(bytes)), as: UTF8.self)
+    }
+
+    private static func trimmed(_ bytes: Slice<UnsafeRawBufferPointer>) -> Slice<UnsafeRawBufferPointer> {
         var bytes = bytes.drop { $0 == 0x20 || $0 == 0x09 }
         while let last = bytes.last, last == 0x20 || last == 0x09 { bytes.removeLast() }
-        return String(decoding: UnsafeRawBufferPointer(rebasing: bytes), as: UTF8.self)
+        return bytes
     }
 
     /// A number of digits alone; nil if it is none, or too large.

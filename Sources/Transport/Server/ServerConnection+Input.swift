@@ -7,13 +7,13 @@ import TLS
 extension ServerConnection {
     /// Takes bytes from the socket of a TLS connection.
     func encryptedReceived(_ bytes: ByteBuffer) {
-        guard let tls, let context else { return }
+        guard let tls, context != nil else { return }
         tls.receive(bytes)
         defer { tls.releaseInput() }
         if phase == .handshake {
             switch tls.handshake() {
             case .needsInput:
-                flushOutput(context)
+                flushOutput()
                 return
             case .failed:
                 shard.counters.handshakeFailures.increment()
@@ -22,7 +22,7 @@ extension ServerConnection {
                 return
             case .complete:
                 shard.counters.handshakes.increment()
-                flushOutput(context)
+                flushOutput()
                 chooseProtocol(tls)
             }
         }

@@ -15,7 +15,7 @@ extension ServerConnection: HTTPConnection {
         guard let context, phase != .closing, phase != .closed else { return }
         begin(.closing)
         tls?.close()
-        flushOutput(context)
+        flushOutput()
         let ended = context.eventLoop.makePromise(of: Void.self)
         context.close(mode: .output, promise: ended)
         ended.futureResult.assumeIsolated().whenComplete { [self] _ in

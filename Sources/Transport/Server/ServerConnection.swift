@@ -12,7 +12,6 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
     typealias InboundIn = ByteBuffer
     typealias InboundOut = ByteBuffer
     typealias OutboundIn = ByteBuffer
-    typealias OutboundOut = ByteBuffer
 
     /// The stage of the connection's life.
     enum Phase {
@@ -32,6 +31,7 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
     var shardIndex = -1
     var phase = Phase.sniff
     var context: ChannelHandlerContext?
+    private var writer: SocketWriter?
     var tls: TLSSession?
     var session: HTTP2Session?
     var http1: HTTP1Handler?
@@ -91,12 +91,14 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
 
     func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
+        writer = SocketWriter(context)
         if context.channel.isActive { start(context) }
     }
 
     func handlerRemoved(context: ChannelHandlerContext) {
         tearDown()
         self.context = nil
+        writer = nil
     }
 
     func channelActive(context: ChannelHandlerContext) {
@@ -261,7 +263,7 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
 
     /// Sends output while the channel takes it.
     func drain() {
-        guard let context, phase != .closed else { return }
+        guard context != nil, phase != .closed else { return }
         guard !isDraining, !isFlushing else {
             drainIsWanted = true
             return
@@ -269,7 +271,7 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
         isDraining = true
         if phase == .http1 { http1?.advance() }
         if phase == .http2 { drainHTTP2() }
-        flushOutput(context)
+        flushOutput()
         isDraining = false
         if phase == .http2, session?.isFinished ?? true, pendingOutputIsEmpty { closeGracefully() }
         resumeReading()
@@ -295,26 +297,26 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
         updateHTTP2Progress()
     }
 
-    /// Encrypts bytes for the client, and hands them to the channel when there are enough.
+    /// Encrypts bytes for the client, and writes them when there are enough.
     func send(_ bytes: UnsafeRawBufferPointer) {
-        guard let context, phase != .closed else { return }
+        guard context != nil, phase != .closed else { return }
         if let tls {
             if tls.write(bytes) != nil {
                 closeNow()
                 return
             }
-            if tls.outputBytes >= Self.flushBytes { flushOutput(context) }
+            if tls.outputBytes >= Self.flushBytes { flushOutput() }
         } else {
             plainOutput.writeBytes(bytes)
-            if plainOutput.readableBytes >= Self.flushBytes { flushOutput(context) }
+            if plainOutput.readableBytes >= Self.flushBytes { flushOutput() }
         }
     }
 
-    /// Hands the gathered output to the channel. The buffers keep their memory if the socket takes everything at once.
+    /// Writes the gathered output. The buffers keep their memory if the socket takes everything at once.
     ///
     /// The channel may report a change of its writability during the write, which can lead to another call. So the gathered output
     /// is moved to another buffer first; otherwise it would be sent twice.
-    func flushOutput(_ context: ChannelHandlerContext) {
+    func flushOutput() {
         guard !isFlushing else { return }
         isFlushing = true
         if let tls, tls.outputBytes > 0 {
@@ -323,7 +325,7 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
             swap(&plainOutput, &outgoing)
         }
         if outgoing.readableBytes > 0 {
-            context.writeAndFlush(wrapOutboundOut(outgoing), promise: nil)
+            writer?.write(outgoing)
             outgoing.clear()
         }
         isFlushing = false
