@@ -12,8 +12,8 @@ public final class Tallies {
         case rule(ObjectIdentifier)
     }
 
-    private var numbered: [Place: Tally] = [:]
-    private var named: [MetricSubject: Tally] = [:]
+    private var numbered = SplitDictionary<Place, Tally>()
+    private var named = SplitDictionary<MetricSubject, Tally>()
     /// All tallies, in the order in which they began to count.
     private var all: [Tally] = []
     private var marks: [AnyObject] = []
@@ -25,7 +25,7 @@ public final class Tallies {
     public func tally(_ place: Place, _ subject: () -> MetricSubject) -> Tally {
         if let tally = numbered[place] { return tally }
         let tally = Tally(subject())
-        numbered[place] = tally
+        numbered.insert(tally, for: place)
         all.append(tally)
         return tally
     }
@@ -42,14 +42,16 @@ public final class Tallies {
     public func tally(_ subject: MetricSubject) -> Tally {
         if let tally = named[subject] { return tally }
         let tally = Tally(subject)
-        named[subject] = tally
+        named.insert(tally, for: subject)
         all.append(tally)
         return tally
     }
 
     /// Takes all tallies out, so that new ones begin.
-    public func take() -> [Tally] {
-        defer { (numbered, named, all, marks) = ([:], [:], [], []) }
-        return all
+    public func take() -> TakenTallies {
+        var taken: [Tally] = []
+        swap(&taken, &all)
+        defer { (numbered, named, marks) = (SplitDictionary(), SplitDictionary(), []) }
+        return TakenTallies(taken, numbered: numbered, named: named)
     }
 }

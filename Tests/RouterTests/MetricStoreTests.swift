@@ -117,6 +117,22 @@ import Testing
         #expect(total(.invocations, .rule, "hourly") == 1)
     }
 
+    @Test func anAccountWithVeryManySubjectsKeepsTheFiguresOfTheFirst() {
+        func subject(_ number: Int) -> MetricSubject {
+            MetricSubject(.queue, account: RouterScene.b, region: "us-east-1", name: "queue-\(number)")
+        }
+        for number in 0..<5_000 { scene.router.queues.tallies.tally(subject(number)).count(.messagesSent, times: 3) }
+        var listed = 0
+        scene.router.metrics.subjects(of: RouterScene.b, region: "us-east-1") { listed = (try? $0.get().count) ?? -1 }
+        scene.shard.run()
+        #expect(listed == MetricDirectory.limit)
+        scene.shard.advance(by: .seconds(60))
+        #expect(scene.router.metrics.leftOut == 4_000)
+        scene.restart()
+        #expect(sums(.messagesSent, of: subject(999)) == [0: 3])
+        #expect(sums(.messagesSent, of: subject(1_000)) == [:])
+    }
+
     @Test func figuresWaitWhileTheDiskIsFull() {
         scene.put("s")
         scene.store.faults.isFull = true

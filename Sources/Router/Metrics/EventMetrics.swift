@@ -17,7 +17,7 @@ final class EventMetrics {
     }
 
     /// Takes the tallies out, so that new ones begin.
-    func take() -> [Tally] {
+    func take() -> TakenTallies {
         (lastBus, lastCaller) = (nil, nil)
         return tallies.take()
     }

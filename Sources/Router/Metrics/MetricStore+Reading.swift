@@ -53,13 +53,8 @@ extension MetricStore {
         region: String,
         completion: @escaping (Result<[ActiveSubject], StoreError>) -> Void
     ) {
-        collect { [self] in
+        unwrittenSubjects(of: account) { [self] fresh in
             let today = presentMinute / Self.minutesPerDay
-            var fresh = MetricDirectory()
-            for minute in unwritten + [writing].compactMap(\.self) {
-                let hour = Int(minute.number % Self.minutesPerDay / 60)
-                for entry in minute.accounts[account]?.entries ?? [] { _ = fresh.number(of: entry, hour: hour) }
-            }
             let days = Array((today - Self.days...today).reversed())
             context.store.configuration(keys: days.map { Self.directoryKey(account, day: $0) }) { result in
                 completion(
@@ -74,6 +69,22 @@ extension MetricStore {
                         return found.subjects
                     }
                 )
+            }
+        }
+    }
+
+    /// Lists the subjects of the figures in memory.
+    private func unwrittenSubjects(of account: AccountID, then: @escaping (MetricDirectory) -> Void) {
+        collect { [self] in
+            let pieces = (unwritten + [writing].compactMap(\.self)).flatMap { minute in
+                let hour = Int(minute.number % Self.minutesPerDay / 60)
+                return (minute.accounts[account]?.pieces ?? []).map { (entries: $0, hour: hour) }
+            }
+            var fresh = MetricDirectory()
+            context.clock.inPieces(pieces[...], of: 2) { piece in
+                for entry in piece.entries { _ = fresh.number(of: entry, hour: piece.hour) }
+            } then: {
+                then(fresh)
             }
         }
     }

@@ -88,17 +88,24 @@ public final class MetricStore {
 
     /// Takes over what was counted since the last time.
     func collect(into minute: Int64? = nil, then: @escaping () -> Void) {
-        let minute = minute ?? presentMinute
-        context.clock.inPieces(context.metrics.take()[...], of: 128) { [self] tally in
+        collect(context.metrics.take(), into: minute ?? presentMinute, then: then)
+    }
+
+    private func collect(_ tallies: TakenTallies, into minute: Int64, then: @escaping () -> Void) {
+        for tally in tallies.next(atMost: 128) {
             totals.add(tally)
             let place = unwritten.lastIndex { $0.number == minute } ?? unwritten.count
             if place == unwritten.count { unwritten.append(Minute(number: minute)) }
             unwritten[place].accounts[tally.subject.account, default: MetricFigures()].add(tally)
-        } then: { [self] in
-            if unwritten.count > Self.waitingMinutes { unwritten.removeFirst() }
-            then()
         }
+        guard tallies.isEmpty else {
+            return context.clock.yield { [self] in collect(tallies, into: minute, then: then) }
+        }
+        if unwritten.count > Self.waitingMinutes { release(unwritten.removeFirst()) }
+        then()
     }
+
+    private func release(_ minute: Minute) { MetricFigures.release(minute.accounts.values, on: context.clock) }
 
     /// Writes the oldest minute, and then the next, except for the one that is not over.
     private func writeNext(beside present: Int64?) {
@@ -108,6 +115,7 @@ public final class MetricStore {
         writing = minute
         MetricWrite(minute, self).run { [self] error, rest in
             writing = nil
+            release(minute)
             guard let error else { return writeNext(beside: isRunning ? presentMinute : nil) }
             // What is left is written after the next minute.
             unwritten.insert(Minute(number: minute.number, accounts: rest), at: 0)

@@ -63,15 +63,18 @@ final class MetricWrite {
                 return then(nil)
             }
             var groups: [Int: [(place: Int, values: [Metric: MetricValue])]] = [:]
-            for entry in figures.entries {
-                guard let number = directory.number(of: entry, hour: hour) else {
-                    metrics.leftOut += 1
-                    continue
+            metrics.context.clock.inPieces(figures.pieces[...], of: 1) { [self] piece in
+                for entry in piece {
+                    guard let number = directory.number(of: entry, hour: hour) else {
+                        metrics.leftOut += 1
+                        continue
+                    }
+                    groups[number / MetricRow.subjects, default: []].append((number % MetricRow.subjects, entry.values))
                 }
-                groups[number / MetricRow.subjects, default: []].append((number % MetricRow.subjects, entry.values))
+            } then: { [self] in
+                if directory.isChanged { put(key, directory.encoded) }
+                append(groups.sorted { $0.key < $1.key }, of: account, then: then)
             }
-            if directory.isChanged { put(key, directory.encoded) }
-            append(groups.sorted { $0.key < $1.key }, of: account, then: then)
         }
     }
 
