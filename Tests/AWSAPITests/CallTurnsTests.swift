@@ -62,6 +62,18 @@ import Testing
         #expect(log.accounts.count == 552)
     }
 
+    @Test(arguments: [false, true])
+    func othersGetATurnAfterTheSignatureOfALargeCall(isCancelled: Bool) {
+        makeBothActive()
+        let body = "{" + String(repeating: " ", count: 300_000) + "}"
+        let reply = Reply("a", log)
+        scene.front.handle(scene.request("AWSEvents.ListEventBuses", body, service: "events", as: "a"), reply)
+        #expect(log.accounts.isEmpty)
+        if isCancelled { reply.onCancel?() }
+        scene.shard.run()
+        #expect(log.accounts == (isCancelled ? [] : ["a"]))
+    }
+
     @Test func aFloodPausesUntilAWriteOfAnotherAccountIsAnswered() throws {
         let url = try #require(scene.queues("CreateQueue", #"{"QueueName":"q"}"#, as: "b").body["QueueUrl"]?.string)
         makeBothActive()
@@ -73,6 +85,28 @@ import Testing
         #expect(usage.givesWay)
         scene.shard.run()
         #expect(log.accounts.count == 501 && !usage.givesWay)
+    }
+
+    @Test func aFloodRunsInSmallerPartsForASecondAfterAShortWrite() {
+        /// The calls of a new flood that run between two other things that the shard does.
+        func part() -> Int {
+            flood(100)
+            var answered: [Int] = []
+            func look() {
+                answered.append(log.accounts.count)
+                if answered.count < 5 { _ = scene.shard.schedule(after: .zero, look) }
+            }
+            _ = scene.shard.schedule(after: .zero, look)
+            scene.shard.run()
+            return answered[4] - answered[3]
+        }
+        makeBothActive()
+        #expect(part() == 8)
+        scene.events("PutEvents", #"{"Entries":[{"Source":"s","DetailType":"d","Detail":"{}"}]}"#, as: "b")
+        #expect(part() == 4)
+        scene.shard.advance(by: .seconds(1))
+        makeBothActive()
+        #expect(part() == 8)
     }
 
     @Test func theCallsOfAFloodWaitForTheEndOfAPause() throws {

@@ -51,6 +51,9 @@ public final class APIFront: HTTPRequestHandler {
     /// The operations for which floods of other accounts pause. They wait for one write to the disk.
     private static let shortWrites = ["PutEvents", "SendMessage", "SendMessageBatch"]
 
+    /// To verify a body of this size takes more than a millisecond, so other accounts get a turn before the call runs.
+    private static let largeBytes = 256 << 10
+
     /// Creates a front.
     ///
     /// - Parameters:
@@ -149,20 +152,42 @@ public final class APIFront: HTTPRequestHandler {
     ) {
         let bytes = exchange.request.body.count
         guard !turns.mayRun(bytes: bytes, of: usage, putsEvents: putsEvents) else { return run() }
-        // The client may go away meanwhile.
+        turns.wait(bytes: bytes, of: usage, putsEvents: putsEvents, unlessCancelled(exchange, usage, run))
+    }
+
+    /// Makes the rest of a call ready to wait. If the client goes away meanwhile, the call ends and the result does nothing.
+    private func unlessCancelled(_ exchange: Exchange, _ usage: AccountUsage, _ run: @escaping () -> Void) -> () -> Void
+    {
         var isGone = false
         exchange.reply.onCancel = {
             isGone = true
             usage.endCall()
         }
-        turns.wait(bytes: bytes, of: usage, putsEvents: putsEvents) {
+        return {
             guard !isGone else { return }
             exchange.reply.onCancel = nil
             run()
         }
     }
 
+    /// Runs a call whose signature is verified.
     private func begin(
+        _ exchange: Exchange,
+        _ service: ServedService,
+        by caller: Caller,
+        region: String,
+        _ usage: AccountUsage
+    ) {
+        guard exchange.request.body.count >= Self.largeBytes, usage.hasNeighbours else {
+            return runOrRefuse(exchange, service, by: caller, region: region, usage)
+        }
+        let rest = unlessCancelled(exchange, usage) { [self] in
+            runOrRefuse(exchange, service, by: caller, region: region, usage)
+        }
+        turns.waitAgain(of: usage, rest)
+    }
+
+    private func runOrRefuse(
         _ exchange: Exchange,
         _ service: ServedService,
         by caller: Caller,
@@ -284,6 +309,7 @@ public final class APIFront: HTTPRequestHandler {
         )
         rest.audited = trail.map { _ in AuditedCall(called, call) }
         let pass = Self.shortWrites.contains(called.name) ? usage.goFirst() : nil
+        if pass != nil { turns.noteShortWrite() }
         called.operation.run(call) { [self, exchange = rest] result in
             usage.endCall()
             if let pass { usage.precedence.end(pass) }

@@ -31,12 +31,14 @@ final class CallTurns {
         /// Calls that put events.
         private var puts = WaitingLine<Call>()
         private var others = WaitingLine<Call>()
+        /// Calls that have begun, and need a further turn.
+        var begun = WaitingLine<Call>()
         /// Whether the account rests. It is not in the ring then.
         var isResting = false
 
         init(_ usage: AccountUsage) { self.usage = usage }
 
-        var isEmpty: Bool { puts.count + others.count == 0 }
+        var isEmpty: Bool { puts.count + others.count + begun.count == 0 }
 
         /// Whether calls wait that put no events.
         var hasOthers: Bool { others.count > 0 }
@@ -49,6 +51,7 @@ final class CallTurns {
         /// Removes the call that comes next; nil while the account rests.
         func popNext(now: Int64) -> Call? {
             guard !usage.givesWay else { return nil }
+            if let call = begun.popFirst() { return call }
             guard let put = puts.first else { return others.popFirst() }
             // Calls that rest must not use up what the others need.
             let rests = usage.isBehind && usage.hasCallsToSpare && now - put.cameAt < CallTurns.longestRest
@@ -61,6 +64,9 @@ final class CallTurns {
     private static let partBytes = 32 << 10
     /// The same for an account that is alone.
     private static let alonePartBytes = 128 << 10
+    /// The same for some milliseconds after a short write, because the next one waits for the part that runs when it arrives.
+    private static let smallPartBytes = 16 << 10
+    private static let smallPartTime: Int64 = 1_000
     private static let turnBytes = 16 << 10
     /// What a call counts for besides its body.
     private static let callBytes = 4 << 10
@@ -89,6 +95,8 @@ final class CallTurns {
     private var lastNumber: UInt64 = 0
     /// How many accounts rest.
     private var resting = 0
+    /// Until when parts are small, in milliseconds since the machine was started.
+    private var smallPartsUntil = Int64.min
 
     /// Whether calls wait for those of other accounts, or for the disk.
     var hasWaiting: Bool { !lines.isEmpty && (resting > 0 || lone == nil) }
@@ -144,6 +152,17 @@ final class CallTurns {
         schedule()
     }
 
+    /// Runs the rest of a large call in a part of its own, before the other calls of its account. Its bytes have counted already.
+    func waitAgain(of usage: AccountUsage, _ run: @escaping () -> Void) {
+        let line = lines[usage.account] ?? enter(usage)
+        line.begun.append(Call(number: 0, bytes: Self.partBytes, cameAt: clock.uptime.milliseconds, run: run))
+        line.bytes += Self.partBytes
+        schedule()
+    }
+
+    /// Notes that a short write goes before a flood.
+    func noteShortWrite() { smallPartsUntil = clock.uptime.milliseconds + Self.smallPartTime }
+
     /// An account whose few calls wait only because the node is busy does not flood it.
     private func noteFlood(of line: Line) {
         let usage = line.usage
@@ -167,8 +186,9 @@ final class CallTurns {
 
     private func runPart() {
         isScheduled = false
-        let partBytes = lone == nil ? Self.partBytes : Self.alonePartBytes
         let now = clock.uptime.milliseconds
+        let sharedBytes = now < smallPartsUntil ? Self.smallPartBytes : Self.partBytes
+        let partBytes = lone == nil ? sharedBytes : Self.alonePartBytes
         var bytes = 0
         while bytes < partBytes, let line = ring.next() {
             guard let call = line.popNext(now: now) else {
