@@ -36,10 +36,11 @@ extension EmbeddedStore {
             pending.refusal = error
             gate.poke()
         }
+        let demand = demand(at: append.records.first?.targets.first.map { .target($0) })
+        if pending.refusal == nil { pending.goesFirst = begin(.journal, of: demand) }
         appends.append(pending)
         waitingFrameBytes += pending.frameBytes
-        let target = append.records.first?.targets.first
-        if isQuiet(at: target.map { .target($0) }) || waitingFrameBytes >= Self.earlyBytes {
+        if demand == .little || waitingFrameBytes >= Self.earlyBytes {
             kickEarly()
         } else {
             kickLater(.journal)
@@ -59,6 +60,7 @@ extension EmbeddedStore {
             guard let pending = appends.popFirst() else { return }
             left -= 1
             busy.journal.end(pending.frameBytes)
+            if pending.goesFirst { precedence.end(.journal) }
             if let error = outcome.error {
                 if outcome.isCrowded { isSpillDue = true }
                 forgetEarly(pending)

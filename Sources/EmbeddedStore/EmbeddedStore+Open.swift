@@ -10,6 +10,7 @@ struct StoreParts {
     var janitor: Janitor
     var gate: ShardGate
     var space: SpaceGuard
+    var precedence: DiskPrecedence
     var table: IntakeTable
     var reports: [String]
     var start: Journal.Start
@@ -97,6 +98,7 @@ extension EmbeddedStore {
             janitor: janitor,
             gate: gate,
             space: space,
+            precedence: engine.precedence,
             table: table,
             reports: scan.reports,
             start: start,

@@ -34,8 +34,7 @@ extension EmbeddedStore {
     static let closingNanoseconds: UInt64 = 4_000_000_000
 
     /// Hands an operation over now, or when it is its turn. One without a place never waits.
-    func take(_ work: WaitingOperation, bytes: Int, at place: StorePlace?) {
-        let isEarly = work.isUrgent && isQuiet(at: place)
+    func take(_ work: WaitingOperation, bytes: Int, at place: StorePlace?, isEarly: Bool = false) {
         guard let place, !rocksTurns.isEmpty || !busy.rocks.hasRoom else { return give(work, bytes, isEarly: isEarly) }
         // Work without a completion is small. It waits only if it would overtake other work of its place.
         guard work.operation.number != 0 || rocksTurns.contains(place) else { return give(work, bytes) }
@@ -48,10 +47,18 @@ extension EmbeddedStore {
         if isEarly { queue.kick() } else { kickLater(.rocks) }
     }
 
-    /// Whether work belongs to an account that asks for little beside others. A thread then begins with it before the shard's turn is over.
-    func isQuiet(at place: StorePlace?) -> Bool {
-        guard let place else { return false }
+    /// How much the account of some work asks for. If that is little, a thread begins with the work before the shard's turn is over.
+    func demand(at place: StorePlace?) -> QuietAccounts.Demand {
+        guard let place else { return .much }
         return quiet.note(payer?(place), now: monotonicNanoseconds())
+    }
+
+    /// Lets RocksDB wait for a write of a quiet account, and returns whether it does. An account may seem to be alone because a flood
+    /// waits for the disk, and RocksDB is busy for some time after a flood.
+    func begin(_ write: DiskPrecedence.Write, of demand: QuietAccounts.Demand) -> Bool {
+        guard isShared, demand != .much else { return false }
+        precedence.begin(write)
+        return true
     }
 
     /// The place of some deliveries, which are nearly always of one target. If they are not, everything that waits is handed

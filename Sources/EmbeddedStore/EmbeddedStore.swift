@@ -21,6 +21,8 @@ public final class EmbeddedStore: StorePort {
         var frameBytes: Int
         /// Why the journal refused the append, or nil.
         var refusal: StoreError?
+        /// Whether RocksDB waits for the append (``DiskPrecedence``).
+        var goesFirst = false
         var completion: StoreCompletion<[UInt64]>
     }
 
@@ -31,6 +33,7 @@ public final class EmbeddedStore: StorePort {
     let janitor: Janitor
     let gate: ShardGate
     let space: SpaceGuard
+    let precedence: DiskPrecedence
     private var threads: [WorkerThread] = []
 
     /// Receives the sizes of queues that changed.
@@ -39,8 +42,8 @@ public final class EmbeddedStore: StorePort {
     /// Tells the account whose turn an operation uses.
     public var payer: ((StorePlace) -> UInt64?)?
 
-    /// Whether several accounts use the store. Then the journal's thread has short time slices (``ThreadTurns``), and the shard handles
-    /// results of the RocksDB thread for a short time only before it does other work.
+    /// Whether several accounts use the store. Then the journal's thread has short time slices (``ThreadTurns``), the shard handles
+    /// results of the RocksDB thread for a short time only before it does other work, and quiet accounts go first (``DiskPrecedence``).
     public var isShared = false {
         didSet { journal.shared.withLock { $0.hasShortTurns = isShared } }
     }
@@ -140,6 +143,7 @@ public final class EmbeddedStore: StorePort {
         janitor = parts.janitor
         gate = parts.gate
         space = parts.space
+        precedence = parts.precedence
         table = parts.table
         damageReports = parts.reports
         parkedCount = parts.parked
@@ -315,8 +319,11 @@ public final class EmbeddedStore: StorePort {
         let number = nextOperation
         nextOperation += 1
         let bytes = max(bytes, Self.leastBytes)
+        let demand = isUrgent ? demand(at: place) : .much
+        let goesFirst = begin(.rows, of: demand)
         operations[number] = { [unowned self] in
             busy.rocks.end(bytes)
+            if goesFirst { precedence.end(.rows) }
             completion(slot.result)
         }
         let operation = RocksOperation(
@@ -326,7 +333,12 @@ public final class EmbeddedStore: StorePort {
             work: { engine throws(StoreError) in slot.succeed(try work(engine)) },
             fail: { slot.fail($0) }
         )
-        take(WaitingOperation(operation: operation, isUrgent: isUrgent), bytes: bytes, at: place)
+        take(
+            WaitingOperation(operation: operation, isUrgent: isUrgent),
+            bytes: bytes,
+            at: place,
+            isEarly: demand == .little
+        )
     }
 
     /// Has the RocksDB thread do work without a completion, which may be lost.

@@ -3,6 +3,16 @@
 /// The store begins with the work of a turn of the shard when the turn is over, which saves synchronisations of the disk. The work of a
 /// quiet account would only wait for the work of others in the same turn.
 struct QuietAccounts {
+    /// What was asked for in the last period.
+    enum Demand {
+        /// The account asked for something.
+        case much
+        /// Only others asked for something.
+        case little
+        /// Nobody asked for anything.
+        case alone
+    }
+
     private var present: Set<UInt64?> = []
     private var former: Set<UInt64?> = []
     private var began: UInt64 = 0
@@ -10,8 +20,8 @@ struct QuietAccounts {
     /// In nanoseconds.
     static let period: UInt64 = 10_000_000
 
-    /// Notes that an account asks for something. Returns true if it did not do so in the last period, while another one did.
-    mutating func note(_ account: UInt64?, now: UInt64) -> Bool {
+    /// Notes that an account asks for something.
+    mutating func note(_ account: UInt64?, now: UInt64) -> Demand {
         if now >= began + Self.period {
             former = now < began + 2 * Self.period ? present : []
             present = []
@@ -20,6 +30,6 @@ struct QuietAccounts {
         let isAlone = present.isEmpty && former.isEmpty
         let isKnown = present.contains(account) || former.contains(account)
         present.insert(account)
-        return !isAlone && !isKnown
+        return isKnown ? .much : isAlone ? .alone : .little
     }
 }

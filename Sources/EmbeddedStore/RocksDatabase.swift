@@ -75,8 +75,16 @@ final class RocksDatabase {
     let space: RocksSpace
     private let writeOptions: OpaquePointer
     private let readOptions: OpaquePointer
+    private let files: RocksFiles?
 
-    private init(database: OpaquePointer, handles: [OpaquePointer], path: String, compactsArchives: Bool) {
+    private init(
+        database: OpaquePointer,
+        handles: [OpaquePointer],
+        path: String,
+        compactsArchives: Bool,
+        files: RocksFiles?
+    ) {
+        self.files = files
         self.database = database
         space = RocksSpace(database: database, handles: handles, path: path, compactsArchives: compactsArchives)
         self.handles = handles
@@ -88,7 +96,7 @@ final class RocksDatabase {
         rocksdb_readoptions_destroy(readOptions)
         rocksdb_writeoptions_destroy(writeOptions)
         for handle in handles { rocksdb_column_family_handle_destroy(handle) }
-        rocksdb_close(database)
+        withExtendedLifetime(files) { rocksdb_close(database) }
     }
 
     /// Opens the database at `path`, creating what is missing if it may.
@@ -100,6 +108,7 @@ final class RocksDatabase {
     ///   - mayCreate: whether it may be missing.
     ///   - compactsArchives: false after a damaged place was found. Archives are kept for years, so most damage is in them. RocksDB
     ///     would take no changes any more whenever a compaction reads the place, though only the events there are lost.
+    ///   - beforeDiskWork: runs before RocksDB keeps the disk busy.
     /// - Returns: the open database.
     /// - Throws: `corrupt` when its log or its other files are damaged or missing, `full` or `failed` for the disk.
     static func open(
@@ -107,9 +116,13 @@ final class RocksDatabase {
         memtableBytes: Int,
         cacheBytes: Int,
         mayCreate: Bool,
-        compactsArchives: Bool = true
+        compactsArchives: Bool = true,
+        beforeDiskWork: RocksFiles.Listener? = nil
     ) throws(StoreError) -> RocksDatabase {
         let tuning = RocksTuning(memtableBytes: memtableBytes, cacheBytes: cacheBytes, mayCreate: mayCreate)
+        let files = beforeDiskWork.map(RocksFiles.init)
+        defer { withExtendedLifetime(files) {} }
+        files?.use(in: tuning)
         let families = RowFamily.allCases
         if !mayCreate, isOfEarlierRelease(path, tuning) {
             rocksdb_options_set_create_missing_column_families(tuning.database, 1)
@@ -138,7 +151,8 @@ final class RocksDatabase {
             database: opened,
             handles: handles.compactMap { $0 },
             path: path,
-            compactsArchives: compactsArchives
+            compactsArchives: compactsArchives,
+            files: files
         )
     }
 

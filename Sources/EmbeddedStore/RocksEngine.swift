@@ -16,6 +16,7 @@ final class RocksEngine {
     private let space: SpaceGuard
     let floor: RocksFloor
     private let janitor: Janitor
+    let precedence = DiskPrecedence()
 
     /// Nil only between a failed reopening and the next try. No operation runs during this time.
     private var opened: RocksDatabase?
@@ -81,7 +82,7 @@ final class RocksEngine {
         self.space = space
         self.floor = floor
         self.janitor = janitor
-        let database = try floor.open(path, configuration)
+        let database = try floor.open(path, configuration, precedence: precedence)
         opened = database
         batch = database.makeBatch(isRecorded: changes != nil)
         backlogs = try Backlogs(database)
@@ -253,7 +254,7 @@ final class RocksEngine {
                     try flush()
                 }
                 if let fault = files.engineFault() { throw fault }
-                try floor.synchronise(try database)
+                try precedence.synchronising { () throws(StoreError) in try floor.synchronise(try database) }
             } catch {
                 let outcome = StoreError(error.code == .full ? .full : .failed, error.message)
                 // The other operations only wait for their turn. Their rows are written, and the deliveries that these
@@ -328,7 +329,7 @@ final class RocksEngine {
         janitor.detach()
         opened = nil
         if breakage.code == .corrupt { isDamaged = true }
-        let database = try floor.open(path, configuration, compactsArchives: !isDamaged)
+        let database = try floor.open(path, configuration, compactsArchives: !isDamaged, precedence: precedence)
         let found = database.latestSequence
         guard found >= written else {
             // The lost changes were not on disk, so the journal still contains them. Only a restart reads them from there.

@@ -55,12 +55,14 @@ final class RocksFloor {
     ///   - rocks: its directory.
     ///   - configuration: the store's.
     ///   - compactsArchives: see ``RocksDatabase``.
+    ///   - precedence: the writes for which RocksDB waits.
     /// - Returns: the open database.
     /// - Throws: `corrupt` when it is damaged, missing, or lacks changes that were on disk.
     func open(
         _ rocks: String,
         _ configuration: EmbeddedStoreConfiguration,
-        compactsArchives: Bool = true
+        compactsArchives: Bool = true,
+        precedence: DiskPrecedence? = nil
     ) throws(StoreError) -> RocksDatabase {
         let isNew = turn == 0
         if !isNew, access(rocks + "/CURRENT", F_OK) != 0, errno == ENOENT {
@@ -75,7 +77,8 @@ final class RocksFloor {
                 memtableBytes: configuration.rocksMemtableBytes,
                 cacheBytes: configuration.rocksCacheBytes,
                 mayCreate: isNew,
-                compactsArchives: compactsArchives
+                compactsArchives: compactsArchives,
+                beforeDiskWork: precedence.map { precedence in { @Sendable in precedence.giveWay(before: $0) } }
             )
         } catch {
             if error.code == .corrupt || (!isNew && Self.speaksOfLoss(error.message)) {

@@ -68,7 +68,7 @@ import Testing
     @Test func anAccountIsQuietThatAsksForLittleBesideOthers() {
         var quiet = QuietAccounts()
         var now: UInt64 = 1_000_000_000
-        func isQuiet(_ account: UInt64) -> Bool { quiet.note(account, now: now) }
+        func isQuiet(_ account: UInt64) -> Bool { quiet.note(account, now: now) == .little }
         for _ in 0..<10 {
             #expect(!isQuiet(1), "nobody else is there")
             now += QuietAccounts.period / 3

@@ -21,7 +21,7 @@ import Testing
     /// Sources, scripts and pages.
     private static func isText(_ path: String, _ data: Data) -> Bool {
         data.starts(with: Data("#!".utf8))
-            || [".swift", ".c", ".h", ".py", ".sh", ".md"].contains(where: path.hasSuffix)
+            || [".swift", ".c", ".cpp", ".h", ".py", ".sh", ".md"].contains(where: path.hasSuffix)
     }
 
     private static let checker = CitationChecker(pages: [

@@ -1,8 +1,13 @@
 #ifndef BUSBAR_CSTORE_H
 #define BUSBAR_CSTORE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
 
 /* The flag for reads and writes that bypass the page cache. The headers define it only for GNU sources. */
 int busbar_direct_flag(void);
@@ -14,5 +19,20 @@ int busbar_write_back(int file, size_t count);
 /* Sets the time slice of the calling thread; zero for the usual one. A thread with a shorter slice than the others runs as soon as it
    has something to do. Threads that it starts have the usual slice. Returns zero, or an error number. */
 int busbar_set_thread_turn(uint64_t nanoseconds);
+
+/* Runs before RocksDB keeps the disk busy, on the thread that does so. `is_log` tells whether a write of rows may need that work. */
+typedef void (*busbar_disk_listener)(void *context, bool is_log);
+
+/* The system's files for RocksDB, with a listener. Destroy them after the databases that use them are closed. */
+typedef struct busbar_rocksdb_files busbar_rocksdb_files;
+struct rocksdb_options_t;
+
+busbar_rocksdb_files *busbar_rocksdb_files_create(busbar_disk_listener listener, void *context);
+void busbar_rocksdb_files_use(busbar_rocksdb_files *files, struct rocksdb_options_t *options);
+void busbar_rocksdb_files_destroy(busbar_rocksdb_files *files);
+
+#ifdef __cplusplus
+}
+#endif
 
 #endif
