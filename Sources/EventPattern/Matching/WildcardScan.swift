@@ -20,7 +20,8 @@ struct WildcardScan {
     private var crowds: [WildcardCrowd] = []
     private var waiting = 0
     /// For each place, the number of its crowd from 1 on, or zero. Different heads may share a crowd, which compares whole pieces.
-    private var slots = [UInt16](repeating: 0, count: 1 << Int(placeBits))
+    /// The number is negative while the crowd is empty.
+    private var slots = [Int16](repeating: 0, count: 1 << Int(placeBits))
     /// For each byte, the lengths of the heads that begin with it and were ever awaited, one bit for each.
     private var lengths = [UInt8](repeating: 0, count: 256)
     /// The programs of the wildcards that match.
@@ -58,8 +59,9 @@ struct WildcardScan {
         let place = Self.place(of: Self.word(piece + 4, length), length: length)
         if slots[place] == 0 {
             crowds.append(WildcardCrowd())
-            slots[place] = UInt16(crowds.count)
+            slots[place] = Int16(crowds.count)
         }
+        slots[place] = abs(slots[place])
         crowds[Int(slots[place]) - 1].add(waiter, piece + 4, size)
         waiting += 1
         lengths[Int(piece[4])] |= 1 << (length - 1)
@@ -87,8 +89,8 @@ struct WildcardScan {
                 let length = left.trailingZeroBitCount + 1
                 left &= left - 1
                 guard length <= rest else { break }
-                let slot = slots[Self.place(of: word & (.max &>> UInt64(64 - 8 * length)), length: length)]
-                if slot != 0, !crowds[Int(slot) - 1].isEmpty { meet(Int(slot) - 1, at: position) }
+                let place = Self.place(of: word & (.max &>> UInt64(64 - 8 * length)), length: length)
+                if slots[place] > 0 { meet(place, at: position) }
             }
             position += 1
         }
@@ -101,9 +103,11 @@ struct WildcardScan {
         return position
     }
 
-    /// Handles the wildcards of a crowd whose piece begins at a position.
-    private mutating func meet(_ crowd: Int, at position: Int) {
+    /// Handles the wildcards of the crowd at a place whose piece begins at a position.
+    @inline(never) private mutating func meet(_ place: Int, at position: Int) {
+        let crowd = Int(slots[place]) - 1
         let (met, compared) = crowds[crowd].take(text + position, count - position, at: position)
+        if crowds[crowd].isEmpty { slots[place].negate() }
         comparisons += compared
         waiting -= met.count
         for waiter in met {
