@@ -5,7 +5,7 @@ extension RocksEngine {
     /// The most rows that one operation counts, so that the operations of others wait for a few milliseconds only.
     static let rowsPerPiece = 2_000
     /// The most messages or deduplications that one operation removes, which takes longer than counting.
-    static let removalsPerPiece = 500
+    static let removalsPerPiece = 250
     /// The number of removed messages after which the first positions of a queue move.
     private static let removedPerPass: UInt64 = 4_096
     /// The most deliveries that one operation removes from a retry queue. They are cheaper, because neighbours go together.

@@ -130,7 +130,11 @@ extension QueueDriver {
     func install(_ queue: Queue, inFlight: Int) {
         let state = QueueState(queue, inFlight: inFlight, usage: accounts[queue.key.account])
         queues[queue.key] = state
-        queuesByNumber[queue.number] = state
+        if queuesByNumber.updateValue(state, forKey: queue.number) == nil {
+            // The catalog is read in the order of the names, and the numbers are sorted once afterwards.
+            let isLoading = unclaimedSizes != nil
+            numbers.insert(queue.number, at: isLoading ? numbers.count : numbers.orderedIndex { $0 < queue.number })
+        }
         noteSource(nil, queue)
         state.usage.addQueues(1)
         largest.add(queue.number)
@@ -148,7 +152,9 @@ extension QueueDriver {
         let key = state.queue.key
         state.isRemoved = true
         queues[key] = nil
-        queuesByNumber[state.queue.number] = nil
+        if queuesByNumber.removeValue(forKey: state.queue.number) != nil {
+            numbers.remove(at: numbers.orderedIndex { $0 < state.queue.number })
+        }
         noteSource(state.queue, nil)
         forgetMoves(from: state)
         state.usage.addQueues(-1)

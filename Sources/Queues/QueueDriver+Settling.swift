@@ -96,7 +96,7 @@ extension QueueDriver {
         sweepTimer = clock.schedule(after: limits.sweepInterval) { [weak self] in
             guard let self else { return }
             sweepTimer = nil
-            sweep(queuesByNumber.keys.sorted(), from: 0)
+            sweep(numbers, from: 0)
         }
     }
 

@@ -17,6 +17,8 @@ public final class QueueDriver {
 
     var queues: [QueueKey: QueueState] = [:]
     var queuesByNumber: [UInt64: QueueState] = [:]
+    /// The numbers of all queues; in order once the catalog is loaded.
+    var numbers: [UInt64] = []
     /// The names of each tenant's queues, in byte order.
     var names: [QueueTenant: [String]] = [:]
     /// The names of the queues that have a queue as their dead-letter queue, in byte order.
@@ -99,6 +101,7 @@ public final class QueueDriver {
                         faults.append("queue catalog entry \(entry.key) cannot be read")
                     }
                 } then: { [self] in
+                    numbers.sort()
                     unclaimedSizes = nil
                     finishRemovals(faults, completion)
                 }

@@ -115,6 +115,19 @@ import Testing
         #expect(try bench.receive(other).count == 1)
     }
 
+    /// A start reads the queues in the order of their names, which is not the order of their numbers.
+    @Test func sweepsEachQueueThatIsLeftAfterARestart() throws {
+        let former = try QueueBench()
+        let urls = try ["d", "b", "c", "a"].map { try former.create($0, ["MessageRetentionPeriod": "90"]) }
+        former.driver.shutDown()
+        let bench = try QueueBench(after: former)
+        for url in urls { try bench.send("old", to: url) }
+        try bench.call("DeleteQueue", ["QueueUrl": .string(urls[0])])
+        try bench.send("old", to: try bench.create("e", ["MessageRetentionPeriod": "90"]))
+        bench.advance(.seconds(121))
+        #expect(bench.driver.statistics.expired == 4)
+    }
+
     @Test func receivesNothingExpiredBetweenSweeps() throws {
         let bench = try QueueBench()
         let url = try bench.create("q", ["MessageRetentionPeriod": "90"])
