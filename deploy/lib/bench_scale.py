@@ -13,6 +13,7 @@ import os
 import re
 import shutil
 import signal
+import statistics
 import subprocess
 import sys
 import threading
@@ -176,6 +177,17 @@ class Node:
         connection.close()
         return answer.status, text
 
+    def download(self, path):
+        """Reads a large answer without keeping it. New memory for it would cost this process a share of the node's time."""
+        connection = http.client.HTTPConnection(self.admin, timeout=300)
+        connection.request("GET", path)
+        answer, piece = connection.getresponse(), bytearray(256 << 10)
+        while answer.readinto(piece):
+            pass
+        connection.close()
+        if answer.status != 200 or answer.length:
+            raise SystemExit(f"{path} failed with status {answer.status}, or its answer was cut")
+
     def each(self, items, body):
         """Runs `body(call, item)` for all items, on eight connections."""
         def run(part):
@@ -273,7 +285,7 @@ def metrics(node, size):
     parts = [names[n:n + 10] for n in range(0, size, 10)]
     node.each(parts, lambda call, part: call("PutEvents", Entries=[{**entry, "EventBusName": name} for name in part]))
     yield
-    yield timed(lambda: node.ask("/metrics"), 3)
+    yield timed(lambda: node.download("/metrics"), 9)
 
 
 def make_rules(node, size):
@@ -507,6 +519,22 @@ def measure(options, name, size):
         shutil.rmtree(node.data, ignore_errors=True)
 
 
+def compare(options, name):
+    """Both sizes in turn: the median of each figure and of each ratio, and the longest wait of all rounds."""
+    size, rounds = max(100, int(CASES[name][1] * options.part)), []
+    for _ in range(options.rounds):
+        print(f"measuring {name}: {CASES[name][2]}, {size} and {10 * size}", file=sys.stderr, flush=True)
+        rounds.append((measure(options, name, size), measure(options, name, 10 * size)))
+    found = {}
+    for key, runs in zip(("usual", "large"), zip(*rounds)):
+        found[key] = {figure: statistics.median(run[figure] for run in runs) for figure in ("size", "ms", "mb")}
+        found[key]["wait_ms"] = max(run["wait_ms"] for run in runs)
+    # Below a millisecond and below five megabytes everything is noise.
+    found["time_ratio"] = statistics.median(large["ms"] / max(1, usual["ms"]) for usual, large in rounds)
+    found["memory_ratio"] = statistics.median(large["mb"] / max(5, usual["mb"]) for usual, large in rounds)
+    return found
+
+
 def main():
     if sys.argv[1:2] == ["--probe"]:
         return probe(sys.argv[2])
@@ -517,7 +545,10 @@ def main():
     parser.add_argument("--json", action="store_true", help="one JSON object a line")
     parser.add_argument("--cases", default=",".join(CASES), help=f"some of {','.join(CASES)}; all without it")
     parser.add_argument("--part", type=float, default=1, help="a part of the usual sizes, such as 0.1 for a quick look (1)")
+    parser.add_argument("--rounds", type=int, default=1, help="measurements of each case; the longest wait of all counts (1)")
     options = parser.parse_args()
+    if options.rounds < 1:
+        parser.error("--rounds must be at least 1")
     chosen = options.cases.split(",")
     if unknown := [name for name in chosen if name not in CASES]:
         parser.error(f"there is no case {', '.join(unknown)}")
@@ -525,12 +556,8 @@ def main():
     if not options.json:
         print("case          usual ms   times 10  ratio  usual MB   times 10  ratio  longest wait ms  reached", flush=True)
     for name in chosen:
-        size = max(100, int(CASES[name][1] * options.part))
-        print(f"measuring {name}: {CASES[name][2]}, {size} and {10 * size}", file=sys.stderr, flush=True)
-        usual, large = measure(options, name, size), measure(options, name, 10 * size)
-        # Below a millisecond and below five megabytes everything is noise.
-        time_ratio = large["ms"] / max(1, usual["ms"])
-        memory_ratio = large["mb"] / max(5, usual["mb"])
+        found = compare(options, name)
+        usual, large, time_ratio, memory_ratio = (found[key] for key in ("usual", "large", "time_ratio", "memory_ratio"))
         wait = max(usual["wait_ms"], large["wait_ms"])
         reached = time_ratio <= MOST_TIMES and memory_ratio <= MOST_TIMES and wait <= MOST_WAIT_MS
         if options.json:

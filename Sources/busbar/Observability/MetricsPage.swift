@@ -7,18 +7,21 @@ import Transport
 
 /// A page of metrics in the text format of Prometheus.
 struct MetricsPage {
-    private(set) var text = ""
+    /// The page as the answer sends it, so that a page of many megabytes needs no copy.
+    private var bytes: [UInt8] = []
+
+    var text: String { String(decoding: bytes, as: UTF8.self) }
 
     /// The answer with the page.
     var response: HTTPResponse {
         let type = HTTPField("content-type", "text/plain; version=0.0.4; charset=utf-8")
-        return HTTPResponse(status: 200, headers: [type], body: Array(text.utf8))
+        return HTTPResponse(status: 200, headers: [type], body: bytes)
     }
 
     /// Starts a family of series, as ``SeriesDeclaration/declared`` describes it.
     mutating func family(_ name: String) {
         guard let series = SeriesDeclaration.named(name) else { return assertionFailure("\(name) is not declared") }
-        text += "# HELP \(name) \(series.meaning)\n# TYPE \(name) \(series.kind.rawValue)\n"
+        bytes += "# HELP \(name) \(series.meaning)\n# TYPE \(name) \(series.kind.rawValue)\n".utf8
     }
 
     mutating func sample(_ name: String, _ labels: [(String, String)], _ value: some BinaryInteger) {
@@ -26,13 +29,13 @@ struct MetricsPage {
     }
 
     private mutating func write(_ name: String, _ labels: String, _ value: some BinaryInteger) {
-        text += name
-        text += labels
-        text += " \(value)\n"
+        bytes += name.utf8
+        bytes += labels.utf8
+        bytes += " \(value)\n".utf8
     }
 
     /// Adds the families of another page.
-    mutating func append(_ other: MetricsPage) { text += other.text }
+    mutating func append(_ other: MetricsPage) { bytes += other.bytes }
 
     private static func text(_ labels: [(String, String)]) -> String {
         guard !labels.isEmpty else { return "" }
@@ -68,10 +71,10 @@ struct MetricsPage {
         let sorted = books.map { (arn: $0.key.arn, labels: Self.text($0.key), book: $0.value) }
             .sorted { $0.arn < $1.arn }
         // A page of many megabytes is not copied as it grows. Each bus has 17 lines, with about 50 bytes besides the labels.
-        text.reserveCapacity(text.utf8.count + 17 * sorted.reduce(0) { $0 + $1.labels.utf8.count + 50 })
+        bytes.reserveCapacity(bytes.count + 17 * sorted.reduce(0) { $0 + $1.labels.utf8.count + 50 })
         func add(_ name: String, _ place: KeyPath<BusBook, UInt64>) {
             family(name)
-            for (_, labels, book) in sorted { write(name, labels, book[keyPath: place]) }
+            for index in sorted.indices { write(name, sorted[index].labels, sorted[index].book[keyPath: place]) }
         }
         add("busbar_events_accepted_total", \.accepted)
         add("busbar_events_matched_total", \.matched)
