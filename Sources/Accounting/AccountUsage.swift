@@ -18,6 +18,8 @@ public final class AccountUsage {
     /// Bytes of events and messages that are being written to the disk, and of events that wait in memory for queues and buses
     /// of this cell.
     public private(set) var unwrittenBytes = 0
+    /// How often ``unwrittenBytes`` became fewer.
+    public private(set) var endedWrites: UInt64 = 0
     /// Queues in all regions.
     public private(set) var queues = 0
     /// API calls without an answer.
@@ -98,6 +100,7 @@ extension AccountUsage {
     public func write(_ change: Int) {
         unwrittenBytes += change
         node.unwrittenBytes += change
+        if change < 0 { endedWrites += 1 }
     }
 
     /// Why the account may not store so many bytes more; nil when it may.

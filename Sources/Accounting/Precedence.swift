@@ -16,15 +16,14 @@ public final class Precedence {
     /// When the present pause began, in milliseconds of uptime, and what ends it at the latest; nil between pauses.
     private var present: (began: Int64, timer: TimerToken)?
     private var calls = 0
-    /// When floods have run long enough to make up for all pauses.
-    private var repaidAt = Int64.min
+    private var budget = PauseBudget()
     private var waiting: [() -> Void] = []
 
     private static let longestPause = Duration.milliseconds(25)
-    /// Pauses take at most one of so many milliseconds, however many calls ask for them.
-    private static let period: Int64 = 4
     /// No pause begins while more milliseconds than these are not made up for.
     private static let credit: Int64 = 200
+    /// The same for rests. The credit is smaller, so that rests leave some for pauses.
+    private static let creditOfRests: Int64 = 120
 
     init(clock: any ClockPort) { self.clock = clock }
 
@@ -35,7 +34,7 @@ public final class Precedence {
     func begin() -> Pass? {
         if present == nil {
             let now = clock.uptime.milliseconds
-            guard repaidAt < now + Self.credit else { return nil }
+            guard budget.allowsPause(at: now, credit: Self.credit) else { return nil }
             present = (now, clock.schedule(after: Self.longestPause) { [weak self] in self?.endPause() })
         }
         calls += 1
@@ -59,10 +58,18 @@ public final class Precedence {
         waiting.append(action)
     }
 
+    /// Whether a flood may rest for short writes that have not come yet. Rests and pauses share their quarter of the time.
+    public var allowsRest: Bool { budget.allowsPause(at: clock.uptime.milliseconds, credit: Self.creditOfRests) }
+
+    /// Notes that a flood has rested since a time, in milliseconds of uptime.
+    public func noteRest(since began: Int64) {
+        budget.notePause(from: began, to: present?.began ?? clock.uptime.milliseconds)
+    }
+
     private func endPause() {
         guard let (began, timer) = present else { return }
         clock.cancel(timer)
-        repaidAt = max(repaidAt, began) + Self.period * (clock.uptime.milliseconds - began)
+        budget.notePause(from: began, to: clock.uptime.milliseconds)
         (present, calls) = (nil, 0)
         pause += 1
         let actions = waiting
@@ -85,8 +92,11 @@ extension AccountUsage {
         node.floodsUntil = floodsUntil
     }
 
+    /// Whether the account had more calls lately than may run as they come.
+    public var floods: Bool { node.clock.uptime.milliseconds < floodsUntil }
+
     /// Whether the calls and deliveries of the account must wait for the end of a pause.
-    public var givesWay: Bool { precedence.isActive && node.clock.uptime.milliseconds < floodsUntil }
+    public var givesWay: Bool { precedence.isActive && floods }
 
     /// Lets a short write go first; nil unless another account floods the node and this one does not.
     public func goFirst() -> Precedence.Pass? {

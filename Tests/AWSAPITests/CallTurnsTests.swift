@@ -74,6 +74,18 @@ import Testing
         #expect(log.accounts == (isCancelled ? [] : ["a"]))
     }
 
+    @Test func aCallThatWaitedForTheSignatureOfALargeOneEndsBeforeTheRest() throws {
+        let url = try #require(scene.queues("CreateQueue", #"{"QueueName":"q"}"#, as: "b").body["QueueUrl"]?.string)
+        makeBothActive()
+        let body = "{" + String(repeating: " ", count: 300_000) + "}"
+        scene.front.handle(scene.request("AWSEvents.ListEventBuses", body, service: "events", as: "a"), Reply("a", log))
+        let receive = scene.request("AmazonSQS.ReceiveMessage", #"{"QueueUrl":"\#(url)"}"#, service: "sqs", as: "b")
+        scene.front.handle(receive, Reply("b", log))
+        #expect(log.accounts.isEmpty, "the store answers on a later turn")
+        scene.shard.run()
+        #expect(log.accounts == ["b", "a"])
+    }
+
     @Test func aFloodPausesUntilAWriteOfAnotherAccountIsAnswered() throws {
         let url = try #require(scene.queues("CreateQueue", #"{"QueueName":"q"}"#, as: "b").body["QueueUrl"]?.string)
         makeBothActive()
@@ -125,15 +137,38 @@ import Testing
         #expect(log.accounts.count == 502)
     }
 
-    @Test func cloudEventsWaitForTheirTurnToo() {
-        makeBothActive()
-        flood(500)
-        var request = scene.plain("", "{}")
+    private func cloudEvent(spaces: Int, as account: Character) -> HTTPRequest {
+        let event = #"{"specversion":"1.0","id":"1","source":"s","type":"t"}"#
+        var request = scene.plain("", event + String(repeating: " ", count: spaces))
         request.target = "/cloudevents/default"
         request.headers = [
             HTTPField("host", "127.0.0.1:8010"), HTTPField("content-type", "application/cloudevents+json"),
         ]
-        scene.front.handle(scene.signed(request, service: "events", as: "a"), Reply("c", log))
+        return scene.signed(request, service: "events", as: account)
+    }
+
+    @Test func aFloodPausesForACloudEventOfAnotherAccount() {
+        makeBothActive()
+        flood(500)
+        let usage = scene.router.ledger[scene.accounts[0]]
+        scene.front.handle(cloudEvent(spaces: 0, as: "b"), Reply("c", log))
+        #expect(usage.givesWay)
+        scene.shard.run()
+        #expect(log.accounts.count == 501 && !usage.givesWay)
+    }
+
+    @Test func aLargeCloudEventGetsASecondTurn() {
+        makeBothActive()
+        scene.front.handle(cloudEvent(spaces: 300_000, as: "a"), Reply("c", log))
+        scene.front.handle(request(as: "b"), Reply("b", log))
+        scene.shard.run()
+        #expect(log.accounts == ["b", "c"])
+    }
+
+    @Test func cloudEventsWaitForTheirTurnToo() {
+        makeBothActive()
+        flood(500)
+        scene.front.handle(cloudEvent(spaces: 0, as: "a"), Reply("c", log))
         #expect(!log.accounts.contains("c"))
         scene.shard.run()
         #expect(log.accounts.count == 501 && log.accounts.contains("c"))
@@ -173,6 +208,45 @@ import Testing
         usage.write(-(9 << 20))
         scene.shard.advance(by: .milliseconds(2))
         #expect(log.accounts.count == 102 && usage.callsUnderWay == 0)
+    }
+
+    /// Lets a flood wait for a write that does not end, and returns how many of its 100 calls are answered 20 ms later.
+    private func floodOfStalledDisk(afterShortWrite: Bool) -> Int {
+        makeBothActive()
+        let (flooder, quiet) = (scene.router.ledger[scene.accounts[0]], scene.router.ledger[scene.accounts[1]])
+        flood(100)
+        if afterShortWrite {
+            scene.events("PutEvents", #"{"Entries":[{"Source":"s","DetailType":"d","Detail":"{}"}]}"#, as: "b")
+        }
+        scene.shard.run()
+        log.accounts = []
+        flooder.write(2)
+        for _ in 0..<100 { putEvents() }
+        // Calls take no time here, so a pause lets the time pass while they wait.
+        let pass = quiet.goFirst()
+        scene.shard.advance(by: .milliseconds(5))
+        if let pass { quiet.precedence.end(pass) }
+        scene.shard.advance(by: .milliseconds(15))
+        return log.accounts.count
+    }
+
+    @Test func aFloodPutsNoEventsWhileTheDiskStandsStillAfterAShortWrite() {
+        #expect(floodOfStalledDisk(afterShortWrite: true) == 0)
+        flood(1)
+        #expect(log.accounts == ["a"], "only calls that put events rest")
+        scene.router.ledger[scene.accounts[0]].write(-1)
+        scene.shard.advance(by: .milliseconds(1))
+        #expect(log.accounts.count == 101, "the disk has finished one of two bytes")
+    }
+
+    @Test func withoutShortWritesAFloodGoesOnWhileTheDiskStandsStill() {
+        #expect(floodOfStalledDisk(afterShortWrite: false) == 100)
+    }
+
+    @Test func aRestForShortWritesEndsWhenItsTimeIsUsedUp() {
+        #expect(floodOfStalledDisk(afterShortWrite: true) == 0)
+        scene.shard.advance(by: .milliseconds(30))
+        #expect(log.accounts.count == 100)
     }
 
     @Test func eventsDoNotRestLongForADiskThatStandsStill() {

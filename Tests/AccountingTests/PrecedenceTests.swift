@@ -56,6 +56,25 @@ import Testing
         #expect(flooder.givesWay)
     }
 
+    @Test(arguments: [1, 3]) func restsShareTheQuarterAndLeaveTimeForEachShortWrite(floods: Int) throws {
+        let precedence = flooder.precedence
+        var (stopped, pass) = (0, Precedence.Pass?.none)
+        for time in 0..<10_000 {
+            flooder.noteFlood()
+            if time % 50 == 0 {
+                let granted = try #require(quiet.goFirst())
+                pass = granted
+            }
+            if time % 50 == 5, let pass { precedence.end(pass) }
+            shard.run()
+            let (began, rests) = (shard.uptime.milliseconds, !flooder.givesWay && precedence.allowsRest)
+            if rests || flooder.givesWay { stopped += 1 }
+            shard.advance(by: .milliseconds(1))
+            for _ in 0..<floods where rests { precedence.noteRest(since: began) }
+        }
+        #expect((2_400...2_600).contains(stopped))
+    }
+
     @Test func pausesTakeAQuarterOfTheTimeAtMost() {
         var paused = 0
         for _ in 0..<10_000 {

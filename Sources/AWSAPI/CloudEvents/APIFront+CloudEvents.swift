@@ -24,7 +24,8 @@ extension APIFront {
             let (caller, region) = try sender(of: request, route)
             let usage = try admit(exchange, service, by: caller)
             takeTurn(exchange, usage, putsEvents: true) { [self] in
-                put(exchange, operation, of: service, by: caller, region: region, usage)
+                let rest = { [self] in put(exchange, operation, of: service, by: caller, region: region, usage) }
+                if needsSecondTurn(exchange, usage) { takeSecondTurn(exchange, usage, rest) } else { rest() }
             }
         } catch {
             answer(.failure(error), to: exchange)
@@ -67,8 +68,10 @@ extension APIFront {
             )
             let called = NamedOperation(name: "PutEvents", operation: operation)
             rest.audited = trail.map { _ in AuditedCall(called, call) }
+            let pass = goFirst(usage)
             operation.run(call) { [self, rest] result in
                 usage.endCall()
+                if let pass { usage.precedence.end(pass) }
                 answer(result, to: rest)
             }
         } catch {

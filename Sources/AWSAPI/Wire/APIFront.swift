@@ -178,13 +178,26 @@ public final class APIFront: HTTPRequestHandler {
         region: String,
         _ usage: AccountUsage
     ) {
-        guard exchange.request.body.count >= Self.largeBytes, usage.hasNeighbours else {
+        guard needsSecondTurn(exchange, usage) else {
             return runOrRefuse(exchange, service, by: caller, region: region, usage)
         }
-        let rest = unlessCancelled(exchange, usage) { [self] in
-            runOrRefuse(exchange, service, by: caller, region: region, usage)
-        }
-        turns.waitAgain(of: usage, rest)
+        takeSecondTurn(exchange, usage) { [self] in runOrRefuse(exchange, service, by: caller, region: region, usage) }
+    }
+
+    /// Whether a call is so large that other accounts get a turn after its signature.
+    func needsSecondTurn(_ exchange: Exchange, _ usage: AccountUsage) -> Bool {
+        exchange.request.body.count >= Self.largeBytes && usage.hasNeighbours
+    }
+
+    func takeSecondTurn(_ exchange: Exchange, _ usage: AccountUsage, _ run: @escaping () -> Void) {
+        turns.waitAgain(of: usage, unlessCancelled(exchange, usage, run))
+    }
+
+    /// Lets floods pause for a short write of an account; nil if they do not.
+    func goFirst(_ usage: AccountUsage) -> Precedence.Pass? {
+        guard let pass = usage.goFirst() else { return nil }
+        turns.noteShortWrite()
+        return pass
     }
 
     private func runOrRefuse(
@@ -308,8 +321,7 @@ public final class APIFront: HTTPRequestHandler {
             onClientEnd: { reply.onClientEnd = $0 }
         )
         rest.audited = trail.map { _ in AuditedCall(called, call) }
-        let pass = Self.shortWrites.contains(called.name) ? usage.goFirst() : nil
-        if pass != nil { turns.noteShortWrite() }
+        let pass = Self.shortWrites.contains(called.name) ? goFirst(usage) : nil
         called.operation.run(call) { [self, exchange = rest] result in
             usage.endCall()
             if let pass { usage.precedence.end(pass) }

@@ -12,7 +12,9 @@ import SansIO
 /// the disk go on meanwhile.
 ///
 /// While much is on its way to the disk, waiting calls that put events rest (``AccountUsage/isBehind``). So a flood becomes slower before
-/// a quota refuses it. All waiting calls of a flood rest while a short write of another account is under way (``Precedence``).
+/// a quota refuses it. All waiting calls of a flood rest while a short write of another account is under way (``Precedence``). For a
+/// second after such a write, a flood also puts no further events while the disk stands still, because the next short write would wait for
+/// all of them.
 final class CallTurns {
     private struct Call {
         /// Calls of an account run in the order of their numbers.
@@ -35,6 +37,8 @@ final class CallTurns {
         var begun = WaitingLine<Call>()
         /// Whether the account rests. It is not in the ring then.
         var isResting = false
+        /// The account's ``AccountUsage/endedWrites``, and since when they are known to be the same.
+        private var progress: (writes: UInt64, since: Int64)?
 
         init(_ usage: AccountUsage) { self.usage = usage }
 
@@ -48,13 +52,25 @@ final class CallTurns {
             if putsEvents { puts.append(call) } else { others.append(call) }
         }
 
+        /// Whether the account's calls put events, and the disk has not finished a write of the account for some milliseconds.
+        func waitsForDisk(now: Int64) -> Bool {
+            guard puts.count > 0, usage.unwrittenBytes > 0 else {
+                progress = nil
+                return false
+            }
+            if let progress, progress.writes == usage.endedWrites { return now - progress.since >= CallTurns.stallTime }
+            progress = (usage.endedWrites, now)
+            return false
+        }
+
         /// Removes the call that comes next; nil while the account rests.
-        func popNext(now: Int64) -> Call? {
+        func popNext(now: Int64, holdsPuts: Bool) -> Call? {
             guard !usage.givesWay else { return nil }
             if let call = begun.popFirst() { return call }
             guard let put = puts.first else { return others.popFirst() }
             // Calls that rest must not use up what the others need.
-            let rests = usage.isBehind && usage.hasCallsToSpare && now - put.cameAt < CallTurns.longestRest
+            let isBehind = usage.isBehind && now - put.cameAt < CallTurns.longestRest
+            let rests = (holdsPuts || isBehind) && usage.hasCallsToSpare
             if let other = others.first, rests || other.number < put.number { return others.popFirst() }
             return rests ? nil : puts.popFirst()
         }
@@ -79,8 +95,13 @@ final class CallTurns {
     private static let aloneBytes = 64 << 10
     /// How long an account rests at a time.
     private static let rest = Duration.milliseconds(1)
-    /// After so many milliseconds a call runs in any case, and a quota may refuse it.
+    /// After so many milliseconds a call runs although its account is behind, and a quota may refuse it.
     private static let longestRest: Int64 = 500
+    /// The disk stands still when it finishes no write for so many milliseconds.
+    private static let stallTime: Int64 = 3
+    /// How often the shard takes in what came from outside before a large call waits for its second turn. A call that waited for the
+    /// first turn needs one time to be read, one for its own turn, and one for the store's result.
+    private static let yieldsBetweenTurns = 3
 
     private let clock: any ClockPort
     private var lines: [AccountID: Line] = [:]
@@ -152,8 +173,12 @@ final class CallTurns {
         schedule()
     }
 
-    /// Runs the rest of a large call in a part of its own, before the other calls of its account. Its bytes have counted already.
-    func waitAgain(of usage: AccountUsage, _ run: @escaping () -> Void) {
+    /// Runs the rest of a large call in a part of its own, before the calls of its account that wait then. Its bytes have counted
+    /// already.
+    func waitAgain(of usage: AccountUsage, yields: Int = yieldsBetweenTurns, _ run: @escaping () -> Void) {
+        guard yields == 0 else {
+            return clock.yield { [weak self] in self?.waitAgain(of: usage, yields: yields - 1, run) }
+        }
         let line = lines[usage.account] ?? enter(usage)
         line.begun.append(Call(number: 0, bytes: Self.partBytes, cameAt: clock.uptime.milliseconds, run: run))
         line.bytes += Self.partBytes
@@ -187,12 +212,16 @@ final class CallTurns {
     private func runPart() {
         isScheduled = false
         let now = clock.uptime.milliseconds
-        let sharedBytes = now < smallPartsUntil ? Self.smallPartBytes : Self.partBytes
+        let expectsShortWrite = now < smallPartsUntil
+        let sharedBytes = expectsShortWrite ? Self.smallPartBytes : Self.partBytes
         let partBytes = lone == nil ? sharedBytes : Self.alonePartBytes
         var bytes = 0
         while bytes < partBytes, let line = ring.next() {
-            guard let call = line.popNext(now: now) else {
-                rest(line)
+            let usage = line.usage
+            let holdsPuts =
+                expectsShortWrite && line.waitsForDisk(now: now) && usage.floods && usage.precedence.allowsRest
+            guard let call = line.popNext(now: now, holdsPuts: holdsPuts) else {
+                rest(line, forShortWrite: holdsPuts)
                 continue
             }
             noteFlood(of: line)
@@ -210,7 +239,7 @@ final class CallTurns {
     }
 
     /// Takes the account whose turn it is out of the ring for a moment.
-    private func rest(_ line: Line) {
+    private func rest(_ line: Line, forShortWrite: Bool) {
         ring.leave()
         line.isResting = true
         resting += 1
@@ -224,7 +253,11 @@ final class CallTurns {
         if line.usage.givesWay {
             line.usage.precedence.afterPause(goOn)
         } else {
-            _ = clock.schedule(after: Self.rest, goOn)
+            let began = clock.uptime.milliseconds
+            _ = clock.schedule(after: Self.rest) {
+                if forShortWrite { line.usage.precedence.noteRest(since: began) }
+                goOn()
+            }
         }
     }
 }
