@@ -134,6 +134,16 @@ extension ClientConnection {
         }
     }
 
+    /// Before this time, ``checkDeadlines(_:_:)`` has nothing to do, unless a stream begins or the certificates change.
+    func nextCheck(after now: UInt64, _ settings: PeerLinkSettings) -> UInt64 {
+        guard phase == .open, pingSentAt == nil, !hasFormerCertificate, tls?.needsRevalidation != true else {
+            return now
+        }
+        var next = (streams.isEmpty ? lastActiveAt : now) + settings.idleTimeout.clampedNanoseconds
+        if session != nil { next = min(next, lastReceivedAt + settings.pingInterval.clampedNanoseconds) }
+        return streams.reduce(next) { min($0, $1.deadline) }
+    }
+
     private func checkStreams(_ now: UInt64) {
         for stream in streams where stream.deadline <= now {
             cancel(stream)

@@ -17,6 +17,8 @@ final class ConnectionPool: ClientConnectionOwner {
     private let pools: ConnectionPools
     /// The value of the `host` field for requests to a node.
     let authority: String
+    /// Only ``PoolChecks`` uses this.
+    var placeInChecks: Int?
     private let shard: ClientShard
     private var connections: [ClientConnection] = []
     private var waiting = WaitingStreams()
@@ -73,6 +75,7 @@ final class ConnectionPool: ClientConnectionOwner {
     ///
     /// - Throws: why it cannot wait.
     func add(_ stream: ClientStream) throws(ClientFailure) {
+        pools.checkSoon(self)
         guard mayKeep(stream.bodyBytes, for: stream.caller) else {
             throw ClientFailure(.overloaded, "\(pendingBytes) bytes wait for \(target.endpoint) already")
         }
@@ -249,6 +252,7 @@ final class ConnectionPool: ClientConnectionOwner {
     }
 
     private func connect() {
+        pools.checkSoon(self)
         // Without room, the next check of the deadlines tries again.
         guard pools.takeConnection(for: target.account, isUrgent: callers.hasUnserved) else { return }
         pools.counters.connectionAttempts += 1
@@ -365,6 +369,15 @@ final class ConnectionPool: ClientConnectionOwner {
         // Others may have left room since they had to wait.
         waiting.unblockAll()
         startWaiting()
+    }
+
+    /// Before this time, ``checkDeadlines(_:)`` has nothing to do, unless a request or a connection is added.
+    func nextCheck(after now: UInt64) -> UInt64 {
+        if isIdle { return PoolChecks.never }
+        // Streams to nodes get new deadlines while they are open.
+        guard !target.isPeer, waiting.isEmpty else { return now }
+        let latest = now + settings.longestCheckInterval.clampedNanoseconds
+        return connections.reduce(latest) { min($0, $1.nextCheck(after: now, settings)) }
     }
 
     /// Closes connections that nobody has used for a moment, because the account needs others.

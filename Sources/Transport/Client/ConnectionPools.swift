@@ -10,6 +10,7 @@ final class ConnectionPools {
     private var pools: [ClientTarget: ConnectionPool] = [:]
     /// The pool that was used last. Mostly it is the next one, too.
     private var latest: ConnectionPool?
+    private(set) var checks = PoolChecks()
     private var hosts = AccountShares()
     private var connections = AccountShares()
     /// The accounts that could not open a connection since the last sweep.
@@ -44,10 +45,7 @@ final class ConnectionPools {
     ///
     /// - Throws: why there can be none.
     func pool(for peer: PeerAddress) throws(ClientFailure) -> ConnectionPool {
-        if let latest, !isClosing, latest.target.isNode(peer) {
-            scheduleSweep()
-            return latest
-        }
+        if let latest, !isClosing, latest.target.isNode(peer) { return latest }
         return try pool(for: ClientTarget(peer: peer))
     }
 
@@ -56,7 +54,6 @@ final class ConnectionPools {
     /// - Throws: why there can be none.
     func pool(for target: ClientTarget) throws(ClientFailure) -> ConnectionPool {
         if isClosing { throw ClientFailure(.closed, "this node closes its links") }
-        scheduleSweep()
         if let latest, latest.target == target { return latest }
         if let pool = pools[target] {
             latest = pool
@@ -68,6 +65,7 @@ final class ConnectionPools {
         }
         let pool = ConnectionPool(target: target, pools: self, shard: shard)
         pools[target] = pool
+        checks.add(pool)
         latest = pool
         if let account = target.account { hosts.take(account) }
         return pool
@@ -86,6 +84,7 @@ final class ConnectionPools {
         lastCleanup = now
         latest = nil
         pools = pools.filter { !$0.value.isForgettable(now) }
+        checks.removeAll { $0.isForgettable(now) }
         hosts = AccountShares()
         for account in pools.keys.compactMap(\.account) { hosts.take(account) }
     }
@@ -135,6 +134,12 @@ final class ConnectionPools {
     /// How many connections take streams and were made with a former certificate of this node.
     var formerConnections: Int { pools.values.reduce(0) { $0 + $1.formerConnections } }
 
+    /// Lets the next sweep check a pool, because it has new deadlines.
+    func checkSoon(_ pool: ConnectionPool) {
+        checks.set(0, for: pool)
+        scheduleSweep()
+    }
+
     /// Uses one timer for all deadlines: a timer for each request would cost more than the regular checks.
     private func scheduleSweep() {
         guard !sweepIsScheduled else { return }
@@ -153,11 +158,15 @@ final class ConnectionPools {
         shard.renewalsLeft = ClientShard.renewalsPerSweep
         let crowded = crowded
         self.crowded = []
-        for pool in Array(pools.values) {
+        for pool in crowded.isEmpty ? [] : Array(pools.values) {
             if let account = pool.target.account, crowded.contains(account) { pool.closeIdle(now) }
-            pool.checkDeadlines(now)
         }
-        if pools.values.contains(where: { !$0.isIdle }) { return scheduleSweep() }
+        for pool in checks.due(at: now) {
+            pool.checkDeadlines(now)
+            let next = pool.nextCheck(after: now)
+            checks.set(next, for: pool)
+        }
+        if !checks.isEmpty { return scheduleSweep() }
         // The latest header can have the secrets of an account.
         shard.header = HTTP1RequestHead()
     }
@@ -186,6 +195,7 @@ final class ConnectionPools {
         guard isClosing, openConnections == 0 else { return }
         latest = nil
         pools = [:]
+        checks.removeAll { _ in true }
         guard let closed else { return }
         self.closed = nil
         // On a later turn: the last connection's requests fail after this call, and refused requests fail on the next turn.

@@ -12,7 +12,7 @@ public final class HTTPSClient: HTTPClientPort {
     /// The limits and deadlines.
     public let settings: HTTPSClientSettings
 
-    private let pools: ConnectionPools
+    let pools: ConnectionPools
     /// Exchanges whose completion has not run. Those that were refused at once have no stream.
     private var exchanges: [HTTPExchangeToken: (stream: WholeExchange?, completion: Completion)] = [:]
     private var lastNumber: UInt64 = 0

@@ -23,6 +23,10 @@ public struct HTTPSClientSettings: Sendable {
     public var idleTimeout: Duration = .seconds(30)
     /// How often deadlines are checked, and therefore how late a timeout can be noticed.
     public var sweepInterval: Duration = .milliseconds(50)
+    /// See ``PeerLinkSettings/longestCheckInterval``.
+    var longestCheckInterval = PeerLinkSettings().longestCheckInterval
+    /// See ``PeerLinkSettings/pingInterval``.
+    var pingInterval = PeerLinkSettings().pingInterval
     /// Decides about each IP address that a host name resolves to, before a connection to it is made. The text has neither port
     /// nor zone, e.g. `192.0.2.7` or `2001:db8::7`. Called on the event loop of the client.
     public var isAllowed: @Sendable (_ address: String) -> Bool = { _ in true }
@@ -49,6 +53,8 @@ public struct HTTPSClientSettings: Sendable {
         settings.connectTimeout = connectTimeout
         settings.idleTimeout = idleTimeout
         settings.sweepInterval = sweepInterval
+        settings.pingInterval = pingInterval
+        settings.longestCheckInterval = longestCheckInterval
         settings.http2.maximumBodyBytes = max(0, maximumResponseBytes)
         settings.http2.maximumBufferedBytes = max(settings.http2.maximumBufferedBytes, maximumResponseBytes)
         return settings

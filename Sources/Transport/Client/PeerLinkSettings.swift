@@ -34,6 +34,8 @@ public struct PeerLinkSettings: Sendable, Hashable {
     public var distrustGrace: Duration = .seconds(15)
     /// How often deadlines are checked, and therefore how late a timeout can be noticed.
     public var sweepInterval: Duration = .milliseconds(50)
+    /// How late a connection to a host that is no node notices new certificates, or gives memory back after its last request.
+    var longestCheckInterval: Duration = .seconds(1)
     /// How long a peer may take to begin its answer to a stream, for example to accept a channel, and to end the stream after
     /// this side.
     public var channelTimeout: Duration = .seconds(10)

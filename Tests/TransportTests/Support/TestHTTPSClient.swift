@@ -1,7 +1,8 @@
 import NIOCore
 import NIOPosix
 import SansIO
-import Transport
+
+@testable import Transport
 
 /// An HTTPS client on an event loop, for tests that run on other threads.
 final class TestHTTPSClient: Sendable {
@@ -95,6 +96,14 @@ final class TestHTTPSClient: Sendable {
         case .success(let response): "\(response.status) \(String(decoding: response.body, as: UTF8.self))"
         case .failure(let error): error.description
         }
+    }
+
+    /// How many hosts a sweep would check if it came after this time.
+    func hostsToCheck(after time: Duration) async throws -> Int {
+        try await eventLoop.submit { [client] in
+            let pools = client.value.pools
+            return pools.checks.due(at: pools.shard.instant(after: time)).count
+        }.get()
     }
 
     var counters: PeerLinkCounters {
