@@ -45,7 +45,9 @@ class Nodes:
         self.directory, self.processes, self.logs = os.path.join(options.directory, "nodes"), [], []
         shutil.rmtree(self.directory, ignore_errors=True)
         os.makedirs(self.directory)
-        ports = {name: free_ports(3) for name in names}
+        # All at once, because the system may offer a port again that is free again.
+        free = free_ports(3 * len(names))
+        ports = {name: free[number::len(names)] for number, name in enumerate(names)}
         self.urls = {name: [f"http://127.0.0.1:{port}" for port in ports[name]] for name in names}
         for name in names:
             self._start(options, name, ports)
