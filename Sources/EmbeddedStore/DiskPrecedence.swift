@@ -1,7 +1,7 @@
 import Glibc
 import Synchronization
 
-/// Lets RocksDB leave the disk alone while a write of a quiet account is under way (decision 25).
+/// Lets RocksDB and the making of journal files leave the disk alone while a write of a quiet account is under way (decision 25).
 ///
 /// A disk can take tens of milliseconds to synchronise or to remove a large file, and does nothing else meanwhile. A write has several
 /// steps, and each step would wait for another file.
@@ -19,7 +19,7 @@ final class DiskPrecedence: Sendable {
     enum Work: Sendable {
         /// Work on its log, which a write of rows may need.
         case log
-        /// Everything else: tables, and the removal of files.
+        /// Everything else: tables, the removal of files, and new files of the journal.
         case tables
     }
 
@@ -64,11 +64,14 @@ final class DiskPrecedence: Sendable {
 
     static let longestWait: UInt64 = 25_000_000
     static let microsecondsBetweenLooks: UInt32 = 250
+    /// A disk can take 5 ms for a megabyte in blocks that were never written.
+    static let pieceBytes = 256 << 10
 
     private let appendsBegun = Atomic<UInt64>(0)
     private let appendsEnded = Atomic<UInt64>(0)
     private let rows = Atomic(0)
     private let isSynchronising = Atomic(false)
+    private let hasQuietWriters = Atomic(false)
     private let budget = Mutex(Budget())
 
     var writes: Writes {
@@ -82,6 +85,7 @@ final class DiskPrecedence: Sendable {
 
     /// Notes that a write begins. Called on the shard.
     func begin(_ write: Write) {
+        hasQuietWriters.store(true, ordering: .relaxed)
         if write == .journal { appendsBegun.add(1, ordering: .relaxed) } else { rows.add(1, ordering: .relaxed) }
     }
 
@@ -97,18 +101,35 @@ final class DiskPrecedence: Sendable {
         try body()
     }
 
-    /// Returns when some work may begin. Called on every thread that runs RocksDB.
+    /// The same calls, but once a quiet account has written, they write in pieces, and each piece gives way unless `isUrgent`.
+    func givingWay(_ files: FileOperations, unless isUrgent: @escaping @Sendable () -> Bool) -> FileOperations {
+        var patient = files
+        patient.write = { [self] file, bytes, offset in
+            guard hasQuietWriters.load(ordering: .relaxed) else { return files.write(file, bytes, offset) }
+            for start in stride(from: 0, to: bytes.count, by: Self.pieceBytes) {
+                giveWay(before: .tables, unless: isUrgent)
+                let piece = UnsafeRawBufferPointer(rebasing: bytes[start...].prefix(Self.pieceBytes))
+                let code = files.write(file, piece, offset + start)
+                guard code == 0 else { return code }
+            }
+            return 0
+        }
+        return patient
+    }
+
+    /// Returns when some work may begin, or has become urgent. Called on the thread that does the work.
     func giveWay(
         before work: Work,
+        unless isUrgent: () -> Bool = { false },
         now: () -> UInt64 = monotonicNanoseconds,
         pause: () -> Void = { usleep(DiskPrecedence.microsecondsBetweenLooks) }
     ) {
         let first = writes
-        guard first.holdUp(work, after: first.appendsBegun) else { return }
+        guard first.holdUp(work, after: first.appendsBegun), !isUrgent() else { return }
         let began = now()
         guard budget.withLock({ $0.allowsWait(at: began) }) else { return }
         let deadline = began + Self.longestWait
-        repeat { pause() } while now() < deadline && writes.holdUp(work, after: first.appendsBegun)
+        repeat { pause() } while now() < deadline && writes.holdUp(work, after: first.appendsBegun) && !isUrgent()
         // A thread with a low priority may run long after its wait is over.
         let end = min(now(), deadline)
         budget.withLock { $0.noteWait(from: began, to: end) }

@@ -162,7 +162,9 @@ extension EmbeddedStore {
     }
 
     private static func startThreads(_ parts: StoreParts, _ engine: RocksEngine) throws(StoreError) -> [WorkerThread] {
-        let writer = ThreadOwned(JournalWriter(journal: parts.journal, start: parts.start, gate: parts.gate))
+        let writer = ThreadOwned(
+            JournalWriter(journal: parts.journal, start: parts.start, gate: parts.gate, precedence: parts.precedence)
+        )
         let owned = ThreadOwned(engine)
         let queue = parts.queue
         let janitor = parts.janitor
@@ -183,16 +185,5 @@ extension EmbeddedStore {
             for thread in threads { thread.join() }
             throw error
         }
-    }
-}
-
-/// Hands an object to the one thread that will use it.
-///
-/// Unchecked because the opening thread no longer uses the object once the new thread has started.
-private final class ThreadOwned<Value>: @unchecked Sendable {
-    let value: Value
-
-    init(_ value: Value) {
-        self.value = value
     }
 }

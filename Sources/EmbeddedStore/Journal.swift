@@ -64,6 +64,8 @@ final class Journal: Sendable {
         /// would change under the backup.
         var isCopied = false
         var isMaking = false
+        /// True while the journal's thread waits for the file that is being made.
+        var awaitsFile = false
         /// The last append was refused because the disk is full, although the check of free space found room.
         var isFull = false
         /// The next time to check whether there is room again.
@@ -280,7 +282,7 @@ final class Journal: Sendable {
     }
 
     /// Creates the file of a segment.
-    func makeFile(at path: String) throws(StoreError) -> JournalFile {
+    func makeFile(at path: String, with files: FileOperations) throws(StoreError) -> JournalFile {
         guard changes == nil else { return try .reserve(path: path, byteCount: segmentBytes, files: files) }
         return try .create(path: path, byteCount: segmentBytes, files: files)
     }

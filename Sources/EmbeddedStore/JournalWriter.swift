@@ -5,6 +5,8 @@ import SansIO
 final class JournalWriter {
     private let journal: Journal
     private let gate: ShardGate
+    /// The calls that make the next segment's file ahead of time.
+    private let spareFiles: FileOperations
     private var current: Journal.Live?
     /// The offset of the next frame in `current`. If `current` is nil, the end of the last segment's frames.
     private var offset: Int
@@ -15,9 +17,10 @@ final class JournalWriter {
     /// The number of the next reservation of sequences. Opening the store made one already.
     private var reservations: UInt64
 
-    init(journal: Journal, start: Journal.Start, gate: ShardGate) {
+    init(journal: Journal, start: Journal.Start, gate: ShardGate, precedence: DiskPrecedence) {
         self.journal = journal
         self.gate = gate
+        spareFiles = precedence.givingWay(journal.files) { journal.shared.withLock { $0.awaitsFile } }
         offset = start.lastEnd
         nextFrame = start.nextFrame
         nextSegment = start.nextSegment
@@ -252,8 +255,10 @@ final class JournalWriter {
         }
         journal.shared.lock()
         while journal.shared.guarded.pointee.free.isEmpty, journal.shared.guarded.pointee.isMaking {
+            journal.shared.guarded.pointee.awaitsFile = true
             journal.shared.wait(until: nil)
         }
+        journal.shared.guarded.pointee.awaitsFile = false
         if !journal.shared.guarded.pointee.free.isEmpty {
             let file = journal.shared.guarded.pointee.free.removeFirst()
             journal.shared.unlock()
@@ -261,7 +266,7 @@ final class JournalWriter {
         }
         journal.shared.unlock()
         guard journal.space.hasRoom(for: journal.segmentBytes) else { throw journal.space.error }
-        let file = try journal.makeFile(at: nextPath())
+        let file = try journal.makeFile(at: nextPath(), with: journal.files)
         journal.shared.withLock { $0.fileCount += 1 }
         return file
     }
@@ -287,7 +292,7 @@ final class JournalWriter {
     /// When the current segment is half full, creates the next segment's file on another thread.
     private func prepareSpare() {
         guard let current, offset > current.file.byteCount / 2 else { return }
-        let journal = journal
+        let (journal, files) = (journal, spareFiles)
         let wanted = journal.shared.withLock { state in
             guard state.free.isEmpty, !state.isMaking, state.fileCount < journal.fileLimit else { return false }
             state.isMaking = true
@@ -299,7 +304,7 @@ final class JournalWriter {
         let path = nextPath()
         let made = try? WorkerThread(name: "busbar-segment") {
             let hasRoom = journal.space.hasRoom(for: journal.segmentBytes)
-            let file = hasRoom ? try? journal.makeFile(at: path) : nil
+            let file = hasRoom ? try? journal.makeFile(at: path, with: files) : nil
             journal.shared.withLock { state in
                 state.isMaking = false
                 if let file {

@@ -65,7 +65,7 @@ enum RowFamily: Int, CaseIterable {
     static let added = StoreDescription.Addition.allCases.map(\.rawValue)
 }
 
-/// A safe interface to RocksDB. Confined to one thread at a time.
+/// A safe interface to RocksDB. Confined to one thread at a time, except ``synchronise()``.
 ///
 /// Column-family handles are destroyed before the database is closed, or RocksDB aborts.
 final class RocksDatabase {

@@ -1,11 +1,21 @@
 import SansIO
 
 /// The RocksDB thread: runs operations in order, writes many in one batch, and synchronises the log once for all that wait
-/// for it. Confined to that thread once it runs.
+/// for it. If no operation waits for it, another thread synchronises the log. Confined to the RocksDB thread once it runs.
 ///
 /// Operations see what earlier ones wrote, even before the batch is written: an overlay contains the changed rows that are
 /// looked up by key, and code that walks rows calls ``flush()`` first.
 final class RocksEngine {
+    /// What the journal may hear only when the rows are on disk.
+    private struct JournalNews {
+        /// Deliveries that are done.
+        var settled: [DeliveryRef] = []
+        /// The segments before this one are free.
+        var releaseBefore: UInt64?
+
+        mutating func release(before oldest: UInt64) { releaseBefore = max(oldest, releaseBefore ?? 0) }
+    }
+
     private let path: String
     private let configuration: EmbeddedStoreConfiguration
     private let files: FileOperations
@@ -50,8 +60,9 @@ final class RocksEngine {
     private var unsynchronised: [RocksOperation] = []
     private var unsynchronisedSince: UInt64?
     private var settledInBatch: [DeliveryRef] = []
-    private var settledUnsynchronised: [DeliveryRef] = []
-    private var releaseBefore: UInt64?
+    private var untold = JournalNews()
+    /// The synchronisation that is under way on another thread, which has ``floor`` meanwhile, and what the journal hears after it.
+    private var background: (work: BackgroundSynchronisation, news: JournalNews)?
     private var isClosing = false
 
     private static let batchBytes = 1 << 20
@@ -102,14 +113,19 @@ final class RocksEngine {
             for operation in operations { perform(operation) }
             try? flush()
             postFinished()
+            if background?.work.isOver == true { finishBackground() }
             let isOverdue = unsynchronisedSince.map { $0 + lag <= monotonicNanoseconds() } ?? false
-            if !unsynchronised.isEmpty || releaseBefore != nil || isOverdue || isClosing { synchronise() }
+            if !unsynchronised.isEmpty || isClosing {
+                synchronise()
+            } else if background == nil, untold.releaseBefore != nil || isOverdue {
+                if !beginBackground(waking: queue) { synchronise() }
+            }
             postFinished()
         }
     }
 
     private func deadline(_ lag: UInt64) -> UInt64? {
-        let synchronisation = unsynchronisedSince.map { $0 + lag }
+        let synchronisation = background == nil ? unsynchronisedSince.map { $0 + lag } : nil
         guard !postponed.isEmpty else { return synchronisation }
         // Whether there is room again is asked now and then.
         let reopening = neededRoom == nil ? nextReopen : monotonicNanoseconds() + Self.reopenDelays.lowerBound
@@ -214,7 +230,7 @@ final class RocksEngine {
         }
         batch.clear()
         overlay.removeAll()
-        settledUnsynchronised.append(contentsOf: settledInBatch)
+        untold.settled.append(contentsOf: settledInBatch)
         settledInBatch.removeAll(keepingCapacity: true)
         for operation in uncommitted { finish(operation) }
         uncommitted.removeAll(keepingCapacity: true)
@@ -245,7 +261,36 @@ final class RocksEngine {
         finished.removeAll(keepingCapacity: true)
     }
 
+    /// Begins to synchronise the log on another thread. Returns false if this thread must do it, or if the disk has nothing to do.
+    private func beginBackground(waking queue: RocksQueue) -> Bool {
+        guard unsynchronisedSince != nil, changes == nil, breakage == nil, let opened else { return false }
+        let synchronise = floor.prepareSynchronisation(of: opened)
+        let work = try? BackgroundSynchronisation(waking: queue) { [files] () throws(StoreError) in
+            if let fault = files.engineFault() { throw fault }
+            try synchronise()
+        }
+        guard let work else { return false }
+        background = (work, takeNews())
+        return true
+    }
+
+    /// Waits for the synchronisation on the other thread, if there is one. After a failure, the next synchronisation does its work too.
+    private func finishBackground() {
+        guard let (work, news) = background else { return }
+        background = nil
+        do throws(StoreError) {
+            try precedence.synchronising(work.finish)
+            tell(news)
+        } catch {
+            untold.settled += news.settled
+            if let oldest = news.releaseBefore { untold.release(before: oldest) }
+            unsynchronisedSince = monotonicNanoseconds()
+            if breakage == nil { breakDown(error) }
+        }
+    }
+
     private func synchronise() {
+        finishBackground()
         // Members of a cell repeat what their disks may lack.
         if unsynchronisedSince != nil, changes == nil {
             do throws(StoreError) {
@@ -269,17 +314,22 @@ final class RocksEngine {
                 return
             }
         }
-        unsynchronisedSince = nil
         finished.append(contentsOf: unsynchronised.map(\.number))
         unsynchronised.removeAll(keepingCapacity: true)
-        if !settledUnsynchronised.isEmpty {
-            archived.noted(journal.note(deliveries: settledUnsynchronised, events: []))
-            settledUnsynchronised.removeAll(keepingCapacity: true)
-        }
-        if let oldest = releaseBefore, changes?.failure == nil {
-            journal.release(before: oldest)
-            releaseBefore = nil
-        }
+        tell(takeNews())
+    }
+
+    /// What the journal may hear once everything is on disk that is written now.
+    private func takeNews() -> JournalNews {
+        defer { untold = JournalNews() }
+        unsynchronisedSince = nil
+        archived.prepareNote()
+        return untold
+    }
+
+    private func tell(_ news: JournalNews) {
+        if !news.settled.isEmpty { archived.noted(journal.note(deliveries: news.settled, events: [])) }
+        if let oldest = news.releaseBefore, changes?.failure == nil { journal.release(before: oldest) }
     }
 
     /// Discards the changes of the batch, also in memory, and has RocksDB reopened. After a failed write, RocksDB may
@@ -320,6 +370,7 @@ final class RocksEngine {
     private func reopen() throws(StoreError) {
         guard let breakage else { return }
         guard mayReopen else { throw breakage }
+        finishBackground()
         // RocksDB terminates the process if there is no room for the contents of its logs.
         neededRoom = missingRoom
         try RocksFloor.requireRoom(for: configuration.directory, rocks: path, files: files)
@@ -369,13 +420,13 @@ final class RocksEngine {
     /// The same for deliveries whose rows existed when the database was opened.
     func noteFromStart(_ refs: [DeliveryRef]) {
         guard !refs.isEmpty else { return }
-        settledUnsynchronised.append(contentsOf: refs)
+        untold.settled.append(contentsOf: refs)
         unsynchronisedSince = monotonicNanoseconds()
     }
 
     /// Releases journal segments once the current writes are on disk.
     func releaseSegments(before oldest: UInt64) {
-        releaseBefore = max(oldest, releaseBefore ?? 0)
+        untold.release(before: oldest)
     }
 
     /// Throws when the disk has too little room for a durable write.
@@ -386,6 +437,9 @@ final class RocksEngine {
     /// Closes the database. Called when ``run(_:)`` has returned.
     func shutDown() {
         janitor.end()
+        // After a crash, the journal would hear nothing more.
+        try? background?.work.finish()
+        background = nil
         opened = nil
     }
 }

@@ -11,7 +11,7 @@ import SansIO
 /// RocksDB has an option that notes the sizes of its logs (`track_and_verify_wals_in_manifest`). It is not used, because
 /// version 7.8 of Debian 12 may refuse an intact database with it.
 ///
-/// Confined to the thread that uses the engine.
+/// Confined to one thread at a time.
 final class RocksFloor {
     /// Free bytes needed to open RocksDB, in addition to the size of its logs. Without room, it terminates the process.
     private static let startBytes: UInt64 = 8 << 20
@@ -122,11 +122,19 @@ final class RocksFloor {
 
     /// Waits until everything written is on disk, and records it.
     func synchronise(_ database: RocksDatabase) throws(StoreError) {
-        // Read before the synchronisation, which may not cover later writes.
+        try prepareSynchronisation(of: database)()
+    }
+
+    /// Returns work that does the same for what is written now. Another thread may run it while more is written.
+    ///
+    /// The thread that writes calls this: during a write, the log may end in the middle of a record.
+    func prepareSynchronisation(of database: RocksDatabase) -> () throws(StoreError) -> Void {
         let sequence = database.latestSequence
         let logs = sizes?.current() ?? []
-        try database.synchronise()
-        raise(to: sequence, logs)
+        return { () throws(StoreError) in
+            try database.synchronise()
+            self.raise(to: sequence, logs)
+        }
     }
 
     /// The record survives the end of the process. After a power failure, an older record is still true.

@@ -7,6 +7,7 @@ final class RocksQueue: Sendable {
         var operations: [RocksOperation] = []
         var isUrgent = false
         var isAbandoned = false
+        var isWoken = false
         /// True while the thread lets operations gather.
         var isGathering = false
     }
@@ -32,6 +33,14 @@ final class RocksQueue: Sendable {
         if isDue { shared.signal() }
     }
 
+    /// Lets ``take(until:)`` return once, also without operations.
+    func wake() {
+        shared.withLock { state in
+            state.isWoken = true
+            shared.signal()
+        }
+    }
+
     /// Ends the thread at once, as a crash would.
     func abandon() {
         shared.withLock { state in
@@ -47,7 +56,9 @@ final class RocksQueue: Sendable {
         shared.lock()
         defer { shared.unlock() }
         let state = shared.guarded
+        defer { state.pointee.isWoken = false }
         while state.pointee.operations.isEmpty, !state.pointee.isAbandoned {
+            if state.pointee.isWoken { return [] }
             if let deadline, monotonicNanoseconds() >= deadline { return [] }
             shared.wait(until: deadline)
         }

@@ -53,6 +53,17 @@ struct WorkerThread {
     }
 }
 
+/// Hands an object to the one thread that will use it.
+///
+/// Unchecked because the former thread does not use the object while the new thread runs.
+final class ThreadOwned<Value>: @unchecked Sendable {
+    let value: Value
+
+    init(_ value: Value) {
+        self.value = value
+    }
+}
+
 /// The system's description of an error number.
 func describe(_ code: Int32) -> String {
     guard let text = strerror(code) else { return "error \(code)" }

@@ -25,6 +25,16 @@ import Testing
         return waited
     }
 
+    /// The append may need the file that waits for it.
+    @Test(arguments: [0, 3])
+    func workThatBecomesUrgentWaitsNoLonger(after pauses: Int) {
+        precedence.begin(.journal)
+        var waited = 0
+        let now = { Self.start + UInt64(waited) * 1_000_000 }
+        precedence.giveWay(before: .tables, unless: { waited == pauses }, now: now, pause: { waited += 1 })
+        #expect(waited == pauses)
+    }
+
     @Test(arguments: [DiskPrecedence.Work.log, .tables])
     func workWaitsForTheAppendsThatBeganBeforeIt(work: DiskPrecedence.Work) {
         #expect(wait(before: work) == 0)
@@ -113,6 +123,37 @@ import Testing
         #expect(store.precedence.count == (isShared ? flood + 2 : 0))
         test.shard.run { done == 22 }
         #expect(store.precedence.count == 0)
+    }
+
+    /// The zeros of a new file keep the disk busy for a third of a second.
+    @Test(arguments: [true, false])
+    func theNextFileOfTheJournalGivesWay(toQuietAccount: Bool) throws {
+        let seen = Monitor((allocatedAt: UInt64(0), wait: UInt64(0), sizes: [Int]()))
+        var files = FileOperations.system
+        files.allocate = { file, byteCount in
+            defer { seen.withLock { $0 = (monotonicNanoseconds(), 0, []) } }
+            return FileOperations.system.allocate(file, byteCount)
+        }
+        files.write = { file, bytes, offset in
+            if TestFile.path(of: file).hasSuffix(".new") {
+                seen.withLock { seen in
+                    if offset == 0 { seen.wait = monotonicNanoseconds() - seen.allocatedAt }
+                    seen.sizes.append(bytes.count)
+                }
+            }
+            return FileOperations.system.write(file, bytes, offset)
+        }
+        let test = try StoreUnderTest(files: files) { $0.journalSegmentBytes = 1 << 20 }
+        let store = try #require(test.embedded)
+        _ = try test.append([.sample(1, targets: [1])])
+        if toQuietAccount { store.precedence.begin(.journal) }
+        seen.withLock { $0.sizes = [] }
+        // The next file is made when the present one is half full.
+        _ = try test.append((0..<6).map { .sample($0, targets: [1], byteCount: 100_000) })
+        test.close()
+        let found = seen.withLock { $0 }
+        #expect(found.sizes == (toQuietAccount ? Array(repeating: 256 << 10, count: 4) : [1 << 20]))
+        if toQuietAccount { #expect(found.wait >= DiskPrecedence.longestWait) }
     }
 
     @Test func aWriteThatFailsHoldsNothingUp() throws {

@@ -21,6 +21,8 @@ struct ArchivedDeliveries {
         var runs: [Run]
         /// The number of the journal's note; nil until there is one.
         var note: UInt64?
+        /// Whether the journal's next note is about these deliveries.
+        var isInNextNote = false
     }
 
     /// The kind of these rows in the family `count`.
@@ -65,9 +67,16 @@ struct ArchivedDeliveries {
         entries.append(Entry(key: key, runs: runs))
     }
 
-    /// Hears the number of the journal's note about everything that was added before.
+    /// Hears that the journal's next note is about everything that was added until now.
+    mutating func prepareNote() {
+        for index in entries.indices { entries[index].isInNextNote = true }
+    }
+
+    /// Hears the number of that note.
     mutating func noted(_ note: UInt64) {
-        for index in entries.indices where entries[index].note == nil { entries[index].note = note }
+        for index in entries.indices where entries[index].isInNextNote && entries[index].note == nil {
+            entries[index].note = note
+        }
     }
 
     /// Removes the rows whose deliveries have a note on disk.
