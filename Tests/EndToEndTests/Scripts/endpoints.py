@@ -92,6 +92,10 @@ class Endpoint(BaseHTTPRequestHandler):
         self.wfile.write(b"HTTP/1.1 200 OK\r\nslow: ")
         self.trickle(b"x", 0.5)
 
+    def answer_drip(self, _):
+        """A body that comes slowly, and has no end."""
+        self.pour(503, b"x", 0.5)
+
     def answer_endless(self, _):
         self.pour(200, b"x" * 65536, 0)
 
@@ -228,12 +232,13 @@ expected = {
     "limited": ("THROTTLING", True, "status 429: too many"),
     "client": ("ERROR_FROM_TARGET", False, "status 400: what is this?"),
     "redirect": ("ERROR_FROM_TARGET", False, "redirects are not followed"),
-    "reset": ("CONNECTION_FAILURE", True, ""),
-    "hang": ("TIMEOUT", True, ""),
-    "trickle": ("TIMEOUT", True, ""),
+    "reset": ("CONNECTION_FAILURE", True, "the connection"),
+    "hang": ("TIMEOUT", True, "did not answer in time"),
+    "trickle": ("TIMEOUT", True, "did not answer in time"),
+    "drip": ("SDK_CLIENT_ERROR", True, "status 503"),
     "huge": ("SDK_CLIENT_ERROR", True, "status 503"),
     "refused": ("CONNECTION_FAILURE", True, "refused"),
-    "tls": ("CONNECTION_FAILURE", True, ""),
+    "tls": ("CONNECTION_FAILURE", True, "TLS with 127.0.0.1"),
     "unknown": ("INVALID_PARAMETER", False, "has no address"),
 }
 places = {
