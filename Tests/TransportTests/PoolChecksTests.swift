@@ -77,8 +77,8 @@ import Testing
         checks.removeAll { $0 === pools[0] }
         checks.set(0, for: pools[0])
         #expect(checks.due(at: 19).isEmpty)
-        #expect(checks.due(at: 20).elementsEqual([pools[2]], by: ===))
+        #expect(checks.due(at: 20).map(ObjectIdentifier.init) == [ObjectIdentifier(pools[2])])
         checks.set(PoolChecks.never, for: pools[2])
-        #expect(checks.due(at: 99).elementsEqual([pools[1]], by: ===))
+        #expect(checks.due(at: 99).map(ObjectIdentifier.init) == [ObjectIdentifier(pools[1])])
     }
 }
