@@ -92,6 +92,7 @@ extension Replica {
 
     /// Writes entries, and puts them on disk on another thread.
     func append(_ entries: [LogEntry], at first: UInt64) throws(LogError) {
+        guard first > committedBefore else { throw Self.conflict }
         sentAppend = nil
         try log.append(entries, at: first)
         changes.removeAll { $0.index >= first && $0.index > log.base.index }

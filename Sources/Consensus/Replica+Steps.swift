@@ -1,6 +1,8 @@
 import SansIO
 
 extension Replica {
+    static var conflict: LogError { LogError(.conflict, "a committed entry differs from the active member's") }
+
     /// Gives the algorithm an event, and does what follows from it. Returns the failure, which has changed nothing.
     @discardableResult
     func step(_ event: RaftEngine.Event) -> RaftEngine.Failure? {
@@ -9,7 +11,7 @@ extension Replica {
             handle(try engine.step(event, at: time()))
             return nil
         } catch {
-            if error == .conflict { fail(LogError(.conflict, "a committed entry differs from the active member's")) }
+            if error == .conflict { fail(Self.conflict) }
             return error
         }
     }

@@ -132,6 +132,10 @@ public final class Replica {
     /// Hears that the log has failed. The member takes no further part and must be started again.
     public var onFailure: ((LogError) -> Void)?
 
+    /// The last entry that an earlier process knew to be committed, and may have applied. If the active member has another one, this
+    /// member fails with `conflict`.
+    public var committedBefore: UInt64 = 0
+
     /// What the member does.
     public internal(set) var role = CellRole.standby(active: nil)
     /// The last entry that most members have on disk.

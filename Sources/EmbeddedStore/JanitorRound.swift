@@ -51,7 +51,7 @@ struct JanitorRound {
         let before = Self.size(of: files) + rocks.logBytes
         let failures = rocks.failures
         var removed = removed
-        if urgency == .quiet, rocks.logBytes > memtableBytes / 16 {
+        if urgency == .quiet, rocks.unflushedBytes > memtableBytes / 16 {
             // Removed rows that are still in memory would reach a file after this look, and no other look may follow.
             try? rocks.flush()
             files = rocks.files()

@@ -74,6 +74,8 @@ final class RocksBatch {
 
     /// Removes the rows of a range, of which there are about `rows`.
     func removeRange(_ family: RowFamily, from lower: RowKey, before upper: RowKey, rows: UInt64) {
+        // An empty range would count as a change that no table shows, and ``RocksFloor`` would miss it in the store of a member.
+        guard lower < upper else { return }
         if rows > 0 { removed.add(family, RemovedRows.Span(rows: rows, first: lower, last: upper)) }
         lower.withBytes { low in
             upper.withBytes { high in

@@ -82,13 +82,21 @@ final class RocksDatabase {
         handles: [OpaquePointer],
         path: String,
         compactsArchives: Bool,
+        hasLog: Bool,
         files: RocksFiles?
     ) {
         self.files = files
         self.database = database
-        space = RocksSpace(database: database, handles: handles, path: path, compactsArchives: compactsArchives)
+        space = RocksSpace(
+            database: database,
+            handles: handles,
+            path: path,
+            compactsArchives: compactsArchives,
+            hasLog: hasLog
+        )
         self.handles = handles
         writeOptions = rocksdb_writeoptions_create()
+        rocksdb_writeoptions_disable_WAL(writeOptions, hasLog ? 0 : 1)
         readOptions = rocksdb_readoptions_create()
     }
 
@@ -108,6 +116,8 @@ final class RocksDatabase {
     ///   - mayCreate: whether it may be missing.
     ///   - compactsArchives: false after a damaged place was found. Archives are kept for years, so most damage is in them. RocksDB
     ///     would take no changes any more whenever a compaction reads the place, though only the events there are lost.
+    ///   - hasLog: false for a member of a cell, whose log has every change. The latest rows are then only in memory, and are lost
+    ///     unless ``completeFiles()`` comes before the database closes.
     ///   - beforeDiskWork: runs before RocksDB keeps the disk busy.
     /// - Returns: the open database.
     /// - Throws: `corrupt` when its log or its other files are damaged or missing, `full` or `failed` for the disk.
@@ -117,9 +127,15 @@ final class RocksDatabase {
         cacheBytes: Int,
         mayCreate: Bool,
         compactsArchives: Bool = true,
+        hasLog: Bool = true,
         beforeDiskWork: RocksFiles.Listener? = nil
     ) throws(StoreError) -> RocksDatabase {
-        let tuning = RocksTuning(memtableBytes: memtableBytes, cacheBytes: cacheBytes, mayCreate: mayCreate)
+        let tuning = RocksTuning(
+            memtableBytes: memtableBytes,
+            cacheBytes: cacheBytes,
+            mayCreate: mayCreate,
+            hasLog: hasLog
+        )
         let files = beforeDiskWork.map(RocksFiles.init)
         defer { withExtendedLifetime(files) {} }
         files?.use(in: tuning)
@@ -152,6 +168,7 @@ final class RocksDatabase {
             handles: handles.compactMap { $0 },
             path: path,
             compactsArchives: compactsArchives,
+            hasLog: hasLog,
             files: files
         )
     }
@@ -275,7 +292,7 @@ final class RocksDatabase {
         if let error = Self.takeError(message, "cannot find the last rows") { throw error }
     }
 
-    /// Writes a batch to RocksDB's log and memory, without waiting for the disk.
+    /// Writes a batch to RocksDB's memory, and to its log if it has one, without waiting for the disk.
     func write(_ batch: RocksBatch) throws(StoreError) {
         var message: UnsafeMutablePointer<CChar>?
         rocksdb_write(database, writeOptions, batch.batch, &message)
@@ -283,10 +300,11 @@ final class RocksDatabase {
     }
 
     /// Waits until everything written is on disk.
-    func synchronise() throws(StoreError) {
-        var message: UnsafeMutablePointer<CChar>?
-        rocksdb_flush_wal(database, 1, &message)
-        if let error = Self.takeError(message, "cannot synchronise the log") { throw error }
+    func synchronise() throws(StoreError) { try space.synchronise() }
+
+    /// Waits until the files have everything written, so that they can be copied or opened again.
+    func completeFiles() throws(StoreError) {
+        if !space.hasLog { try space.flush() }
     }
 
     /// A batch for this database. If `isRecorded` is true, it also keeps its changes for the log of a cell.

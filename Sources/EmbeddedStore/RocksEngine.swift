@@ -63,6 +63,8 @@ final class RocksEngine {
     private var untold = JournalNews()
     /// The synchronisation that is under way on another thread, which has ``floor`` meanwhile, and what the journal hears after it.
     private var background: (work: BackgroundSynchronisation, news: JournalNews)?
+    /// The same for the active member of a cell, which has no log of RocksDB.
+    var persistence: RowPersistence?
     private var isClosing = false
 
     private static let batchBytes = 1 << 20
@@ -93,7 +95,7 @@ final class RocksEngine {
         self.space = space
         self.floor = floor
         self.janitor = janitor
-        let database = try floor.open(path, configuration, precedence: precedence)
+        let database = try floor.open(path, configuration, hasLog: changes == nil, precedence: precedence)
         opened = database
         batch = database.makeBatch(isRecorded: changes != nil)
         backlogs = try Backlogs(database)
@@ -357,7 +359,8 @@ final class RocksEngine {
 
     /// The free bytes that opening RocksDB needs, if there are fewer.
     private var missingRoom: UInt64? {
-        let needed = RocksFloor.neededRoom(path)
+        let inMemory = changes == nil ? 0 : opened?.space.unflushedBytes ?? 0
+        let needed = RocksFloor.neededRoom(path) + inMemory
         return (files.freeBytes(configuration.directory) ?? .max) < needed ? needed : nil
     }
 
@@ -374,13 +377,20 @@ final class RocksEngine {
         // RocksDB terminates the process if there is no room for the contents of its logs.
         neededRoom = missingRoom
         try RocksFloor.requireRoom(for: configuration.directory, rocks: path, files: files)
+        try keepRowsOfMember()
         reopenDelay = min(reopenDelay * 2, Self.reopenDelays.upperBound)
         nextReopen = monotonicNanoseconds() + reopenDelay
         if let fault = files.engineFault() { throw fault }
         janitor.detach()
         opened = nil
         if breakage.code == .corrupt { isDamaged = true }
-        let database = try floor.open(path, configuration, compactsArchives: !isDamaged, precedence: precedence)
+        let database = try floor.open(
+            path,
+            configuration,
+            compactsArchives: !isDamaged,
+            hasLog: changes == nil,
+            precedence: precedence
+        )
         let found = database.latestSequence
         guard found >= written else {
             // The lost changes were not on disk, so the journal still contains them. Only a restart reads them from there.
@@ -402,6 +412,19 @@ final class RocksEngine {
         janitor.attach(database.space)
         self.breakage = nil
         repeatPostponed()
+    }
+
+    /// Writes the rows that the active member of a cell has only in memory, before the database closes. If that fails, the store ends,
+    /// and the next process repeats the log of the cell.
+    private func keepRowsOfMember() throws(StoreError) {
+        guard let changes else { return }
+        if neededRoom != nil, let breakage { throw breakage }
+        do throws(StoreError) {
+            try persistence?.finish()
+            try opened?.completeFiles()
+        } catch {
+            throw changes.end(error)
+        }
     }
 
     /// The open database.
@@ -436,6 +459,9 @@ final class RocksEngine {
 
     /// Closes the database. Called when ``run(_:)`` has returned.
     func shutDown() {
+        // After a failure, the log of the cell still has the rows.
+        try? persistence?.finish()
+        try? opened?.completeFiles()
         janitor.end()
         // After a crash, the journal would hear nothing more.
         try? background?.work.finish()

@@ -55,6 +55,7 @@ final class RocksFloor {
     ///   - rocks: its directory.
     ///   - configuration: the store's.
     ///   - compactsArchives: see ``RocksDatabase``.
+    ///   - hasLog: see ``RocksDatabase``.
     ///   - precedence: the writes for which RocksDB waits.
     /// - Returns: the open database.
     /// - Throws: `corrupt` when it is damaged, missing, or lacks changes that were on disk.
@@ -62,6 +63,7 @@ final class RocksFloor {
         _ rocks: String,
         _ configuration: EmbeddedStoreConfiguration,
         compactsArchives: Bool = true,
+        hasLog: Bool = true,
         precedence: DiskPrecedence? = nil
     ) throws(StoreError) -> RocksDatabase {
         let isNew = turn == 0
@@ -78,6 +80,7 @@ final class RocksFloor {
                 cacheBytes: configuration.rocksCacheBytes,
                 mayCreate: isNew,
                 compactsArchives: compactsArchives,
+                hasLog: hasLog,
                 beforeDiskWork: precedence.map { precedence in { @Sendable in precedence.giveWay(before: $0) } }
             )
         } catch {

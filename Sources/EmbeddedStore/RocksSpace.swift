@@ -1,4 +1,5 @@
 import CRocksDB
+import CStore
 import SansIO
 
 /// The functions of RocksDB that find and free disk space. They may be called by one thread while another one reads and
@@ -10,12 +11,15 @@ struct RocksSpace {
     private let handles: [OpaquePointer]
     private let path: String
     private let compactsArchives: Bool
+    /// Whether RocksDB writes each change to a log of its own.
+    let hasLog: Bool
 
-    init(database: OpaquePointer, handles: [OpaquePointer], path: String, compactsArchives: Bool) {
+    init(database: OpaquePointer, handles: [OpaquePointer], path: String, compactsArchives: Bool, hasLog: Bool) {
         self.database = database
         self.handles = handles
         self.path = path
         self.compactsArchives = compactsArchives
+        self.hasLog = hasLog
     }
 
     /// Every file with rows.
@@ -51,19 +55,25 @@ struct RocksSpace {
     /// written needs it for long.
     var logBytes: UInt64 { RocksLog.all(in: path).reduce(0) { $0 + $1.byteCount } }
 
-    /// Writes the rows in memory to files, so that the log becomes free.
-    func flush() throws(StoreError) {
-        let options = rocksdb_flushoptions_create()
-        defer { rocksdb_flushoptions_destroy(options) }
-        for handle in handles {
-            var message: UnsafeMutablePointer<CChar>?
-            rocksdb_flush_cf(database, options, handle, &message)
-            if let error = RocksDatabase.takeError(message, "cannot write rows to a file") { throw error }
+    /// About the size of the rows that are not in table files yet.
+    var unflushedBytes: UInt64 {
+        guard !hasLog else { return logBytes }
+        return handles.reduce(0) { sum, handle in
+            var count: UInt64 = 0
+            let code = rocksdb_property_int_cf(database, handle, "rocksdb.cur-size-all-mem-tables", &count)
+            return code == 0 ? sum + count : sum
         }
+    }
+
+    /// Writes the rows in memory to files on disk, so that the log becomes free.
+    func flush() throws(StoreError) {
+        let message = busbar_rocksdb_flush(database, handles.map { $0 }, handles.count, !hasLog)
+        if let error = RocksDatabase.takeError(message, "cannot write rows to a file") { throw error }
     }
 
     /// Waits until everything written is on disk.
     func synchronise() throws(StoreError) {
+        guard hasLog else { return try flush() }
         var message: UnsafeMutablePointer<CChar>?
         rocksdb_flush_wal(database, 1, &message)
         if let error = RocksDatabase.takeError(message, "cannot synchronise the log") { throw error }

@@ -1,4 +1,5 @@
 import CRocksDB
+import CStore
 
 /// RocksDB's options: little memory when idle, few background jobs, a bounded log.
 final class RocksTuning {
@@ -7,11 +8,17 @@ final class RocksTuning {
     private var families: [OpaquePointer] = []
     private let memtableBytes: Int
 
-    init(memtableBytes: Int, cacheBytes: Int, mayCreate: Bool) {
+    init(memtableBytes: Int, cacheBytes: Int, mayCreate: Bool, hasLog: Bool) {
         self.memtableBytes = memtableBytes
         cache = rocksdb_cache_create_lru(cacheBytes)
         database = rocksdb_options_create()
-        Self.lowerBackgroundPriority()
+        // Without a log, a takeover and a backup wait for a flush.
+        Self.lowerBackgroundPriority(alsoOfFlushes: hasLog)
+        if !hasLog {
+            // The files of all families count together. Only the log of the cell makes the rows complete after a crash.
+            rocksdb_options_set_atomic_flush(database, 1)
+            busbar_rocksdb_avoid_flush_at_close(database)
+        }
         rocksdb_options_set_create_if_missing(database, mayCreate ? 1 : 0)
         rocksdb_options_set_create_missing_column_families(database, mayCreate ? 1 : 0)
         // A crash may leave an incomplete record in each log. Only the changes before the first one are recovered: later ones
@@ -41,11 +48,11 @@ final class RocksTuning {
         rocksdb_options_set_avoid_unnecessary_blocking_io(database, 1)
     }
 
-    /// Lowers the priority of flushes and compactions. They can wait; the shard and the journal cannot.
-    private static func lowerBackgroundPriority() {
+    /// Lowers the priority of compactions, and perhaps of flushes. They can wait; the shard and the journal cannot.
+    private static func lowerBackgroundPriority(alsoOfFlushes: Bool) {
         let environment = rocksdb_create_default_env()
         rocksdb_env_lower_thread_pool_cpu_priority(environment)
-        rocksdb_env_lower_high_priority_thread_pool_cpu_priority(environment)
+        if alsoOfFlushes { rocksdb_env_lower_high_priority_thread_pool_cpu_priority(environment) }
         rocksdb_env_destroy(environment)
     }
 

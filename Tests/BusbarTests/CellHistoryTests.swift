@@ -20,6 +20,21 @@ import Testing
         return error?.message ?? ""
     }
 
+    /// The first attempt finds the store in use.
+    @Test func aMemberGoesAloneWithItsWholeLog() throws {
+        let configuration = EmbeddedStoreConfiguration(directory: bench.member)
+        let used = try StandbyStore.open(configuration: configuration)
+        #expect(throws: BackupCommand.Failure.self) { try GoAloneCommand.leaveCell(configuration) }
+        #expect(CellDirectory.exists(in: bench.member))
+        used.close()
+        #expect(try GoAloneCommand.leaveCell(configuration).hasPrefix("The store has the changes up to entry 9."))
+        #expect(!CellDirectory.exists(in: bench.member))
+        #expect(FilePart.size(of: bench.member + "/cell.former/log/state") != nil)
+        let store = try StandbyStore.open(configuration: configuration)
+        defer { store.close() }
+        #expect(try store.configuration(prefix: "").map(\.key) == ["b", "c"])
+    }
+
     @Test func changesAreRepeatedUntilATime() throws {
         let before = bench.memberFiles
         let (lines, keys) = try bench.restore(until: HistoryBench.time(2) + .seconds(5))

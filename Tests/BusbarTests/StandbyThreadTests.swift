@@ -37,23 +37,61 @@ import Testing
         #expect(try await failure(in: path) == .failed)
     }
 
+    /// Has a standby stop that knows how far the log is committed.
+    private func save(
+        _ bench: HistoryBench,
+        committed: UInt64,
+        after time: Duration = .zero
+    ) async throws -> Result<UInt64, StoreError>? {
+        let (path, configuration) = (bench.member + "/cell/log", EmbeddedStoreConfiguration(directory: bench.data))
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
+        let saved = loop.makePromise(of: Result<UInt64, StoreError>?.self)
+        try await loop.submit {
+            let clock = VirtualShard()
+            let log = try CellLog(files: LogDirectory(path: path))
+            let applier = CellApplier(log, on: StandbyThread(configuration, eventLoop: loop), clock: clock)
+            applier.commit(upTo: committed)
+            applier.save { result in withExtendedLifetime(applier) { saved.succeed(result) } }
+            clock.advance(by: time)
+        }.get()
+        return try await saved.futureResult.get()
+    }
+
+    private func keys(_ bench: HistoryBench) throws -> [String] {
+        let store = try StandbyStore.open(configuration: EmbeddedStoreConfiguration(directory: bench.data))
+        defer { store.close() }
+        return try store.configuration(prefix: "").map(\.key)
+    }
+
     /// When the other members are lost, the store of this one is all that there is.
     @Test func aStandbyThatStopsHasWhatIsCommitted() async throws {
         let bench = try HistoryBench()
-        let (path, configuration) = (bench.member + "/cell/log", EmbeddedStoreConfiguration(directory: bench.data))
-        let loop = MultiThreadedEventLoopGroup.singleton.next()
-        let stopped = loop.makePromise(of: Void.self)
-        try await loop.submit {
-            let log = try CellLog(files: LogDirectory(path: path))
-            let thread = StandbyThread(configuration, eventLoop: loop)
-            let applier = CellApplier(log, on: thread, clock: VirtualShard())
-            applier.commit(upTo: 7)
-            applier.stop(kept: true) { stopped.succeed(()) }
-        }.get()
-        try await stopped.futureResult.get()
-        let store = try StandbyStore.open(configuration: configuration)
-        defer { store.close() }
-        #expect(try store.configuration(prefix: "").map(\.key) == ["a", "b", "c"])
+        #expect(try await save(bench, committed: 7)?.get() == 7)
+        #expect(try keys(bench) == ["a", "b", "c"])
+    }
+
+    /// The changes are more than the thread of the store takes at a time.
+    @Test(arguments: [false, true])
+    func aStandbyThatIsFarBehindCatchesUpOrSaysSo(isTimeUp: Bool) async throws {
+        let bench = try HistoryBench()
+        let last = try bench.addLargeChanges(count: 24, key: "d")
+        let result = try await save(bench, committed: last, after: isTimeUp ? CellApplier.longestSaving : .zero)
+        if isTimeUp {
+            let error = #expect(throws: StoreError.self) { try result?.get() }
+            #expect(error?.message.hasPrefix("the time was up") == true)
+        } else {
+            #expect(try result?.get() == last)
+        }
+        #expect(try keys(bench).contains("d23") == !isTimeUp)
+    }
+
+    @Test func aStandbyThatStopsTellsOfADamagedStore() async throws {
+        let bench = try HistoryBench()
+        #expect(try keys(bench).isEmpty)
+        try FileManager.default.removeItem(atPath: bench.data + "/rocksdb/CURRENT")
+        let result = try await save(bench, committed: 7)
+        let error = #expect(throws: StoreError.self) { try result?.get() }
+        #expect(error?.code == .corrupt)
     }
 
     /// Changes refer to earlier ones, back to the latest mark. In earlier formats they do not, so a member can begin behind any entry.

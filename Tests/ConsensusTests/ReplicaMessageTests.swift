@@ -115,13 +115,19 @@ struct ReplicaMessageTests {
     }
 
     /// The disks of the others have lost an entry that this member has applied.
-    @Test func aMemberWithEntriesThatTheCellLostSaysSo() throws {
+    @Test(arguments: [false, true])
+    func aMemberWithEntriesThatTheCellLostSaysSo(isRestarted: Bool) throws {
         let net = try ReplicaNet(seed: 17)
         #expect(net.run { net.active != nil })
         let index = try #require(net.submit([[1]]))
         #expect(net.waitForAll(index))
         let active = try #require(net.active)
         let standby = try #require(net.machines.values.first { $0.member.id != active.member.id })
+        if isRestarted {
+            net.kill(standby.member.id, losesWrites: false)
+            try net.start(standby.member.id)
+            standby.replica?.committedBefore = index
+        }
         let append = ReplicaMessage.Append(
             term: 99,
             previousIndex: index - 1,

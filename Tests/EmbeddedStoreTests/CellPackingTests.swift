@@ -27,6 +27,7 @@ struct CellPackingTests {
         _ = try test.append([.sample(1, targets: [1], byteCount: 9000)])
         #expect(log.entries.last.map { $0.count < 2000 } == true)
         #expect(try send(3, noise(3, 20_000), to: test) > 20_000)
+        test.close()
         let standby = try StandbyUnderTest(log)
         try standby.follow()
         standby.store.close()

@@ -24,6 +24,7 @@ struct CellStoreTests {
     @Test func nothingIsWrittenBeforeItIsCommitted() throws {
         let test = try makeActive()
         _ = try test.append([.sample(1, targets: [1])])
+        let rocks = try test.rocks()
         log.hold()
         let submissions = log.submissions
         var outcome: Result<[UInt64], StoreError>?
@@ -32,12 +33,14 @@ struct CellStoreTests {
         test.store.send(QueueSend(queue: 1, messages: [.sample(1)], durable: true)) { sent = $0 }
         test.shard.runReady()
         log.wait(submissions: submissions + 2)
+        try rocks.flush()
         let left = try StoreContents(copying: test.directory)
         #expect(left.records.count == 1)
         #expect(left.messages == [[], []])
         #expect(outcome == nil && sent == nil)
         log.release()
         test.shard.run { outcome != nil && sent != nil }
+        try rocks.flush()
         let contents = try StoreContents(copying: test.directory)
         #expect(contents.records.count == 2)
         #expect(contents.messages.map(\.count) == [1, 0])

@@ -199,4 +199,10 @@ extension StoreUnderTest {
     func persist() throws -> UInt64 {
         try shard.wait { embedded?.persist(completion: $0) }
     }
+
+    /// RocksDB's files, for use while the RocksDB thread waits.
+    func rocks() throws -> RocksSpace {
+        let work = { @Sendable (engine: RocksEngine) throws(StoreError) in ThreadOwned(try engine.database.space) }
+        return try shard.wait { embedded?.submit(.whenWritten, work, completion: $0) }.value
+    }
 }

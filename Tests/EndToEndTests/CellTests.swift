@@ -15,6 +15,10 @@ extension NodeTests {
             try await Self.run("cell_forming.py", within: 480)
         }
 
+        @Test func theLastOfThreeMachinesGoesOnAlone() async throws {
+            try await Self.run("cell_last.py", within: 240)
+        }
+
         @Test func accountsAndKeysFollowTheCell() async throws {
             try await Self.run("cell_tenants.py", within: 240)
         }

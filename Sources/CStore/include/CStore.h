@@ -31,6 +31,18 @@ busbar_rocksdb_files *busbar_rocksdb_files_create(busbar_disk_listener listener,
 void busbar_rocksdb_files_use(busbar_rocksdb_files *files, struct rocksdb_options_t *options);
 void busbar_rocksdb_files_destroy(busbar_rocksdb_files *files);
 
+struct rocksdb_t;
+struct rocksdb_column_family_handle_t;
+
+/* Writes the rows that some families have in memory to files, and waits for it. With `atomic_flush`, all of the files count or none.
+   An urgent flush does not wait for compactions that are behind. Returns null, or an error text that the caller frees. */
+char *busbar_rocksdb_flush(
+    struct rocksdb_t *database, struct rocksdb_column_family_handle_t *const *families, size_t count, bool is_urgent
+);
+
+/* Keeps RocksDB from flushing rows that are in no log when it closes. That flush waits for compactions, and tells no error. */
+void busbar_rocksdb_avoid_flush_at_close(struct rocksdb_options_t *options);
+
 #ifdef __cplusplus
 }
 #endif

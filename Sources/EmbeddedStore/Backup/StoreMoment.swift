@@ -36,9 +36,10 @@ struct StoreMoment: Sendable {
 }
 
 extension RocksDatabase {
-    /// Creates a directory with hard links to all tables and with a copy of the other files. Waits for no table to be written:
-    /// what is only in memory is also in the log, of which RocksDB keeps a few megabytes.
+    /// Creates a directory with hard links to all tables and with a copy of the other files. A lone node waits for no table to be
+    /// written: what is only in memory is also in the log, of which RocksDB keeps a few megabytes.
     fileprivate func checkpoint(to path: String) throws(StoreError) {
+        try completeFiles()
         var message: UnsafeMutablePointer<CChar>?
         let checkpoint = rocksdb_checkpoint_object_create(database, &message)
         if let error = Self.takeError(message, "cannot prepare a checkpoint") { throw error }

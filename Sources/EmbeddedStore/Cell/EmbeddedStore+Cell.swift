@@ -8,17 +8,22 @@ extension EmbeddedStore {
     /// - Parameter completion: receives the last entry of the log that a restart does not need any more. After an error other than
     ///   `full` and `closed`, the store has ended.
     public func persist(completion: @escaping StoreCompletion<UInt64>) {
-        submit(.whenWritten, { engine throws(StoreError) in try engine.persist() }) { [unowned self] result in
-            guard case .success(let index) = result else { return completion(result) }
-            // Appends go on meanwhile.
-            runAside(
-                name: "busbar-persist",
-                { [journal] () throws(StoreError) in
-                    try journal.persist()
-                    return index
-                },
-                completion: completion
-            )
+        submit(.whenWritten, { engine throws(StoreError) in try engine.preparePersistence() }) {
+            [unowned self] result in
+            switch result {
+            case .failure(let error): completion(.failure(error))
+            case .success(let (index, rows)):
+                // Appends and other changes go on meanwhile.
+                runAside(
+                    name: "busbar-persist",
+                    { [journal] () throws(StoreError) in
+                        try rows.finish()
+                        try journal.persist()
+                        return index
+                    },
+                    completion: completion
+                )
+            }
         }
     }
 
@@ -63,19 +68,22 @@ extension EmbeddedStore {
 }
 
 extension RocksEngine {
-    /// Puts all rows on disk.
+    /// Prepares to put all rows on disk.
     ///
-    /// - Returns: the last entry of the log that a restart does not need any more.
-    func persist() throws(StoreError) -> UInt64 {
+    /// - Returns: the last entry of the log that a restart does not need any more afterwards, and the work for another thread.
+    func preparePersistence() throws(StoreError) -> (index: UInt64, rows: RowPersistence) {
         let changes = try committedChanges
+        // The work has the floor until it is done.
+        try persistence?.finish()
         // Read first, because later changes may be on disk only in part.
         let index = changes.restartIndex
-        let database = try database
-        do throws(StoreError) { try floor.synchronise(database) } catch {
+        let synchronise = floor.prepareSynchronisation(of: try database)
+        let rows = RowPersistence { () throws(StoreError) in
             // The system may have dropped what it could not put on disk.
-            throw changes.end(error)
+            do throws(StoreError) { try synchronise() } catch { throw changes.end(error) }
         }
-        return index
+        persistence = rows
+        return (index, rows)
     }
 
     var committedChanges: CommittedChanges {

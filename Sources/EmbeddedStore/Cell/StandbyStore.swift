@@ -1,7 +1,7 @@
 import SansIO
 
-/// The store of a standby: it repeats the changes of the active member, so that ``EmbeddedStore`` can open its directory at any
-/// time as after a crash. Confined to one thread.
+/// The store of a standby: it repeats the changes of the active member, so that ``EmbeddedStore`` can open its directory as
+/// after a crash, once the store is closed. Confined to one thread.
 ///
 /// After an error, the store takes nothing more. Close it, open it again, and repeat the changes from the last point that was put on
 /// disk.
@@ -58,7 +58,7 @@ public final class StandbyStore {
         turn = max(sequences.foundTurn, 1)
         sequenceLimit = sequences.found
         floor = try RocksFloor(path: directory.floor, files: files, isExpected: journal.isUsed)
-        let database = try floor.open(directory.rocks, configuration)
+        let database = try floor.open(directory.rocks, configuration, hasLog: false)
         batch = database.makeBatch()
         let space = SpaceGuard(path: directory.path, minimum: configuration.minimumFreeBytes, files: files)
         let janitor = Janitor(configuration: configuration, space: space)
@@ -138,25 +138,37 @@ public final class StandbyStore {
 
     /// Puts everything that was applied on disk.
     public func persist() throws(StoreError) {
-        let database = try usable
+        _ = try usable
         do throws(StoreError) {
             try journal.synchronise()
             let code = sequences.synchronise()
             guard code == 0 else { throw fileError(code, "cannot synchronise \(directory.sequences)") }
-            try notingDamage { () throws(StoreError) -> Void in
-                if let fault = files.engineFault() { throw fault }
-                try floor.synchronise(database)
-            }
         } catch {
             // The system may have dropped what it could not put on disk.
             failure = error
             throw error
         }
+        try persistRows()
     }
 
-    /// Closes the store, so that an ``EmbeddedStore`` can open its directory.
+    /// Puts the rows on disk, of which the latest are only in memory. Call it before ``close()`` if this member takes over.
+    public func persistRows() throws(StoreError) {
+        let database = try usable
+        do throws(StoreError) {
+            try notingDamage { () throws(StoreError) -> Void in
+                if let fault = files.engineFault() { throw fault }
+                try floor.synchronise(database)
+            }
+        } catch {
+            failure = error
+            throw error
+        }
+    }
+
+    /// Closes the store, so that an ``EmbeddedStore`` can open its directory. Only ``persistRows()`` tells whether all rows are there.
     public func close() {
         guard database != nil else { return }
+        try? database?.completeFiles()
         janitor.end()
         janitorThread.join()
         database = nil

@@ -10,6 +10,8 @@ final class CellSite {
     private(set) var id: UInt64
     private(set) var files: SimulatedLogFiles
     var store = StoreModel()
+    /// The last entry that a process knew to be committed.
+    var committed: (index: UInt64, term: UInt64)?
     /// The base of a new log, for a machine that is there when the cell is formed; nil for one that waits to be added.
     var founding: LogBase?
     /// True once another machine has taken its place.
@@ -60,6 +62,7 @@ final class CellSite {
     func wipe() {
         files = SimulatedLogFiles(seed: machine.generator.next())
         store = StoreModel()
+        committed = nil
         founding = nil
         isDamaged = false
         id = machine.generator.next() | 1

@@ -72,6 +72,7 @@ final class MemberProcess: SimulatedNode {
             settings: workload.settings
         )
         self.replica = replica
+        if let (index, term) = site.committed, log.term(at: index) == term { replica.committedBefore = index }
         let post = MemberPost(site)
         post.onMessage = { [weak replica] message, sender in replica?.receive(message, from: sender) }
         post.onRequest = { [unowned self] reply in giveCheckpoint(reply) }
@@ -80,6 +81,7 @@ final class MemberProcess: SimulatedNode {
         replica.onRole = { [unowned self] role in changed(role) }
         replica.onCommit = { [unowned self] index in
             committed = index
+            site.committed = log.term(at: index).map { (index, $0) }
             release()
             applySoon()
         }

@@ -13,6 +13,8 @@ struct CellDirectory: Sendable {
     var givenCheckpoints: String { path + "/given" }
     /// The checkpoint that this member fetches.
     var fetchedCheckpoint: String { path + "/fetched" }
+    /// See ``CommitRecord``.
+    var commitRecord: String { path + "/committed" }
     /// The names of the nodes that the first member of a cell adds.
     var invited: String { path + "/invited" }
 
@@ -78,11 +80,16 @@ struct CellDirectory: Sendable {
     }
 
     /// Puts the whole directory aside, because its log cannot be used. The member gets another id and must be added again.
-    func putAside() throws {
-        let place = data + "/cell.damaged"
+    func putAside() throws { try Self.move(in: data, to: "cell.damaged") }
+
+    /// Gives the directory another name, in place of an earlier one with that name. Returns the new path.
+    @discardableResult
+    static func move(in data: String, to name: String) throws -> String {
+        let (path, place) = (path(in: data), "\(data)/\(name)")
         try? FileManager.default.removeItem(atPath: place)
         guard rename(path, place) == 0 else { throw StartFailure(description: "\(path) cannot be renamed") }
-        Self.synchronise(data)
+        synchronise(data)
+        return place
     }
 
     /// Writes a small file that is on disk, whole, when the call returns.

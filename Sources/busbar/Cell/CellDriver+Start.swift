@@ -86,26 +86,32 @@ extension CellDriver {
 
     /// Begins anew after a failure of the log. If the log cannot be used any more, the member waits to be added again.
     func failed(_ error: LogError) {
-        let remedy: String
         switch error.code {
         case .full: restart(.full(error.message))
         case .failed: restart(.failed("the log cannot be opened: \(error)"))
-        case .corrupt:
+        case .corrupt, .conflict:
             // This member may have acknowledged what is lost, so it must not vote as if it still had everything.
-            remedy = "the log is damaged. Remove this member from the cell, and add it again"
-        case .conflict:
-            // Repeating the log of the others would leave these changes in the store.
-            remedy = """
-                other members have lost changes that this one has stored. Copy its data directory if you need them, remove this \
-                member from the cell, and add it again
-                """
+            putLogAside(error, remedy: "the log is damaged. Remove this member from the cell, and add it again")
+            restart(.failed("the log cannot be used"))
         }
+    }
+
+    /// Leaves the cell, whose other members have lost committed changes. Repeating their log would leave these changes in the store.
+    func leaveConflict(_ error: LogError) {
+        let remedy = """
+            other members have lost changes that this one has stored. Copy its data directory if you need them, remove this \
+            member from the cell, and add it again
+            """
+        putLogAside(error, remedy: remedy)
+        stop { [self] in restart(.failed("the log cannot be used")) }
+    }
+
+    private func putLogAside(_ error: LogError, remedy: String) {
         setup.log.critical(
             "\(remedy): it will get all data from the others",
             metadata: ["damage": "\(error.message)", "member": "\(setup.own.name)"]
         )
         do { try setup.directory.putAside() } catch { setup.log.error("\(error)") }
-        restart(.failed("the log cannot be used"))
     }
 
     private func form(_ decision: CellForming.Decision, _ cellLog: CellLog) {
@@ -163,6 +169,7 @@ extension CellDriver {
             }
             return standby.close(remove) { [self] _ in restart(.caughtUp) }
         }
+        commitRecord?.remove()
         // If the checkpoint ends earlier, the log must reach back to it before it is in place, in case the process ends in between.
         if base.index < cellLog.base.index { begin(cellLog, after: base) }
         applier?.stop { [self] in

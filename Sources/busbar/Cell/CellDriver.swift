@@ -46,6 +46,7 @@ final class CellDriver {
     private(set) var replica: Replica?
     private(set) var cellLog: CellLog?
     private(set) var applier: CellApplier?
+    private(set) var commitRecord: CommitRecord?
     /// The changes of this member's own store, while it is active.
     private(set) var queue: CommitQueue?
     /// Whether the process ends soon: then nothing begins anew.
@@ -116,7 +117,7 @@ final class CellDriver {
         replica.onFailure = { [weak self] error in
             guard let self else { return }
             // Damage is examined when the log is opened again, but then nothing tells of a conflict any more.
-            if error.code == .conflict { failed(error) }
+            if error.code == .conflict { return leaveConflict(error) }
             restart(error.code == .full ? .full(error.message) : .failed("the log failed: \(error)"))
         }
         channels.onMessage = { [weak self] message, member in
@@ -128,7 +129,10 @@ final class CellDriver {
         applier.onMark = { [weak self] in self?.replica?.use(format: $0.format) }
         applier.onFailure = { [weak self] in self?.standbyFailed($0) }
         (self.replica, self.cellLog, self.applier) = (replica, cellLog, applier)
+        let record = CommitRecord(path: setup.directory.commitRecord, log: cellLog, boot: clock.uptime.boot)
+        (commitRecord, replica.committedBefore) = (record, record.index)
         try replica.start()
+        applier.commit(upTo: record.index)
         tick()
     }
 
@@ -139,7 +143,15 @@ final class CellDriver {
         replica?.stop()
         channels.close()
         guard let applier else { return completion() }
-        applier.stop(kept: true, completion: completion)
+        applier.save { [log = setup.log] result in
+            switch result {
+            case .success(let last)?: log.notice("the store is on disk", metadata: ["entry": "\(last)"])
+            case .failure(let error)?:
+                log.warning("the store lacks changes that the log has", metadata: ["reason": "\(error.message)"])
+            case nil: break
+            }
+            completion()
+        }
     }
 
     /// Begins anew as a standby, at once.
@@ -201,7 +213,10 @@ final class CellDriver {
             metadata: ["from": "\(applier.appliedIndex)", "to": "\(replica.commitIndex)"]
         )
         let found = SharedIdentities.Reading()
-        applier.finish(with: found.read) { [weak self] applied in
+        applier.finish { store throws(StoreError) in
+            try found.read(store)
+            try store.persistRows()
+        } completion: { [weak self] applied in
             self?.onEvent?(.takeOver(term: term, applied: applied, found.identities))
         }
     }
@@ -335,6 +350,7 @@ final class CellDriver {
     }
 
     private func committed(upTo index: UInt64) {
+        commitRecord?.note(index)
         guard let queue else {
             applier?.commit(upTo: index)
             return

@@ -4,7 +4,7 @@ import EventModel
 import Glibc
 import SansIO
 
-/// The log of a cell on the disk of a member that does not run, to repeat what happened after a backup. Nothing changes there.
+/// The log of a cell on the disk of a member that does not run, to repeat what a backup or the store lacks. The log does not change.
 final class CellHistory {
     /// How far the changes were repeated.
     struct Reach: Equatable {
@@ -113,6 +113,22 @@ final class CellHistory {
             next += UInt64(entries.count)
         }
         return false
+    }
+
+    /// Repeats all changes after the base in the store of the member, and puts the store on disk. Returns the index of the last entry.
+    func complete(_ configuration: EmbeddedStoreConfiguration) throws(StoreError) -> UInt64 {
+        guard log.base.index > 0 else { throw StoreError(.failed, "this node never got the data of its cell") }
+        if let obstacle = StoreMark.obstacle(to: log.base.format) { throw StoreError(.failed, obstacle) }
+        let store = try StandbyStore.open(configuration: configuration)
+        defer { store.close() }
+        var next = log.base.index + 1
+        while next <= log.lastIndex {
+            let entries = try entries(from: next)
+            for entry in entries where entry.kind == .change { try store.apply(entry.data) }
+            next += UInt64(entries.count)
+        }
+        try store.persist()
+        return log.lastIndex
     }
 
     /// Repeats the changes that follow a backup in its store, up to the first mark that is later than `time`.

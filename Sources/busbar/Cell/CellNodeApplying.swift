@@ -116,12 +116,16 @@ final class CellApplier {
     private var timer: TimerToken?
     private var onEnd: ((UInt64) -> Void)?
     private var lastWork: Work?
+    private var isAtLastWork = false
     private var isOver = false
 
     typealias Work = @Sendable (StandbyStore) throws(StoreError) -> Void
 
     /// How long committed changes wait for more, so that the thread takes many at a time. Nobody waits for them on a standby.
     private static let pause = Duration.milliseconds(20)
+
+    /// How long a member that stops goes on to apply changes. It must close in ``RunningNode/closingTimeout``.
+    static let longestSaving = Duration.seconds(5)
 
     private static let batchBytes = 4 << 20
     private static let maximumBytesUnderWay = 16 << 20
@@ -161,24 +165,38 @@ final class CellApplier {
         endIfDone()
     }
 
-    /// Applies nothing more. The completion runs when nobody uses the store's directory. If the store is `kept`, its files are then on
-    /// disk, so that they can be used without the log when the other members are lost.
-    func stop(kept: Bool = false, completion: @escaping () -> Void) {
+    /// Applies nothing more. The completion runs when nobody uses the store's directory.
+    func stop(completion: @escaping () -> Void) {
         guard !isOver else { return completion() }
-        if kept {
-            // What is committed does not wait for more any longer.
-            (hasPump, onFailure) = (false, nil)
-            giveMore()
-        }
         end()
-        // A member that waits for its data has no store yet.
-        if kept, appliedIndex > 0 {
-            thread.use { store throws(StoreError) in
-                try store.persist()
-            } then: { _ in
-            }
-        }
         thread.close { _ in completion() }
+    }
+
+    /// Applies what is committed, puts the store on disk and closes it, so that its files can be used without the log when the other
+    /// members are lost. Completes with the last entry in the files, or with why they may lack something; with nil if the store was not
+    /// in use.
+    func save(completion: @escaping (Result<UInt64, StoreError>?) -> Void) {
+        // A member that waits for its data has no store yet.
+        guard !isOver, committed > 0 else { return stop { completion(nil) } }
+        let goal = committed
+        let limit = clock.schedule(after: Self.longestSaving) { [self] in
+            committed = given
+            endIfDone()
+        }
+        onFailure = { [clock, thread] error in
+            clock.cancel(limit)
+            thread.close { _ in completion(.failure(error)) }
+        }
+        // What is committed does not wait for more any longer.
+        hasPump = false
+        giveMore()
+        finish { store throws(StoreError) in
+            try store.persist()
+        } completion: { [clock] last in
+            clock.cancel(limit)
+            let late = StoreError(.failed, "the time was up at entry \(last) of \(goal)")
+            completion(last == goal ? .success(last) : .failure(late))
+        }
     }
 
     private func end() {
@@ -229,14 +247,15 @@ final class CellApplier {
     }
 
     private func endIfDone() {
-        guard let onEnd, !isOver, appliedIndex == committed else { return }
+        guard let onEnd, !isOver, !isAtLastWork, appliedIndex == committed else { return }
         let last = appliedIndex
         guard let work = lastWork else {
             end()
             return thread.close { _ in onEnd(last) }
         }
-        lastWork = nil
+        (lastWork, isAtLastWork) = (nil, true)
         thread.use(work) { [self] error in
+            isAtLastWork = false
             if let error { fail(error) } else { endIfDone() }
         }
     }

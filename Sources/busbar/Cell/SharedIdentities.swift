@@ -73,7 +73,7 @@ struct SharedIdentities: Equatable, Sendable {
 
         var identities: SharedIdentities { found.withLock { $0 } }
 
-        @Sendable func read(_ store: StandbyStore) throws(StoreError) {
+        func read(_ store: StandbyStore) throws(StoreError) {
             let entries = try store.configuration(prefix: SharedIdentities.prefix)
             found.withLock { $0 = SharedIdentities(entries) }
         }

@@ -5,7 +5,7 @@ struct CellCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cell",
         abstract: "See how the members of a cell of several nodes are, change them, and make another one active.",
-        subcommands: [Status.self, Add.self, Remove.self, HandOver.self]
+        subcommands: [Status.self, Add.self, Remove.self, HandOver.self, GoAloneCommand.self]
     )
 
     struct Status: AsyncParsableCommand {

@@ -49,6 +49,21 @@ final class HistoryBench {
         return rows.bytes
     }
 
+    /// Adds changes of a megabyte each to the log, whose keys end with their number. Returns the index of the last one.
+    func addLargeChanges(count: Int, key: String) throws -> UInt64 {
+        let value = [UInt8](repeating: 1, count: 1 << 20)
+        let entries = (0..<count).map { number in
+            var rows = RowChanges()
+            Array("\(key)\(number)".utf8).withUnsafeBytes { key in
+                value.withUnsafeBytes { rows.put(.configuration, key, $0) }
+            }
+            return LogEntry(term: 1, kind: .change, data: rows.bytes)
+        }
+        try log.append(entries, at: log.lastIndex + 1)
+        try log.synchronise()
+        return log.lastIndex
+    }
+
     private func makeBackup(_ changes: ArraySlice<[UInt8]>) throws {
         let store = try StandbyStore.open(configuration: EmbeddedStoreConfiguration(directory: backup))
         for change in changes { try store.apply(change) }
