@@ -100,6 +100,9 @@ struct SpaceTests {
     /// A store that is opened again knows nothing of what was deleted before.
     @Test func aRestartFindsWhatWasDeletedBefore() throws {
         let patient = try Self.makeStore(delay: 3_600_000)
+        // RocksDB's own compactions would remove a part of the rows.
+        let rocks = try patient.rocks()
+        try rocks.setCompaction(of: .line, isAutomatic: false)
         try Self.fill(patient, .received, count: 1000)
         try Self.delete(patient, .received)
         patient.close()
