@@ -1,6 +1,8 @@
 #include "CStore.h"
 
 #include <rocksdb/db.h>
+#include <rocksdb/env.h>
+#include <sys/resource.h>
 
 #include <cstring>
 #include <vector>
@@ -22,4 +24,16 @@ char *busbar_rocksdb_flush(
 
 void busbar_rocksdb_avoid_flush_at_close(struct rocksdb_options_t *options) {
     reinterpret_cast<Options *>(options)->avoid_flush_during_shutdown = true;
+}
+
+// On Linux, each thread has a nice value of its own, and zero names the calling thread.
+static void lowerOwnPriority(void *) {
+    const int nice = 10;
+    if (getpriority(PRIO_PROCESS, 0) < nice) setpriority(PRIO_PROCESS, 0, nice);
+}
+
+void busbar_rocksdb_lower_flush_priority(void) {
+    Env *environment = Env::Default();
+    environment->IncBackgroundThreadsIfNeeded(1, Env::HIGH);
+    environment->Schedule(lowerOwnPriority, nullptr, Env::HIGH);
 }

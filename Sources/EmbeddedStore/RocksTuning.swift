@@ -12,8 +12,7 @@ final class RocksTuning {
         self.memtableBytes = memtableBytes
         cache = rocksdb_cache_create_lru(cacheBytes)
         database = rocksdb_options_create()
-        // Without a log, a takeover and a backup wait for a flush.
-        Self.lowerBackgroundPriority(alsoOfFlushes: hasLog)
+        Self.lowerBackgroundPriority(hasLog: hasLog)
         if !hasLog {
             // The files of all families count together. Only the log of the cell makes the rows complete after a crash.
             rocksdb_options_set_atomic_flush(database, 1)
@@ -48,11 +47,16 @@ final class RocksTuning {
         rocksdb_options_set_avoid_unnecessary_blocking_io(database, 1)
     }
 
-    /// Lowers the priority of compactions, and perhaps of flushes. They can wait; the shard and the journal cannot.
-    private static func lowerBackgroundPriority(alsoOfFlushes: Bool) {
+    /// Lowers the priority of flushes and compactions. They can wait; the shard and the journal cannot.
+    private static func lowerBackgroundPriority(hasLog: Bool) {
         let environment = rocksdb_create_default_env()
         rocksdb_env_lower_thread_pool_cpu_priority(environment)
-        if alsoOfFlushes { rocksdb_env_lower_high_priority_thread_pool_cpu_priority(environment) }
+        if hasLog {
+            rocksdb_env_lower_high_priority_thread_pool_cpu_priority(environment)
+        } else {
+            // A takeover and a backup wait for a flush, also while all processors are busy.
+            busbar_rocksdb_lower_flush_priority()
+        }
         rocksdb_env_destroy(environment)
     }
 

@@ -20,14 +20,28 @@ import Testing
         return error?.message ?? ""
     }
 
+    private func goAlone() throws -> [String] {
+        let exchange = IdentityExchange(identities: nil, declared: [], dataDirectory: bench.member, environment: [:])
+        return try GoAloneCommand.leaveCell(EmbeddedStoreConfiguration(directory: bench.member), exchange)
+    }
+
+    @Test func aMemberDoesNotGoAloneIfItsLogDoesNotContinueItsStore() throws {
+        func refusal() -> String { #expect(throws: BackupCommand.Failure.self) { try goAlone() }?.description ?? "" }
+        try bench.shorten(to: 4)
+        #expect(refusal().contains("has no store"))
+        try FilePart.write(Array("10".utf8), to: bench.member + "/cell/checkpoint-index", at: 0)
+        #expect(refusal().contains("may not continue its store"))
+        #expect(CellDirectory.exists(in: bench.member))
+    }
+
     /// The first attempt finds the store in use.
     @Test func aMemberGoesAloneWithItsWholeLog() throws {
         let configuration = EmbeddedStoreConfiguration(directory: bench.member)
         let used = try StandbyStore.open(configuration: configuration)
-        #expect(throws: BackupCommand.Failure.self) { try GoAloneCommand.leaveCell(configuration) }
+        #expect(throws: BackupCommand.Failure.self) { try goAlone() }
         #expect(CellDirectory.exists(in: bench.member))
         used.close()
-        #expect(try GoAloneCommand.leaveCell(configuration).hasPrefix("The store has the changes up to entry 9."))
+        #expect(try goAlone().first == "The store has the changes up to entry 9.")
         #expect(!CellDirectory.exists(in: bench.member))
         #expect(FilePart.size(of: bench.member + "/cell.former/log/state") != nil)
         let store = try StandbyStore.open(configuration: configuration)

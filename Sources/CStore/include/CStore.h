@@ -43,6 +43,9 @@ char *busbar_rocksdb_flush(
 /* Keeps RocksDB from flushing rows that are in no log when it closes. That flush waits for compactions, and tells no error. */
 void busbar_rocksdb_avoid_flush_at_close(struct rocksdb_options_t *options);
 
+/* Gives RocksDB's one thread for flushes a tenth of the processor time of a usual thread. RocksDB's own function gives it a seventieth. */
+void busbar_rocksdb_lower_flush_priority(void);
+
 #ifdef __cplusplus
 }
 #endif

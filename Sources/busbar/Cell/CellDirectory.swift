@@ -70,6 +70,14 @@ struct CellDirectory: Sendable {
 
     func writeInvited(_ names: [String]) throws { try Self.write(names.map { $0 + "\n" }.joined(), to: invited) }
 
+    /// Notes where a checkpoint ends, before it replaces the store.
+    func writeCheckpointIndex(_ index: UInt64) throws { try Self.write("\(index)", to: path + "/checkpoint-index") }
+
+    /// Where the latest checkpoint ends that began to replace the store; zero if none did.
+    static func checkpointIndex(in data: String) -> UInt64 {
+        (try? String(contentsOfFile: path(in: data) + "/checkpoint-index", encoding: .utf8)).flatMap { UInt64($0) } ?? 0
+    }
+
     /// Removes the directory. An interruption leaves nothing that looks like a member.
     func remove() throws {
         let place = path + ".removed"

@@ -169,7 +169,9 @@ extension CellDriver {
             }
             return standby.close(remove) { [self] _ in restart(.caughtUp) }
         }
+        // Until the log begins after the checkpoint, it must not be repeated without the other members.
         commitRecord?.remove()
+        do { try setup.directory.writeCheckpointIndex(base.index) } catch { restart(.failed("\(error)")) }
         // If the checkpoint ends earlier, the log must reach back to it before it is in place, in case the process ends in between.
         if base.index < cellLog.base.index { begin(cellLog, after: base) }
         applier?.stop { [self] in

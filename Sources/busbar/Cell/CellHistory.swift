@@ -115,20 +115,19 @@ final class CellHistory {
         return false
     }
 
-    /// Repeats all changes after the base in the store of the member, and puts the store on disk. Returns the index of the last entry.
-    func complete(_ configuration: EmbeddedStoreConfiguration) throws(StoreError) -> UInt64 {
-        guard log.base.index > 0 else { throw StoreError(.failed, "this node never got the data of its cell") }
-        if let obstacle = StoreMark.obstacle(to: log.base.format) { throw StoreError(.failed, obstacle) }
-        let store = try StandbyStore.open(configuration: configuration)
-        defer { store.close() }
+    /// The point up to which the store of the member has everything.
+    var base: LogBase { log.base }
+    /// The last entry.
+    var lastIndex: UInt64 { log.lastIndex }
+
+    /// Repeats all changes after the base in the store of the member.
+    func repeatAfterBase(in store: StandbyStore) throws(StoreError) {
         var next = log.base.index + 1
         while next <= log.lastIndex {
             let entries = try entries(from: next)
             for entry in entries where entry.kind == .change { try store.apply(entry.data) }
             next += UInt64(entries.count)
         }
-        try store.persist()
-        return log.lastIndex
     }
 
     /// Repeats the changes that follow a backup in its store, up to the first mark that is later than `time`.

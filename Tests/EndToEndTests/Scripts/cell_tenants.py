@@ -97,3 +97,13 @@ until("the deleted key is refused", lambda: is_refused(third, old), 60)
 check(new in printed and new != old[0], printed)
 until("the former member has the new key instead", lambda: keys(first) == [new])
 check(os.path.exists(first.file + ".before-takeover"), "the former file is gone")
+
+part("a member that was never active goes alone, and has the accounts of the cell")
+cell.kill()
+check(not os.path.exists(third.file), "the standby has an identity file")
+third.is_alone = True
+command("cell", "go-alone", "--config", third._write_configuration())
+equal(keys(third), [new], "keys")
+third.start()
+until("the lone node serves", lambda: harness.page("/readyz", third.admin_url)[0] == 200, 60)
+check(is_refused(third, old), "the deleted key is in use")
