@@ -106,7 +106,8 @@ harness.until("the disk is full", is_full)
 check(put() is not None, "an event is taken")
 
 part("without any space, requests fail and the node lives")
-fill()
+# If the file began anew, the node might see the space in between, and remember it for a moment.
+fill(mode="ab")
 for _ in range(50):
     check(put() is not None and send() is not None, "there is space")
     try:
