@@ -140,8 +140,11 @@ def varied_body(chance):
 
 
 def load(nodes, options, seconds):
-    """Runs h2load with a call of its own for each connection; returns start, status and duration of each request."""
-    chance, loads, rows = random.Random(1), [], []
+    """Runs h2load with a call of its own for each connection.
+
+    Returns the requests of each connection: start, status and duration of each.
+    """
+    chance, commands, connections = random.Random(1), {}, []
     for number in range(options.connections):
         body, log = varied_body(chance), os.path.join(options.directory, f"requests-{number}.log")
         with open(log + ".json", "wb") as file:
@@ -151,14 +154,31 @@ def load(nodes, options, seconds):
         command = ["h2load", "--h1", "-D", str(seconds), "-c", "1", "-t", "1", "-d", log + ".json", "--log-file", log]
         for name, value in bench_put.signed_headers(nodes, nodes.http, body).items():
             command += ["-H", f"{name}: {value}"]
-        loads.append((subprocess.Popen(command + [nodes.http + "/"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT), log))
-    for process, log in loads:
+        commands[log] = command + [nodes.http + "/"]
+    loads = {log: subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) for log, command in commands.items()}
+    for log, process in loads.items():
         output = process.communicate(timeout=seconds + 60)[0]
         if process.returncode != 0:
             raise SystemExit(f"h2load failed: {output.decode()}")
         with open(log, encoding="ascii") as file:
-            rows += [tuple(int(word) for word in line.split()) for line in file]
-    return rows
+            connections.append([tuple(int(word) for word in line.split()) for line in file])
+    return connections
+
+
+def under_full_load(connections, seconds):
+    """The durations of the requests that ended while all connections made calls, and the length of that time, in microseconds.
+
+    The programs of the load start one after the other, and compete with the nodes meanwhile. The client of NATS runs already
+    when its measurement begins. The end comes from the clock, so that a time without answers counts.
+    """
+    if not all(connections):
+        raise SystemExit("a connection got no answer")
+    starts = [min(row[0] for row in rows) for rows in connections]
+    begin, end = max(starts), min(starts) + seconds * 10**6
+    durations = [row[2] for rows in connections for row in rows if begin < row[0] + row[2] <= end]
+    if not durations:
+        raise SystemExit("the load ended before all connections had begun: use more --seconds")
+    return sorted(durations), end - begin
 
 
 class _Session:
@@ -211,7 +231,7 @@ def measure_nodes(options, names):
         load(nodes, options, 1)
         bench_put.settle(nodes)
         before, cpu = nodes.metrics(), nodes.cpu_seconds()
-        rows = load(nodes, options, options.seconds)
+        connections = load(nodes, options, options.seconds)
         bench_put.settle(nodes)
         after, cpu = nodes.metrics(), nodes.cpu_seconds() - cpu
     finally:
@@ -219,15 +239,15 @@ def measure_nodes(options, names):
     accepted, delivered = (
         after[name] - before.get(name, 0) for name in ("busbar_events_accepted_total", "busbar_deliveries_delivered_total")
     )
+    rows = [row for rows in connections for row in rows]
     bad = [row for row in rows if row[1] != 200]
     if bad:
         raise SystemExit(f"{len(bad)} of {len(rows)} requests failed, for example with status {bad[0][1]}")
     if accepted != delivered or accepted < len(rows) * bench_put.ENTRIES:
         raise SystemExit(f"{len(rows)} calls answered, {accepted} events accepted, {delivered} delivered: not the same")
-    durations = sorted(row[2] for row in rows)
-    span = max(row[0] + row[2] for row in rows) - min(row[0] for row in rows)
+    durations, span = under_full_load(connections, options.seconds)
     return {
-        "events_per_second": len(rows) * bench_put.ENTRIES / (span / 1e6), "cpu_us": cpu * 1e6 / accepted,
+        "events_per_second": len(durations) * bench_put.ENTRIES / (span / 1e6), "cpu_us": cpu * 1e6 / accepted,
         "p50_ms": durations[len(durations) // 2] / 1000, "p99_ms": durations[len(durations) * 99 // 100] / 1000,
     }
 
