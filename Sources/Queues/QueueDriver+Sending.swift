@@ -145,7 +145,7 @@ extension QueueDriver {
             wake(state)
             if case .success(let repeated) = result {
                 statistics.sent += UInt64(stored.count - repeated.count)
-                noteSent(messages.lazy.map(\.byteCount), to: state)
+                noteSent(messages.lazy.map { $0.byteCount }, to: state)
             }
             let outcome = result.map { repeated in
                 var sent = sent
@@ -222,7 +222,8 @@ extension QueueDriver {
                 statistics.sent += UInt64(stored.count - repeated.count)
                 statistics.delivered += UInt64(stored.count)
                 statistics.deliveryMilliseconds += UInt64(age)
-                noteSent(batch.lazy.map(\.payload.count), to: state)
+                // A lazy sequence would evaluate a key path at run time, which is slow.
+                noteSent(batch.lazy.map { $0.payload.count }, to: state)
             }
             completion(result.map { _ in }.mapError { .store($0) })
         }

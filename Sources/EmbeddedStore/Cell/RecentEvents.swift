@@ -1,4 +1,5 @@
 import Checksums
+import Glibc
 import SansIO
 
 /// The events that the active member has put into the log lately, by their sequences, so that rows can refer to them.
@@ -110,6 +111,12 @@ struct RecentEvents {
     /// How many bytes are the same at the end of both.
     private static func commonEnd(_ left: UnsafeRawBufferPointer, _ right: UnsafeRawBufferPointer) -> Int {
         let most = min(left.count, right.count)
+        // Nearly always, one ends with all of the other. Memory is read faster from the front.
+        if let first = left.baseAddress, let second = right.baseAddress,
+            memcmp(first + left.count - most, second + right.count - most, most) == 0
+        {
+            return most
+        }
         var count = 0
         while count + 8 <= most,
             left.loadUnaligned(fromByteOffset: left.count - count - 8, as: UInt64.self)
