@@ -88,7 +88,15 @@ struct CellDirectory: Sendable {
     }
 
     /// Puts the whole directory aside, because its log cannot be used. The member gets another id and must be added again.
-    func putAside() throws { try Self.move(in: data, to: "cell.damaged") }
+    func putAside() throws { try Self.move(in: data, to: Self.damagedName) }
+
+    private static let damagedName = "cell.damaged"
+
+    /// Where a log is that was put aside; nil if there is none.
+    static func damagedLog(in data: String) -> String? {
+        let place = "\(data)/\(damagedName)"
+        return FileManager.default.fileExists(atPath: place) ? place : nil
+    }
 
     /// Gives the directory another name, in place of an earlier one with that name. Returns the new path.
     @discardableResult

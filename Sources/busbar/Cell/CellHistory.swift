@@ -104,15 +104,27 @@ final class CellHistory {
 
     /// Whether the backup may contain changes after a time. They could not be taken back.
     private func hasMark(after time: Timestamp, in place: BackupManifest.LogPlace) throws(StoreError) -> Bool {
-        var next = place.mark.index
-        while next <= place.end {
-            let entries = try entries(from: next)
-            for entry in entries.prefix(Int(clamping: place.end - next + 1)) where entry.kind == .change {
-                if let mark = StoreMark(entry.data), mark.time > time { return true }
+        try !readChanges(from: place.mark.index, upTo: place.end) { change in
+            StoreMark(change).map { $0.time <= time } ?? true
+        }
+    }
+
+    /// Passes the changes in some entries to `take`, until it returns false. Returns whether it took all of them.
+    private func readChanges(
+        from first: UInt64,
+        upTo last: UInt64,
+        _ take: ([UInt8]) throws(StoreError) -> Bool
+    ) throws(StoreError) -> Bool {
+        var next = first
+        while next <= last {
+            let entries = try entries(from: next).prefix(Int(clamping: last - next + 1))
+            guard !entries.isEmpty else { throw StoreError(.corrupt, "the log in \(path) lacks entry \(next)") }
+            for entry in entries where entry.kind == .change {
+                guard try take(entry.data) else { return false }
             }
             next += UInt64(entries.count)
         }
-        return false
+        return true
     }
 
     /// The point up to which the store of the member has everything.
@@ -122,11 +134,9 @@ final class CellHistory {
 
     /// Repeats all changes after the base in the store of the member.
     func repeatAfterBase(in store: StandbyStore) throws(StoreError) {
-        var next = log.base.index + 1
-        while next <= log.lastIndex {
-            let entries = try entries(from: next)
-            for entry in entries where entry.kind == .change { try store.apply(entry.data) }
-            next += UInt64(entries.count)
+        _ = try readChanges(from: log.base.index + 1, upTo: log.lastIndex) { change throws(StoreError) in
+            try store.apply(change)
+            return true
         }
     }
 
@@ -136,19 +146,15 @@ final class CellHistory {
         until time: Timestamp?,
         in store: StandbyStore
     ) throws(StoreError) -> Reach {
-        var reach = Reach(time: place.mark.time, isEnd: true)
-        var next = place.mark.index
-        while next <= log.lastIndex {
-            let entries = try entries(from: next)
-            for entry in entries where entry.kind == .change {
-                if let mark = StoreMark(entry.data) {
-                    if let time, mark.time > time { return Reach(time: reach.time, isEnd: false) }
-                    reach.time = mark.time
-                }
-                try store.apply(entry.data)
+        var reached = place.mark.time
+        let isEnd = try readChanges(from: place.mark.index, upTo: log.lastIndex) { change throws(StoreError) in
+            if let mark = StoreMark(change) {
+                if let time, mark.time > time { return false }
+                reached = mark.time
             }
-            next += UInt64(entries.count)
+            try store.apply(change)
+            return true
         }
-        return reach
+        return Reach(time: reached, isEnd: isEnd)
     }
 }

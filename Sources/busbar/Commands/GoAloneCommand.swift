@@ -19,9 +19,7 @@ struct GoAloneCommand: AsyncParsableCommand {
     var config: String
 
     func run() async throws {
-        let environment = ProcessInfo.processInfo.environment.merging(TenantFiles.variables(beside: config)) { own, _ in
-            own
-        }
+        let environment = TenantFiles.environment(ProcessInfo.processInfo.environment, beside: config)
         let node = try ConfigurationFile.loadWithoutIdentities(config, environment: environment)
         guard node.cellMembers == nil else {
             throw Self.failure(
@@ -76,10 +74,10 @@ struct GoAloneCommand: AsyncParsableCommand {
     /// Why the log does not continue the store; nil if it does.
     private static func obstacle(to history: CellHistory, in data: String) -> String? {
         guard history.base.index > 0 else {
-            let isLost = FileManager.default.fileExists(atPath: data + "/cell.damaged")
-            return isLost
-                ? "the node could not use its log, and has moved it to \(data)/cell.damaged"
-                : "this node never got the data of its cell"
+            guard let place = CellDirectory.damagedLog(in: data) else {
+                return "this node never got the data of its cell"
+            }
+            return "the node could not use its log, and has moved it to \(place)"
         }
         if CellDirectory.checkpointIndex(in: data) > history.lastIndex {
             return

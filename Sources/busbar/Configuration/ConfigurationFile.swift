@@ -23,8 +23,7 @@ enum ConfigurationFile {
     /// As ``load(_:)``. The problems are those that do not keep the node from starting everywhere: it lacks an address of this
     /// machine, or cannot work with others. Variables may also be in the file from which systemd gives them to the node.
     static func check(_ file: String) throws -> (configuration: NodeConfiguration, problems: [String]) {
-        let variables = TenantFiles.variables(beside: file)
-        let reading = try open(file, ProcessInfo.processInfo.environment.merging(variables) { own, _ in own })
+        let reading = try open(file, TenantFiles.environment(ProcessInfo.processInfo.environment, beside: file))
         return (reading.configuration, AddressCheck.problems(of: reading) + reading.configuration.obstacles)
     }
 

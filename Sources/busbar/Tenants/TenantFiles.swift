@@ -40,7 +40,7 @@ struct TenantFiles {
             throw Failure(description: "\(path) cannot be read: \(error); \(advice)")
         }
         self.path = path
-        self.environment = environment.merging(Self.variables(beside: path)) { own, _ in own }
+        self.environment = Self.environment(environment, beside: path)
         configuration = try ConfigurationFile.parse(text, file: path, environment: self.environment)
         guard let identities = configuration.identities,
             identities.sealingKeyFile != nil || identities.sealingKeyVariable != nil
@@ -73,8 +73,9 @@ struct TenantFiles {
         return "\(folder)/\(found[0])"
     }
 
-    /// The variables that systemd gives to the node, from the file `NAME.env` beside `NAME.yaml`.
-    static func variables(beside path: String) -> [String: String] {
+    /// The variables of a command, and those that systemd gives to the node from the file `NAME.env` beside `NAME.yaml`. The
+    /// command's own ones win.
+    static func environment(_ own: [String: String], beside path: String) -> [String: String] {
         let file = URL(fileURLWithPath: path).deletingPathExtension().appendingPathExtension("env")
         var found: [String: String] = [:]
         for line in ((try? TextFile.read(file.path)) ?? "").split(separator: "\n") {
@@ -84,7 +85,7 @@ struct TenantFiles {
             found[line[..<sign].trimmingCharacters(in: .whitespaces)] =
                 isQuoted ? String(value.dropFirst().dropLast()) : value
         }
-        return found
+        return found.merging(own) { $1 }
     }
 
     /// The certificate for other nodes; nil for a node without `peers`.
