@@ -423,6 +423,7 @@ final class RocksEngine {
             try persistence?.finish()
             try opened?.completeFiles()
         } catch {
+            nextReopen = .max
             throw changes.end(error)
         }
     }

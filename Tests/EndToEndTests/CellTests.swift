@@ -19,6 +19,10 @@ extension NodeTests {
             try await Self.run("cell_last.py", within: 240)
         }
 
+        @Test func noMemberServesWithoutChangesThatItHasStored() async throws {
+            try await Self.run("cell_disks.py", within: 240)
+        }
+
         @Test func accountsAndKeysFollowTheCell() async throws {
             try await Self.run("cell_tenants.py", within: 240)
         }

@@ -82,9 +82,17 @@ class Member(cluster.Node):
     def is_active(self):
         return self.view().get("role") == "active"
 
+    @property
+    def data(self):
+        return os.path.join(self.directory, "data")
+
+    def said(self, text):
+        """How many lines in the log since the last start have a text in their message."""
+        return sum(text in line.get("message", "") for line in self.log())
+
     def wipe(self):
         """Takes everything that the member has on disk."""
-        shutil.rmtree(os.path.join(self.directory, "data"))
+        shutil.rmtree(self.data)
 
     def service(self, name, config=None):
         """A client at this member's address; with boto3's own retries unless `config` says otherwise."""

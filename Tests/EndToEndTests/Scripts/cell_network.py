@@ -7,6 +7,7 @@ import time
 
 import cell_members  # First, because it prepares what the others read.
 import namespaces
+from bad_disk import BadDisk
 from botocore.exceptions import BotoCoreError, ClientError
 from cell_load import ONCE, Load
 from harness import check, part
@@ -23,7 +24,7 @@ class Member(cell_members.Member):
     def settle(self, number):
         self.place = namespaces.Place(number)
         self.disk = namespaces.SmallDisk(f"{self.directory}/data", 700)
-        self.slowness = namespaces.SlowDisk(self.name)
+        self.slowness = BadDisk(self.name)
 
     def launch(self):
         with self.place, self.slowness:

@@ -1,4 +1,4 @@
-"""A network of its own for each member of a cell, with links that can be cut, and disks that are small or slow.
+"""A network of its own for each member of a cell, with links that can be cut, and disks that are small.
 
 Everything is in namespaces of this process and its children, so nothing is left when they end, and the machine's own network
 is not touched.
@@ -12,7 +12,6 @@ import subprocess
 import threading
 
 import cluster
-import harness
 
 _NEW_MOUNTS, _NEW_NETWORK = 0x00020000, 0x40000000
 _libc = ctypes.CDLL("libc.so.6", use_errno=True)
@@ -117,25 +116,3 @@ class SmallDisk:
 
     def empty(self):
         os.unlink(self.filler)
-
-
-class SlowDisk:
-    """Lets programs that are started in it wait at each synchronisation."""
-
-    def __init__(self, name):
-        compiler = shutil.which("cc") or shutil.which("clang")
-        harness.check(compiler, "no C compiler: neither cc nor clang is on the PATH")
-        source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "slow_disk.c")
-        self._library, self._file = (os.path.join(harness.WORK, name + end) for end in (".so", ".delay"))
-        subprocess.run([compiler, "-shared", "-fPIC", "-Wall", "-Werror", "-o", self._library, source, "-ldl"], check=True)
-        self.delay(0)
-
-    def delay(self, milliseconds):
-        with open(self._file, "w", encoding="ascii") as file:
-            file.write(str(milliseconds))
-
-    def __enter__(self):
-        os.environ.update(LD_PRELOAD=self._library, SLOW_DISK=self._file)
-
-    def __exit__(self, *_):
-        del os.environ["LD_PRELOAD"], os.environ["SLOW_DISK"]
