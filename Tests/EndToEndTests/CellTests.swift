@@ -19,7 +19,7 @@ extension NodeTests {
             try await Self.run("cell_last.py", within: 240)
         }
 
-        @Test func noMemberServesWithoutChangesThatItHasStored() async throws {
+        @Test func membersNoticeDisksThatFailOrGoBackInTime() async throws {
             try await Self.run("cell_disks.py", within: 240)
         }
 

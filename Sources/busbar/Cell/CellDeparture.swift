@@ -13,6 +13,13 @@ enum CellDeparture {
     ///
     /// - Throws: ``StartFailure`` when the cell has other members, because they would go on without this node.
     static func run(_ configuration: NodeConfiguration) async throws {
+        if let place = CellDirectory.damagedLog(in: configuration.dataDirectory) {
+            let text: Logger.Message = """
+                this node could not use the log of its cell. Its store may lack the latest changes, and its identity file may \
+                have keys that were deleted. Another member or a backup may have more. Remove the log to end this warning
+                """
+            NodeProcess.logger(configuration, LogSettings(configuration)).warning(text, metadata: ["log": "\(place)"])
+        }
         guard CellDirectory.exists(in: configuration.dataDirectory) else { return }
         let extending = ServiceManager.own.extendTime()
         defer { extending?.cancel() }
@@ -32,13 +39,6 @@ enum CellDeparture {
         let index = try await applied.futureResult.get()
         try directory.remove()
         try? await group.shutdownGracefully()
-        if index == 0, let place = CellDirectory.damagedLog(in: configuration.dataDirectory) {
-            let text: Logger.Message = """
-                this node could not use the log of its cell, and is a lone node now. Its store may lack the latest changes, and \
-                its identity file may have keys that were deleted. Another member or a backup may have more
-                """
-            return log.warning(text, metadata: ["log": "\(place)"])
-        }
         log.notice("the cell had no other members: this is a lone node now", metadata: ["entry": "\(index)"])
     }
 }

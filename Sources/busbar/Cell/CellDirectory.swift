@@ -92,10 +92,16 @@ struct CellDirectory: Sendable {
 
     private static let damagedName = "cell.damaged"
 
-    /// Where a log is that was put aside; nil if there is none.
+    /// Where the log is that belonged to the store and was put aside; nil if there is none, or if the store was replaced since.
     static func damagedLog(in data: String) -> String? {
         let place = "\(data)/\(damagedName)"
-        return FileManager.default.fileExists(atPath: place) ? place : nil
+        let exists = FileManager.default.fileExists(atPath:)
+        return exists(place) && !exists(place + "/store-replaced") ? place : nil
+    }
+
+    /// Notes that a checkpoint has replaced the store. A failure only leads to a needless warning.
+    func noteReplacedStore() {
+        if let place = Self.damagedLog(in: data) { try? Self.write("", to: place + "/store-replaced") }
     }
 
     /// Gives the directory another name, in place of an earlier one with that name. Returns the new path.

@@ -1,4 +1,4 @@
-"""Disks of a cell fail or go back in time, and no member serves without changes that it has stored."""
+"""Disks of a cell fail or go back in time, and the members notice it."""
 
 import os
 import shutil
@@ -22,6 +22,12 @@ def await_outside(member):
     until(f"{member.name} waits to be added", lambda: member.view().get("obstacle") == "waiting to be added", 60)
 
 
+def has_failed_takeover(member):
+    """Whether the member was elected, and its store failed before it served."""
+    elected = member.said("this member takes over") > member.said("the member is active")
+    return elected and any("the standby's store failed" in str(line) for line in member.log())
+
+
 def copy(source, target):
     shutil.rmtree(target, ignore_errors=True)
     shutil.copytree(source, target)
@@ -34,12 +40,11 @@ former = cell.await_active()
 standbys = cell.others(former)
 
 part("standbys cannot write their rows when the active member fails")
-disk.fail(".sst")
 fill(former)
 await_standbys(former, standbys)
+disk.fail(".sst")
 former.kill()
-until("a takeover fails", lambda: any(m.said("begins anew") for m in standbys), 60)
-check(any("the standby's store failed" in str(line) for m in standbys for line in m.log()), cell.describe())
+until("a takeover fails", lambda: any(map(has_failed_takeover, standbys)), 60)
 disk.fail("")
 await_messages(cell.await_active(standbys))
 former.start()
@@ -86,3 +91,14 @@ cell.await_whole()
 active.run("cell", "hand-over", third.name)
 cell.await_active([third])
 equal(buses(third) & {"lost", "new"}, {"new"}, "buses of the cell")
+
+part("the log that was put aside does not belong to the new store")
+cell.await_whole()
+for member in standbys:
+    third.run("cell", "remove", member.name)
+    member.kill()
+third.stop()
+third.is_alone = True
+third.start()
+await_ready(third)
+equal(third.said("may lack the latest changes"), 0, "warnings")
