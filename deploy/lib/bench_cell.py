@@ -1,8 +1,8 @@
 """What it costs that each event is on two of three disks: PutEvents at a cell of three nodes, beside a lone node and NATS.
 
 Each call has ten entries and is signed. All processes run on this machine and take turns: a lone node, a cell of three, and three
-NATS servers with a JetStream stream of three replicas that synchronises each write. A message there has the size of a whole
-call. Run by deploy/bench.
+NATS servers with a JetStream stream of three replicas that synchronises each write. NATS is measured twice: with one event in
+each message, which counts for the goal, and with the ten events of a call. Run by deploy/bench.
 """
 
 import argparse
@@ -215,7 +215,10 @@ class Streams:
 
     def measure(self, seconds):
         self.process.stdin.write(f"{seconds}\n")
-        found = json.loads(self.process.stdout.readline())
+        answer = self.process.stdout.readline()
+        if not answer:
+            raise SystemExit("the measurement of NATS failed")
+        found = json.loads(answer)
         found["events_per_second"] = found.pop("messages_per_second") * self.entries
         return found
 

@@ -6,6 +6,7 @@ of the input ends the servers. Run by bench_cell.py, with the Python that has na
 
 import argparse
 import asyncio
+import collections
 import json
 import os
 import shutil
@@ -37,6 +38,7 @@ class Servers:
         os.makedirs(directory)
         ports = free_ports(6)
         self.urls = [f"nats://127.0.0.1:{port}" for port in ports[:3]]
+        self.addresses = {f"n{number}": ("127.0.0.1", port) for number, port in enumerate(ports[:3])}
         routes = ", ".join(f"nats://127.0.0.1:{port}" for port in ports[3:])
         self.processes = []
         for number in range(3):
@@ -85,23 +87,50 @@ async def connect(servers):
     return client, client.jetstream(timeout=30)
 
 
-async def publish(stream, body, seconds, in_flight):
-    """Publishes with so many messages in flight; returns the durations of those that were acknowledged."""
-    times, end = [], time.monotonic() + seconds
+def publish(address, body, seconds, in_flight):
+    """Publishes with so many messages in flight; returns how many were acknowledged, and the figures.
 
-    async def one_after_the_other():
-        while time.monotonic() < end:
-            began = time.monotonic()
-            await stream.publish(SUBJECT, body)
-            times.append(time.monotonic() - began)
-
-    began = time.monotonic()
-    await asyncio.gather(*(one_after_the_other() for _ in range(in_flight)))
+    This function speaks the protocol itself. nats-py takes three quarters of a core for it, which halves the result on two cores.
+    """
+    message = b"PUB %s answers %d\r\n%s\r\n" % (SUBJECT.encode(), len(body), body)
+    times, under_way = [], collections.deque()
+    with socket.create_connection(address, timeout=30) as server:
+        server.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        server.sendall(b'CONNECT {"verbose":false}\r\nSUB answers 1\r\n')
+        began = now = time.monotonic()
+        rest = b""
+        while True:
+            if now < began + seconds:
+                count = in_flight - len(under_way)
+                under_way.extend([now] * count)
+                server.sendall(message * count)
+            if not under_way:
+                break
+            received = server.recv(1 << 16)
+            lines, _, rest = (rest + received).rpartition(b"\n")
+            if not received or b'"error"' in lines or b"-ERR" in lines:
+                raise SystemExit(f"NATS did not take a message: {lines[-300:]}")
+            if b"PING\r" in lines:
+                server.sendall(b"PONG\r\n")
+            now = time.monotonic()
+            # A stream acknowledges the messages of a connection in their order.
+            times += [now - under_way.popleft() for _ in range(lines.count(b'"seq"'))]
     times.sort()
-    return {
-        "messages_per_second": len(times) / (time.monotonic() - began),
+    return len(times), {
+        "messages_per_second": len(times) / (now - began),
         "p50_ms": times[len(times) // 2] * 1000, "p99_ms": times[len(times) * 99 // 100] * 1000,
     }
+
+
+async def measure(servers, stream, options, seconds):
+    """Publishes at the leader of the stream, as the load of a cell goes to its active node."""
+    before = await stream.stream_info(STREAM)
+    count, figures = publish(servers.addresses[before.cluster.leader], b"x" * options.bytes, seconds, options.in_flight)
+    stored = (await stream.stream_info(STREAM)).state.last_seq - before.state.last_seq
+    if stored != count:
+        raise SystemExit(f"NATS has acknowledged {count} messages, and stored {stored}")
+    await stream.purge_stream(STREAM)
+    return figures
 
 
 async def main():
@@ -116,8 +145,7 @@ async def main():
         client, stream = await connect(servers)
         print("ready", flush=True)
         for line in sys.stdin:
-            print(json.dumps(await publish(stream, b"x" * options.bytes, float(line), options.in_flight)), flush=True)
-            await stream.purge_stream(STREAM)
+            print(json.dumps(await measure(servers, stream, options, float(line))), flush=True)
         await client.close()
     finally:
         servers.stop()
