@@ -16,7 +16,8 @@ enum CellDeparture {
         if let place = CellDirectory.damagedLog(in: configuration.dataDirectory) {
             let text: Logger.Message = """
                 this node could not use the log of its cell. Its store may lack the latest changes, and its identity file may \
-                have keys that were deleted. Another member or a backup may have more. Remove the log to end this warning
+                have keys that were deleted. That log, another member or a backup may have more. To end this warning, move \
+                the log out of the data directory
                 """
             NodeProcess.logger(configuration, LogSettings(configuration)).warning(text, metadata: ["log": "\(place)"])
         }

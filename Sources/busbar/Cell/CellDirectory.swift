@@ -99,9 +99,9 @@ struct CellDirectory: Sendable {
         return exists(place) && !exists(place + "/store-replaced") ? place : nil
     }
 
-    /// Notes that a checkpoint has replaced the store. A failure only leads to a needless warning.
-    func noteReplacedStore() {
-        if let place = Self.damagedLog(in: data) { try? Self.write("", to: place + "/store-replaced") }
+    /// Notes that a checkpoint or a backup has replaced the store. A failure only leads to a needless warning.
+    static func noteReplacedStore(in data: String) {
+        if let place = damagedLog(in: data) { try? write("", to: place + "/store-replaced") }
     }
 
     /// Gives the directory another name, in place of an earlier one with that name. Returns the new path.

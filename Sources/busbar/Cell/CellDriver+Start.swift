@@ -183,7 +183,7 @@ extension CellDriver {
                     restart(error.code == .full ? .full(text) : .failed(text))
                 }
                 begin(cellLog, after: base)
-                setup.directory.noteReplacedStore()
+                CellDirectory.noteReplacedStore(in: setup.directory.data)
                 restart(.replaced)
             }
         }

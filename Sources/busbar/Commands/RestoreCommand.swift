@@ -53,6 +53,7 @@ struct RestoreCommand: AsyncParsableCommand {
         let lines = try BackupCommand.attempt { () throws(StoreError) in
             try Self.restore(backup, to: directory, log: log, until: until.flatMap(Self.time))
         }
+        CellDirectory.noteReplacedStore(in: directory)
         for line in lines { print(line) }
     }
 

@@ -14,18 +14,22 @@ def buses(member):
     return {bus["Name"] for bus in member.service("events").list_event_buses()["EventBuses"]}
 
 
-def await_ready(member):
-    until(f"{member.name} is ready", lambda: page("/readyz", member.admin_url)[0] == 200, 60)
-
-
 def await_outside(member):
     until(f"{member.name} waits to be added", lambda: member.view().get("obstacle") == "waiting to be added", 60)
 
 
 def has_failed_takeover(member):
     """Whether the member was elected, and its store failed before it served."""
-    elected = member.said("this member takes over") > member.said("the member is active")
-    return elected and any("the standby's store failed" in str(line) for line in member.log())
+    texts = ("this member takes over", "the member is active", "the standby's store failed")
+    steps = [text for line in member.log() for text in texts if text in str(line)]
+    return (texts[0], texts[2]) in zip(steps, steps[1:])
+
+
+def await_alone(member, warnings):
+    member.is_alone = True
+    member.start()
+    until(f"{member.name} is ready", lambda: page("/readyz", member.admin_url)[0] == 200, 60)
+    equal(member.said("may lack the latest changes"), warnings, "warnings")
 
 
 def copy(source, target):
@@ -41,8 +45,8 @@ standbys = cell.others(former)
 
 part("standbys cannot write their rows when the active member fails")
 fill(former)
-await_standbys(former, standbys)
 disk.fail(".sst")
+await_standbys(former, standbys)
 former.kill()
 until("a takeover fails", lambda: any(map(has_failed_takeover, standbys)), 60)
 disk.fail("")
@@ -67,15 +71,20 @@ active.service("events").create_event_bus(Name="new")
 third.start()
 until("the third member leaves", lambda: third.said("other members have lost changes"), 60)
 await_outside(third)
-check(os.path.isdir(os.path.join(third.data, "cell.damaged")), os.listdir(third.data))
+third.stop()
+copy(third.data, third.data + ".left")
+log, damaged = (os.path.join(third.data, name) for name in ("cell", "cell.damaged"))
+
+part("as a lone node without its log, the third warns")
+await_alone(third, warnings=1)
 third.stop()
 
-part("as a lone node, the third has the changes, and warns")
-copy(third.data, third.data + ".left")
-third.is_alone = True
-third.start()
-await_ready(third)
-equal(third.said("may lack the latest changes"), 1, "warnings")
+part("the log that was put aside has the lost changes")
+copy(third.data + ".left", third.data)
+shutil.rmtree(log)
+os.rename(damaged, log)
+third.go_alone(0, "Start the node")
+await_alone(third, warnings=0)
 equal(buses(third) & {"lost", "new"}, {"lost"}, "buses of the lone node")
 third.stop()
 
@@ -93,12 +102,11 @@ cell.await_active([third])
 equal(buses(third) & {"lost", "new"}, {"new"}, "buses of the cell")
 
 part("the log that was put aside does not belong to the new store")
-cell.await_whole()
-for member in standbys:
+await_standbys(third, standbys)
+# The former active member may still begin anew, so the cell needs the other one for the first removal.
+for member in [active, *cell.others(active, third)]:
     third.run("cell", "remove", member.name)
     member.kill()
 third.stop()
-third.is_alone = True
-third.start()
-await_ready(third)
-equal(third.said("may lack the latest changes"), 0, "warnings")
+check(os.path.isdir(damaged), os.listdir(third.data))
+await_alone(third, warnings=0)

@@ -4,20 +4,10 @@ Without `busbar cell go-alone`, the store is complete after a start and a stop, 
 """
 
 import os
-import subprocess
 
 from cell_members import Cell
 from cell_messages import await_messages, await_standbys, fill
-from cluster import BUSBAR
 from harness import check, equal, page, part, until
-
-
-def go_alone(member, status, text):
-    result = subprocess.run(
-        [BUSBAR, "cell", "go-alone", "--config", member._write_configuration()], capture_output=True, text=True, timeout=60,
-    )
-    equal(result.returncode, status, result.stdout + result.stderr)
-    check(text in result.stdout + result.stderr, result.stdout, result.stderr)
 
 
 def move_log_away(member, logs_opened):
@@ -53,14 +43,14 @@ first, second = standbys
 part("a standby is left, whose process was killed")
 first.start()
 first.is_alone = True
-go_alone(first, 1, "stop the node first")
+first.go_alone(1, "stop the node first")
 move_log_away(first, 0)
 serve_alone(first)
 
 part("a standby is left, whose machine has crashed")
 os.remove(os.path.join(second.data, "cell", "committed"))
-go_alone(second, 1, "names cell.members")
+second.go_alone(1, "names cell.members")
 second.is_alone = True
-go_alone(second, 0, "Start the node")
-go_alone(second, 1, "nothing to do")
+second.go_alone(0, "Start the node")
+second.go_alone(1, "nothing to do")
 serve_alone(second)

@@ -7,6 +7,7 @@ import os
 import shutil
 import signal
 import socket
+import subprocess
 import sys
 
 from by_hand import ACCOUNT, CELL, MEMBERS
@@ -89,6 +90,13 @@ class Member(cluster.Node):
     def said(self, text):
         """How many lines in the log since the last start have a text in their message."""
         return sum(text in line.get("message", "") for line in self.log())
+
+    def go_alone(self, status, text):
+        """Runs `busbar cell go-alone`, which must end with a status and print a text."""
+        command = [cluster.BUSBAR, "cell", "go-alone", "--config", self._write_configuration()]
+        result = subprocess.run(command, capture_output=True, text=True, timeout=60)
+        harness.equal(result.returncode, status, result.stdout + result.stderr)
+        harness.check(text in result.stdout + result.stderr, result.stdout, result.stderr)
 
     def wipe(self):
         """Takes everything that the member has on disk."""
