@@ -80,9 +80,7 @@ async def connect(servers):
     client = await until_it_works(lambda: nats.connect(servers.urls, connect_timeout=2, error_cb=ignore))
     manager = client.jetstream(timeout=3)
     await until_it_works(
-        lambda: manager.add_stream(
-            name=STREAM, subjects=[SUBJECT], num_replicas=3, storage=StorageType.FILE, max_bytes=1 << 30
-        )
+        lambda: manager.add_stream(name=STREAM, subjects=[SUBJECT], num_replicas=3, storage=StorageType.FILE)
     )
     return client, client.jetstream(timeout=30)
 
