@@ -67,6 +67,7 @@ extension ServerConnection {
         // Ignores requests that were reset in the same read, and those of a connection that has ended, because their handlers
         // would not be told that the client has left.
         guard phase != .closed, session.attach(reply, to: stream) else { return }
+        hadOpenStream = true
         inFlight += 1
         reply.isCounted = true
         (reply.heldBytes, reply.sharedBytes) = session.leaveBuffered(of: stream)
@@ -78,6 +79,7 @@ extension ServerConnection {
     private func handleHead(_ request: HTTPRequest, _ stream: Int32, _ session: HTTP2Session) {
         let body = BodyStream(carrier: self, id: stream, role: .server)
         guard phase != .closed, session.attach(body, to: stream) else { return }
+        hadOpenStream = true
         shard.counters.http2Requests.increment()
         shard.streamHandler?.handle(request, body)
     }
@@ -91,8 +93,8 @@ extension ServerConnection {
     /// Notes when the connection was last active. During a shutdown, ends it when no stream is open.
     func updateHTTP2Progress() {
         guard let session, phase == .http2 else { return }
-        let now = NIODeadline.now().uptimeNanoseconds
-        if session.openStreams > 0 { lastActiveAt = now }
+        if hadOpenStream || session.openStreams > 0 { lastActiveAt = NIODeadline.now().uptimeNanoseconds }
+        hadOpenStream = session.openStreams > 0
         if isShuttingDown, session.openStreams == 0, session.error == nil, !session.isFinished {
             session.terminate()
             let count = session.fill(into: shard.writeScratch)

@@ -168,6 +168,5 @@ extension ServerConnection {
         self.phase = phase
         phaseStartedAt = NIODeadline.now().uptimeNanoseconds
         lastActiveAt = phaseStartedAt
-        progress = (0, phaseStartedAt)
     }
 }

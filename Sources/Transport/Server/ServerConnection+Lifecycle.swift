@@ -90,6 +90,7 @@ extension ServerConnection: HTTPConnection {
         guard let session else { return }
         let configuration = shard.configuration
         if session.openStreams == 0 {
+            progress = nil
             if hasPassed(configuration.idleTimeout, since: lastActiveAt, now) {
                 shard.counters.hit(.idleTime)
                 session.terminate()
@@ -120,14 +121,18 @@ extension ServerConnection: HTTPConnection {
     /// False when an HTTP/2 client has accepted too little of its answers for too long.
     ///
     /// A stream that accepts nothing is reset after `writeTimeout`, so that a paused stream does not end the others. The whole
-    /// connection has twice that time.
+    /// connection has twice that time. Both times begin at the first check that finds an answer waiting.
     private func takesOutput(_ session: HTTP2Session, _ now: UInt64) -> Bool {
         let sent = session.sentDataBytes
         let configuration = shard.configuration
-        if session.unsentBodyBytes == 0 || sent - progress.sentBytes >= UInt64(configuration.minimumWriteBytes) {
+        if session.unsentBodyBytes == 0 {
+            progress = nil
+        } else if let progress, sent - progress.sentBytes < UInt64(configuration.minimumWriteBytes) {
+            return !hasPassed(configuration.writeTimeout * 2, since: progress.since, now)
+        } else {
             progress = (sent, now)
         }
-        return !hasPassed(configuration.writeTimeout * 2, since: progress.since, now)
+        return true
     }
 
     /// False when the socket has accepted too little of the waiting output for too long.

@@ -63,12 +63,14 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
     var stalledSince: UInt64?
     /// How much output waited at that time.
     var stalledBytes = Int.max
-    /// How much data an HTTP/2 client had accepted when that was last enough, and when that was.
-    var progress: (sentBytes: UInt64, since: UInt64) = (0, 0)
+    /// How much data an HTTP/2 client had accepted when that was last enough, and when that was; nil when no answer waits.
+    var progress: (sentBytes: UInt64, since: UInt64)?
     /// True once this side's half of a closing connection has ended.
     var outputHasEnded = false
     /// When an HTTP/2 connection last had an open stream.
     var lastActiveAt: UInt64 = 0
+    /// True when a stream was open since ``lastActiveAt`` was set, even if the stream has ended meanwhile.
+    var hadOpenStream = false
     /// When the client's certificate was found to be no longer valid, in monotonic nanoseconds.
     var distrustedAt: UInt64?
     /// True once the client was asked to make a new connection because this node's certificate was replaced.
