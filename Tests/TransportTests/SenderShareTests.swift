@@ -104,6 +104,28 @@ private final class SigningHandler: HTTPSenderDirectory {
         }
     }
 
+    @Test func unsignedRequestsDoNotKeepAConnectionInThePlaceOfASignedOne() async throws {
+        try await withServer {
+            $0.maximumConnections = 2
+        } _: { server in
+            let unsigned = try await RawClient.connect(to: server.port)
+            try await server.wait { $0.connectionsOpen == 1 }
+            let signed = try await RawClient.connect(to: server.port, sending: Array(head(1, length: 0).utf8))
+            #expect(await signed.receiveResponse().status == 200)
+            try await unsigned.send(head(nil, length: 0))
+            #expect(await unsigned.receiveResponse().status == 200)
+            let new = try await RawClient.connect(
+                to: server.port,
+                sending: Array(head(2, length: 0).utf8)
+            )
+            #expect(await new.receiveResponse().status == 200)
+            try await signed.send(head(1, length: 0))
+            try #require(await signed.receiveResponse().status == 200)
+            #expect(await unsigned.receiveToEnd().isEmpty)
+            for client in [signed, new] { await client.close() }
+        }
+    }
+
     @Test(arguments: [
         ("10.0.0.1", "10.0.0.1"), ("::1", "::1"), ("2001:db8:1:2:3:4:5:6", "20:1:d:b8:0:1:0:2"),
         ("2001:db8:1:2::7", "20:1:d:b8:0:1:0:2"), ("::ffff:10.0.0.1", "::ffff:10.0.0.1"),

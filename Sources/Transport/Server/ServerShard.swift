@@ -134,7 +134,7 @@ final class ServerShard {
         for _ in 0..<min(connections.count, sample) {
             nextLook = (nextLook + step) % connections.count
             let connection = connections[nextLook]
-            guard let since = connection.idleSince ?? connection.unsignedSince, since < found?.since ?? .max,
+            guard let since = connection.unsignedSince ?? connection.idleSince, since < found?.since ?? .max,
                 isCandidate(connection)
             else { continue }
             found = (connection, since)
