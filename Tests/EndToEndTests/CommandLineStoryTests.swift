@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-extension NodeTests {
+extension ClientTests {
     /// The unmodified AWS command line tool, from the first bus to the last deletion.
     @Suite struct CommandLineStoryTests {
         @Test func eventCrossesAccounts() async throws {

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-extension NodeTests {
+extension ClientTests {
     /// `busbar config check` and `busbar serve`.
     @Suite struct ConfigurationTests {
         private static func directory() throws -> URL {

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-extension NodeTests {
+extension DurabilityTests {
     /// What was acknowledged survives the death of the process (architecture §2).
     @Suite struct CrashTests {
         private static let crashes = 10
@@ -13,15 +13,6 @@ extension NodeTests {
             expectSuccess(result)
             let figures = result.output.split(separator: "\n").last { $0.hasPrefix("figures ") } ?? "no figures"
             print("ten crashes: \(figures)")
-        }
-
-        /// `BUSBAR_ROUNDS=50` kills the node 50 times, around several full minutes.
-        @Test func noTimeOfAScheduleIsLostOrRepeatedByCrashes() async throws {
-            let result = try await runWithOwnNodes("schedule_crashes.py", within: 900)
-            expectSuccess(result)
-            for line in result.output.split(separator: "\n") where line.hasPrefix("figures ") {
-                print("schedules and crashes: \(line)")
-            }
         }
 
         /// `BUSBAR_ROUNDS=50` kills the node 50 times.
@@ -58,6 +49,20 @@ extension NodeTests {
         private static func lastCount(_ output: Substring) -> Int? {
             output.split(separator: "\n").last { $0.hasPrefix("acknowledged ") }
                 .flatMap { $0.split(separator: " ").last }.flatMap { Int($0) }
+        }
+    }
+}
+
+extension NodeTests {
+    /// The schedules must exist before their time, which comes after a few seconds.
+    @Suite struct ScheduleCrashTests {
+        /// `BUSBAR_ROUNDS=50` kills the node 50 times, around several full minutes.
+        @Test func noTimeOfAScheduleIsLostOrRepeatedByCrashes() async throws {
+            let result = try await runWithOwnNodes("schedule_crashes.py", within: 900)
+            expectSuccess(result)
+            for line in result.output.split(separator: "\n") where line.hasPrefix("figures ") {
+                print("schedules and crashes: \(line)")
+            }
         }
     }
 }

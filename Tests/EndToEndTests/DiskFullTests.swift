@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-extension NodeTests {
+extension DurabilityTests {
     /// A node whose disk fills up.
     @Suite struct DiskFullTests {
         /// A small filesystem in memory. Mounting needs root, and some containers refuse it even then.
@@ -38,7 +38,7 @@ extension NodeTests {
                 let node = try NodeFixture(directory: disk.path.appendingPathComponent("node"))
                 defer { node.discard() }
                 let filler = disk.path.appendingPathComponent("filler").path
-                let result = try node.run("disk_full.py", [filler])
+                let result = try node.run("disk_full.py", [filler], within: 300)
                 expectSuccess(result)
                 print("full disk: \(result.output)")
             }

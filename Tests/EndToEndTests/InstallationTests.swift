@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-extension NodeTests {
+extension ClientTests {
     /// What works without the files of the repository.
     @Suite struct InstallationTests {
         @Test func aDevelopmentNodeMakesItsOwnCertificate() async throws {

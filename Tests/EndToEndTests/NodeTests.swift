@@ -1,7 +1,13 @@
 import Testing
 
-/// Everything that runs real nodes. One test at a time: each wants the machine for itself.
+/// Tests of real nodes that have short deadlines or measure something. `deploy/test` runs nothing beside them.
 @Suite(.serialized) struct NodeTests {}
+
+/// Tests of real nodes with commands and clients. They have no short deadlines, so other suites run beside them.
+@Suite(.serialized) struct ClientTests {}
+
+/// Tests of what real nodes keep through failures and upgrades. They have no short deadlines, so other suites run beside them.
+@Suite(.serialized) struct DurabilityTests {}
 
 /// Fails with what the process said unless it ended with status 0.
 func expectSuccess(_ result: ChildProcess.Result, sourceLocation: SourceLocation = #_sourceLocation) {

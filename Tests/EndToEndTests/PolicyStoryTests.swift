@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-extension NodeTests {
+extension ClientTests {
     /// The story of docs/policies.md: its commands run as they stand, and must print what the page says.
     @Suite struct PolicyStoryTests {
         @Test func theDocumentedCommandsPrintWhatTheySay() async throws {

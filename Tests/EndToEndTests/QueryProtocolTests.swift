@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-extension NodeTests {
+extension ClientTests {
     /// Queues over the query protocol (spec: control §13.1).
     @Suite struct QueryProtocolTests {
         @Test func aCurrentClientWithTheOldNames() async throws {

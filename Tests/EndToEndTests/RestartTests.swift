@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-extension NodeTests {
+extension DurabilityTests {
     /// Stopping and starting again on the same data.
     @Suite struct RestartTests {
         @Test func everythingSurvivesAGracefulStop() async throws {

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-extension NodeTests {
+extension ClientTests {
     /// Services with AWS's interface as targets, played by moto.
     @Suite struct ServiceTests {
         @Test(.enabled(if: Tools.moto != nil, "no moto_server: deploy/test installs one"))

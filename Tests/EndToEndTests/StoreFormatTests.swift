@@ -1,6 +1,6 @@
 import Testing
 
-extension NodeTests {
+extension DurabilityTests {
     /// Stores that earlier releases wrote, as the scripts that are named here made them.
     @Suite struct StoreFormatTests {
         @Test(arguments: ["format-1"])
@@ -9,7 +9,7 @@ extension NodeTests {
         }
 
         @Test func theVersionCommandTellsWhatAnUpgradeDoes() async throws {
-            expectSuccess(try await ClusterTests.run("store_version.py", ["shop/shop-1=111122223333"]))
+            expectSuccess(try await NodeTests.ClusterTests.run("store_version.py", ["shop/shop-1=111122223333"]))
         }
 
         @Test func aStoreWithSchedulesOfAnEarlierReleaseOpensWhole() async throws {
@@ -33,7 +33,9 @@ extension NodeTests {
         }
 
         @Test func theLogOfACellOfAnEarlierReleaseOpensWhole() async throws {
-            expectSuccess(try await ClusterTests.run("cell_store.py", (1...3).map { "west/west-\($0)=111122223333" }))
+            expectSuccess(
+                try await NodeTests.ClusterTests.run("cell_store.py", (1...3).map { "west/west-\($0)=111122223333" })
+            )
         }
     }
 }

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-extension NodeTests {
+extension DurabilityTests {
     /// Pools of workers that process the messages of queues.
     @Suite struct WorkerTests {
         /// `BUSBAR_WORKER_SECONDS=600` kills workers for ten minutes in each part.

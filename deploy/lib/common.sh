@@ -245,6 +245,8 @@ prepare_debian_aws() {
     if (cd "$place.new" && apt-get download -q awscli python3-awscrt python3-colorama python3-docutils \
         python3-prompt-toolkit python3-pyasn1 python3-roman python3-ruamel.yaml python3-ruamel.yaml.clib python3-wcwidth); then
         for package in "$place.new"/*.deb; do dpkg-deb -x "$package" "$place.new"; done
+        # Compiled, the command starts in half the time. It also works with modules that could not be compiled.
+        /usr/bin/python3 -m compileall -qq "$place.new/usr/lib/python3" || true
         rm -f "$place.new"/*.deb
         mv "$place.new" "$place"
     else
