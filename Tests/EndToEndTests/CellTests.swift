@@ -41,7 +41,7 @@ extension NodeTests {
         }
 
         private static func run(_ script: String, within seconds: TimeInterval) async throws {
-            let result = try await ClusterTests.run(script, members, within: seconds)
+            let result = try await runWithCluster(script, members, within: seconds)
             expectSuccess(result)
             for line in result.output.split(separator: "\n") {
                 if line.hasPrefix("figures ") || line.hasPrefix("skipped") { print("\(script): \(line)") }

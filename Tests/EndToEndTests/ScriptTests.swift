@@ -20,45 +20,9 @@ extension NodeTests {
             #expect(log.contains("no luck with ***") && !log.contains(secret))
         }
 
-        @Test func addressesThatAreNotAllowedGetNoConnection() async throws {
-            expectSuccess(try await runWithOwnNodes("refused_addresses.py"))
-        }
-
         @Test func schedules() async throws {
             let result = try await withNode { node in try node.run("schedules.py", [try Tools.aws().path]) }
             expectSuccess(result)
-        }
-
-        @Test func archivesKeepEventsForTheirDays() async throws {
-            expectSuccess(try await runWithOwnNodes("archives.py"))
-        }
-
-        @Test func changesAndRefusalsAreInTheAuditLog() async throws {
-            expectSuccess(try await runWithOwnNodes("audit.py", [try Tools.aws().path]))
-        }
-
-        @Test func anEventsWayIsATreeOfSpans() async throws {
-            expectSuccess(try await runWithOwnNodes("traces.py"))
-        }
-
-        @Test func clientCertificatesBringCloudEvents() async throws {
-            expectSuccess(try await runWithOwnNodes("client_certificates.py"))
-        }
-
-        @Test func deliveriesWithCertificates() async throws {
-            let result = try await withNode(certificates: true) { node in try node.run("delivery.py") }
-            expectSuccess(result)
-        }
-
-        @Test func missingServicesAreRefusedReadablyAndTheMapIsFiltered() async throws {
-            let result = try await withNode { node in
-                try node.run("missing_services.py", [try Tools.busbar().path, try Tools.aws().path])
-            }
-            expectSuccess(result)
-        }
-
-        @Test func cloudWatchHasTheFailuresOfARule() async throws {
-            expectSuccess(try await runWithOwnNodes("cloudwatch.py", [try Tools.aws().path]))
         }
 
         @Test func aListenersCertificateIsReplacedWithoutAFailure() async throws {

@@ -9,7 +9,7 @@ extension DurabilityTests {
         }
 
         @Test func theVersionCommandTellsWhatAnUpgradeDoes() async throws {
-            expectSuccess(try await NodeTests.ClusterTests.run("store_version.py", ["shop/shop-1=111122223333"]))
+            expectSuccess(try await runWithCluster("store_version.py", ["shop/shop-1=111122223333"]))
         }
 
         @Test func aStoreWithSchedulesOfAnEarlierReleaseOpensWhole() async throws {
@@ -34,7 +34,7 @@ extension DurabilityTests {
 
         @Test func theLogOfACellOfAnEarlierReleaseOpensWhole() async throws {
             expectSuccess(
-                try await NodeTests.ClusterTests.run("cell_store.py", (1...3).map { "west/west-\($0)=111122223333" })
+                try await runWithCluster("cell_store.py", (1...3).map { "west/west-\($0)=111122223333" })
             )
         }
     }

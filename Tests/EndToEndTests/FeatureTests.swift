@@ -1,0 +1,77 @@
+import Foundation
+import Testing
+
+/// Scripts that each try one feature with real nodes. They have no short deadlines, so other suites run beside them.
+@Suite(.serialized) struct FeatureTests {
+    /// Node names of the scripts with the accounts that their certificates cover.
+    private static let forwarding = ["shop/shop-1=111122223333", "books/books-1=444455556666"]
+
+    @Test func addressesThatAreNotAllowedGetNoConnection() async throws {
+        expectSuccess(try await runWithOwnNodes("refused_addresses.py"))
+    }
+
+    @Test func archivesKeepEventsForTheirDays() async throws {
+        expectSuccess(try await runWithOwnNodes("archives.py"))
+    }
+
+    @Test func changesAndRefusalsAreInTheAuditLog() async throws {
+        expectSuccess(try await runWithOwnNodes("audit.py", [try Tools.aws().path]))
+    }
+
+    @Test func anEventsWayIsATreeOfSpans() async throws {
+        expectSuccess(try await runWithOwnNodes("traces.py"))
+    }
+
+    @Test func clientCertificatesBringCloudEvents() async throws {
+        expectSuccess(try await runWithOwnNodes("client_certificates.py"))
+    }
+
+    @Test func deliveriesWithCertificates() async throws {
+        let result = try await withNode(certificates: true) { node in try node.run("delivery.py") }
+        expectSuccess(result)
+    }
+
+    @Test func missingServicesAreRefusedReadablyAndTheMapIsFiltered() async throws {
+        let result = try await withNode { node in
+            try node.run("missing_services.py", [try Tools.busbar().path, try Tools.aws().path])
+        }
+        expectSuccess(result)
+    }
+
+    @Test func cloudWatchHasTheFailuresOfARule() async throws {
+        expectSuccess(try await runWithOwnNodes("cloudwatch.py", [try Tools.aws().path]))
+    }
+
+    @Test func eventsCrossCellsWhereThePolicyAllows() async throws {
+        expectSuccess(try await runWithCluster("forwarding.py", Self.forwarding))
+    }
+
+    @Test func theCauseIsExplainedWhenNothingArrived() async throws {
+        let nodes = ["shop/shop-1=111122223333,777788889999", "books/books-1=444455556666"]
+        expectSuccess(try await runWithCluster("explain.py", nodes))
+    }
+
+    @Test func aReloadDoesWhatItCan() async throws {
+        let nodes = ["shop/shop-1=111122223333,222233334444", "books/books-1=444455556666"]
+        expectSuccess(try await runWithCluster("reload.py", nodes))
+    }
+
+    @Test func aTenantCostsOneCommand() async throws {
+        let nodes = ["edge/edge-1=111122223333,222233334444@o-a1b2c3", "central/central-1=*@*"]
+        expectSuccess(try await runWithCluster("tenants.py", nodes))
+    }
+
+    /// `BUSBAR_FORMER_BINARY` names the program of the earlier version; without it, both cells change to the same program.
+    @Test func twoCellsAreUpgradedOneAfterTheOther() async throws {
+        let nodes = ["west/west-1=111122223333", "east/east-1=444455556666"]
+        let result = try await runWithCluster("rolling_upgrade.py", nodes, within: 240)
+        expectSuccess(result)
+        reportFigures(result)
+    }
+
+    @Test func aNodeIsRestoredFromABackupAndDrained() async throws {
+        let result = try await runWithCluster("backup.py", Self.forwarding)
+        expectSuccess(result)
+        reportFigures(result)
+    }
+}
