@@ -38,7 +38,7 @@ extension DurabilityTests {
                 let node = try NodeFixture(directory: disk.path.appendingPathComponent("node"))
                 defer { node.discard() }
                 let filler = disk.path.appendingPathComponent("filler").path
-                let result = try node.run("disk_full.py", [filler], within: 300)
+                let result = try node.run("disk_full.py", [filler])
                 expectSuccess(result)
                 print("full disk: \(result.output)")
             }
