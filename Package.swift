@@ -26,7 +26,13 @@ let simulated: Set = [
 let optimised = [
     "-O", "-assert-config", "Debug", "-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode",
 ]
-let fast = strict + [.unsafeFlags(optimised, .when(configuration: .debug))]
+/// `BUSBAR_UNOPTIMIZED=1` trades the speed of those tests for incremental builds.
+let fast =
+    Context.environment["BUSBAR_UNOPTIMIZED"] == "1"
+    ? strict : strict + [.unsafeFlags(optimised, .when(configuration: .debug))]
+
+/// Where `deploy/setup` installs RocksDB if the system's version is too old. Without this folder, the system's is used.
+let rocksDB: String = Context.packageDirectory + "/.build-tools/rocksdb"
 
 /// A library of the project; which may depend on which is held by a repository test.
 func library(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
@@ -93,7 +99,12 @@ let package = Package(
         .target(name: "CAllocator", linkerSettings: [.linkedLibrary("jemalloc")]),
         .target(name: "CScan"),
         .target(name: "CChecksum"),
-        .target(name: "CStore", dependencies: ["CChecksum"]),
+        .target(
+            name: "CStore",
+            dependencies: ["CChecksum"],
+            cxxSettings: [.unsafeFlags(["-isystem", "\(rocksDB)/include"])],
+            linkerSettings: [.unsafeFlags(["-L\(rocksDB)/lib", "-Xlinker", "-rpath", "-Xlinker", "\(rocksDB)/lib"])]
+        ),
         library("EventPattern", ["EventModel", "SansIO", "CScan"]),
         library("EventTransform", ["EventModel", "SansIO"]),
         library("Schedules", ["EventModel", "SansIO"]),
