@@ -34,6 +34,11 @@ public struct AuthorizationRequest: Sendable {
     public var resource: String
     /// The values for conditions. Those that follow from the principal need not be added, and cannot be replaced here.
     public var context: RequestContext
+    /// Other names of the resource. They count only where a match restricts: in `Resource` of a `Deny`, and in `NotResource` of
+    /// an `Allow`.
+    public var resourceAliases: [String] = []
+    /// Other values of condition keys. They too count only where a match restricts.
+    public var contextAliases: RequestContext?
 
     /// Creates a request.
     public init(

@@ -2,19 +2,20 @@ import SansIO
 
 extension PolicyTables {
     func conditionsHold(_ statement: CompiledStatement, _ request: AuthorizationRequest) -> Bool {
-        for index in statement.conditions.range where !conditionHolds(index, request) {
+        for index in statement.conditions.range where !conditionHolds(index, request, isDeny: statement.isDeny) {
             return false
         }
         return true
     }
 
     /// Spec: control §8.5.
-    func conditionHolds(_ index: Int, _ request: AuthorizationRequest) -> Bool {
+    func conditionHolds(_ index: Int, _ request: AuthorizationRequest, isDeny: Bool) -> Bool {
         let condition = conditions[index]
         let tally = tally(condition, request)
         if condition.comparison == .null {
             return tally.total == 0 ? condition.takesTrue : condition.takesFalse
         }
+        if isDeny != condition.isNegated, matchesAlias(condition, request, tally) { return isDeny }
         let holding = condition.isNegated ? tally.total - tally.matching : tally.matching
         switch condition.quantifier {
         case .forAllValues: return holding == tally.total
@@ -27,6 +28,24 @@ extension PolicyTables {
             default: return condition.isNegated
             }
         }
+    }
+
+    /// Whether a condition, before negation, matches under another name: by ``AuthorizationRequest/contextAliases``, or by one of
+    /// several resource tags whose keys differ only in case, which would otherwise hide each other.
+    private func matchesAlias(
+        _ condition: CompiledCondition,
+        _ request: AuthorizationRequest,
+        _ own: (total: Int, matching: Int)
+    ) -> Bool {
+        if own.total > 1, own.matching > 0, condition.keyCode == 0,
+            pool[condition.keyName.range].starts(with: "aws:resourcetag/".utf8)
+        {
+            return true
+        }
+        guard let aliases = request.contextAliases else { return false }
+        let (total, matching) = tally(condition, aliases, request)
+        let needsAll = condition.quantifier == (condition.isNegated ? .forAnyValue : .forAllValues)
+        return matching > 0 && (!needsAll || matching == total)
     }
 
     /// The number of values of the key, and the number of them that match a value of the condition, before negation.

@@ -37,6 +37,10 @@ enum KnownActions {
         }
     }()
 
+    /// The actions that are granted on `*`, but can be denied on a bus.
+    static let deniableOnBus: [Action] = ["PutPermission", "RemovePermission", "ListRules", "ListRuleNamesByTarget"]
+        .map { Action(name: "events:\($0)", resources: ["event-bus/"]) }
+
     /// The actions that give a key its value; nil for keys that any action may have.
     static func actions(for key: KnownConditionKey) -> [String]? {
         switch key {

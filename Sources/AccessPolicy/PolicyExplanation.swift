@@ -203,7 +203,8 @@ extension PolicyTables {
             )
         }
         for (offset, condition) in source.conditions.enumerated() {
-            guard !conditionHolds(statement.conditions.range.lowerBound + offset, request) else { continue }
+            let position = statement.conditions.range.lowerBound + offset
+            guard !conditionHolds(position, request, isDeny: statement.isDeny) else { continue }
             found.append(
                 .condition(
                     name: condition.comparison.description,

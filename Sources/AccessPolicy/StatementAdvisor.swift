@@ -76,7 +76,8 @@ struct StatementAdvisor {
             Bytes.lowercasedASCII(action).starts(with: "events:".utf8)
         }
         guard isForEvents else { return true }
-        let known = KnownActions.events.filter { matchesAction($0.name) }
+        let actions = KnownActions.events + (statement.effect == .deny ? KnownActions.deniableOnBus : [])
+        let known = actions.filter { matchesAction($0.name) }
         // An action that is not in the table can have any resource.
         guard !known.isEmpty else { return true }
         return statement.resources.values.contains { resource in known.contains { covers(resource, $0) } }

@@ -84,7 +84,12 @@ extension PolicyTables {
     }
 
     func resourceMatches(_ statement: CompiledStatement, _ request: AuthorizationRequest) -> Bool {
-        anyPattern(statement.resources, request.resource.utf8.span, request) != statement.notResources
+        if anyPattern(statement.resources, request.resource.utf8.span, request) { return !statement.notResources }
+        guard statement.isDeny != statement.notResources else { return statement.notResources }
+        for alias in request.resourceAliases {
+            if anyPattern(statement.resources, alias.utf8.span, request) { return statement.isDeny }
+        }
+        return statement.notResources
     }
 
     private func anyPattern(_ range: TableRange, _ text: Span<UInt8>, _ request: AuthorizationRequest) -> Bool {
