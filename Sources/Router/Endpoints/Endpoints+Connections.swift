@@ -146,7 +146,7 @@ extension Endpoints {
         var connection = edited(former, with: change, now: now)
         connection.authorization = change.authorization ?? connection.authorization
         let authorization = connection.authorization
-        let complete = ConnectionParameters.updated(secrets, with: parameters, for: authorization)
+        let complete = try SecretOrigin.updated(secrets, with: parameters, for: authorization)
         if let member = ConnectionParameters.missing(in: complete, for: authorization) {
             throw .invalid(
                 "Parameter AuthParameters is not valid. Reason: AuthorizationType \(authorization.rawValue) needs \(member)."

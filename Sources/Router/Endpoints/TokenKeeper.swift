@@ -17,8 +17,8 @@ final class TokenKeeper {
 
     private unowned let endpoints: Endpoints
     private(set) var tokens: [ResourceKey: Token] = [:]
-    /// Who waits for the token of a connection.
-    private var waiting: [ResourceKey: [Completion]] = [:]
+    /// Who waits for the token of a connection, by its ARN: a new connection of the same name gets no token of the old one.
+    private var waiting: [String: [Completion]] = [:]
     /// The next attempts to authorize connections without a token.
     private var retries: [ResourceKey: TimerToken] = [:]
     private var context: RouterContext { endpoints.context }
@@ -41,17 +41,18 @@ final class TokenKeeper {
         {
             return completion(.success(token.field))
         }
-        if waiting[key] != nil {
-            waiting[key]?.append(completion)
+        let arn = connection.arn(key)
+        if waiting[arn] != nil {
+            waiting[arn]?.append(completion)
             return
         }
-        waiting[key] = [completion]
+        waiting[arn] = [completion]
         fetch(key, connection) { [self] result in
             if case .failure(let failure) = result, !failure.isRetryable, isCurrent(key, connection) {
                 endpoints.note(.deauthorized, failure.message, of: key, version: connection)
                 authorizeLater(key, connection)
             }
-            for completion in waiting.removeValue(forKey: key) ?? [] { completion(result) }
+            for completion in waiting.removeValue(forKey: arn) ?? [] { completion(result) }
         }
     }
 
@@ -119,7 +120,9 @@ final class TokenKeeper {
     }
 
     private func fetch(_ key: ResourceKey, _ connection: Connection, completion: @escaping Completion) {
-        guard let credentials = endpoints.credentials(of: key), case .client(let client) = credentials.authorization
+        // A call that has waited may belong to a deleted connection, whose name another one has now.
+        guard endpoints.connection(key)?.uuid == connection.uuid, let credentials = endpoints.credentials(of: key),
+            case .client(let client) = credentials.authorization
         else { return completion(.failure(.permanent("NO_PERMISSIONS", "The connection has no credentials."))) }
         guard let clients = context.clients else { return completion(.failure(.noClient)) }
         guard var request = Self.request(client) else {
