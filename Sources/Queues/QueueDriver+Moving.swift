@@ -9,10 +9,12 @@ extension QueueDriver {
     private static let moveHiding = Duration.seconds(60)
 
     /// Starts to move the messages of a dead-letter queue to `destination`, or to the queues that they came from.
+    /// The task fails at the first of the latter for which `refusal` gives a reason.
     public func startMove(
         from source: QueueKey,
         to destination: QueueKey?,
-        rate: Int?
+        rate: Int?,
+        refusal: @escaping (Queue) -> String? = { _ in nil }
     ) -> Result<QueueMoveTask, QueueMoveFault> {
         guard let state = queues[source] else { return .failure(.noSuchSource) }
         var target: QueueState?
@@ -41,6 +43,7 @@ extension QueueDriver {
             startedAt: clock.wall
         )
         let move = QueueMove(task, from: state, to: target)
+        move.refusal = refusal
         known.append(move)
         moves[state.queue.number] = known.suffix(limits.rememberedMoveTasks)
         store.counts(queue: state.queue.number, now: clock.now) { result in
@@ -183,6 +186,7 @@ extension QueueDriver {
         // A message that was sent to the dead-letter queue itself, like event deliveries, has no other source. Moving the
         // message there would delete it, because its key stays the same.
         guard home !== move.state else { return .failure(MoveRefusal(text: "CouldNotDetermineMessageSource")) }
+        if let text = move.refusal(home.queue) { return .failure(MoveRefusal(text: text)) }
         return .success(home)
     }
 

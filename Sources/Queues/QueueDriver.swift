@@ -152,12 +152,6 @@ public final class QueueDriver {
         queues[key]?.queue
     }
 
-    /// The owner and the policy text of a queue; nil when there is no such queue.
-    public func policy(of queue: ARN) -> (owner: AccountID, policy: String?)? {
-        guard let state = state(of: queue) else { return nil }
-        return (state.queue.key.account, state.queue.attributes.policy)
-    }
-
     /// The keys of an account's queues in a region, sorted by name, beginning after the name `after`.
     public func list(
         region: String,

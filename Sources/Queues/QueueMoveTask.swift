@@ -60,6 +60,8 @@ final class QueueMove {
     let state: QueueState
     let destination: QueueState?
     var timer: TimerToken?
+    /// Why the task may not send to a queue; nil if it may.
+    var refusal: (Queue) -> String? = { _ in nil }
 
     init(_ task: QueueMoveTask, from state: QueueState, to destination: QueueState?) {
         self.task = task

@@ -24,6 +24,8 @@ final class RouterContext {
     let clock: SteadyClock
     let marks: ClockMarks
     let settings: RouterSettings
+    /// The partitions of the configured regions.
+    private(set) lazy var partitions: Set<String> = Set((settings.regions ?? []).map(ARN.partition))
     /// The duplicate window: the deliveries that buses of this cell took in lately.
     let duplicates: DurableWindow
     var generator: SeededGenerator

@@ -117,8 +117,7 @@ import Testing
         let request = AccessRequest(
             subject: .role(arn: role.arn(in: a), session: "out", account: a),
             action: "events:PutEvents",
-            resource: scene.bus(b).arn,
-            resourceAccount: b,
+            resource: router.resources.bus(scene.bus(b)).resource,
             context: [("events:eventBusInvocation", ["true"])]
         )
         #expect((router.refusalToTarget(scene.bus(b), request: request) == nil) == isAllowed)

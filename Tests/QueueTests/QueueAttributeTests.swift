@@ -70,9 +70,9 @@ import Testing
         let text = "{ \"Version\":\"2012-10-17\",\n\t\"Statement\" : [] }"
         try bench.call("SetQueueAttributes", ["QueueUrl": .string(url), "Attributes": ["Policy": .string(text)]])
         #expect(try bench.attributes(url)["Policy"]?.string == text)
-        let owner = bench.driver.policy(of: bench.key("q").arn)
-        #expect(owner?.owner == bench.account)
-        #expect(owner?.policy == text)
+        let queue = bench.driver.queue(bench.key("q"))
+        #expect(queue?.key.account == bench.account)
+        #expect(queue?.attributes.policy == text)
         try bench.call("SetQueueAttributes", ["QueueUrl": .string(url), "Attributes": ["Policy": ""]])
         #expect(try bench.attributes(url)["Policy"] == nil)
         let broken = try bench.fail(
@@ -83,7 +83,7 @@ import Testing
             broken
                 == AWSError(.invalidAttributeValue, "Invalid value for the parameter Policy. Reason: It is broken.")
         )
-        #expect(bench.driver.policy(of: bench.key("none").arn) == nil)
+        #expect(bench.driver.queue(bench.key("none")) == nil)
     }
 
     @Test(arguments: [

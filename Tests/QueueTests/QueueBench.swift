@@ -12,8 +12,9 @@ import Testing
 final class TestDecider: AccessDecider {
     var requests: [AccessRequest] = []
 
-    func decide(_ request: AccessRequest, policy: String?) -> AccessVerdict {
+    func decide(_ request: AccessRequest) -> AccessVerdict {
         requests.append(request)
+        let policy = request.policy
         guard case .principal(let arn, let account) = request.subject else { return .denied("no service") }
         if let policy, policy.contains("deny \(request.action)") { return .denied("\(arn) explicitly denied") }
         if account == request.resourceAccount { return .allowed }
@@ -25,8 +26,8 @@ final class TestDecider: AccessDecider {
         .denied("no roles")
     }
 
-    func explain(_ request: AccessRequest, policy: String?) -> AccessExplanation {
-        AccessExplanation(verdict: decide(request, policy: policy), lines: [])
+    func explain(_ request: AccessRequest) -> AccessExplanation {
+        AccessExplanation(verdict: decide(request), lines: [])
     }
 
     func warnings(aboutPolicy text: String) -> [String] { [] }

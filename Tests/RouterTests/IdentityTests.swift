@@ -31,7 +31,10 @@ import Testing
         scene.declare([Declared.user("alice", Declared.allow("events:PutEvents", scene.bus().arn))])
         let name = "arn:aws-us-gov:iam::111122223333:user/alice"
         #expect(scene.refusal("shop", by: name) == nil)
-        #expect(scene.refusal("shop", bus: "other", by: name)?.hasPrefix("User: \(name) is not authorized") == true)
+        // The partition of the resource decides, whichever one the caller has signed for.
+        let bus = scene.bus(region: "us-gov-west-1").arn
+        #expect(scene.refusal("shop", bus: bus, by: name)?.hasPrefix("User: \(name) is not authorized") == true)
+        #expect(scene.refusal("shop", bus: "other", by: name)?.hasPrefix("User: arn:aws:iam::") == true)
         #expect(scene.refusal("shop", by: "arn:aws-us-gov:iam::111122223333:user/bob") != nil)
     }
 

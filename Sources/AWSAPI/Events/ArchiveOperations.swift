@@ -8,8 +8,7 @@ extension EventService {
         addChange("CreateArchive") { [unowned self] call, answer throws(AWSError) in try createArchive(call, answer) }
         addChange("UpdateArchive") { [unowned self] call, answer throws(AWSError) in try updateArchive(call, answer) }
         addChange("DeleteArchive") { [unowned self] call, answer throws(AWSError) in
-            let address = try archiveReference(call)
-            try authorizeOwn(call, "events:DeleteArchive", on: address.arn)
+            let address = try authorize(call, "events:DeleteArchive", on: archiveReference(call))
             router.deleteArchive(address) { answer($0.emptyAnswer) }
         }
         addChange("DescribeArchive") { [unowned self] call, answer throws(AWSError) in
@@ -22,26 +21,26 @@ extension EventService {
     private func archiveReference(
         _ call: APICall,
         also: (inout ConstraintChecker) throws(AWSError) -> Void = { _ in }
-    ) throws(AWSError) -> ArchiveAddress {
+    ) throws(AWSError) -> Resolved<ArchiveAddress> {
         var checker = ConstraintChecker(call.input)
         let name = checker.string("ArchiveName", required: true, length: 1...48, pattern: .name) ?? ""
         try also(&checker)
         try checker.finish()
-        return ArchiveAddress(region: call.region, account: call.caller.account, name: name)
+        return resources.archive(ArchiveAddress(region: call.region, account: call.caller.account, name: name))
     }
 
     private func createArchive(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
         var source = ""
         var change = ArchiveChange()
-        let address = try archiveReference(call) { checker throws(AWSError) in
+        let resolved = try archiveReference(call) { checker throws(AWSError) in
             source = checker.string("EventSourceArn", required: true, length: 1...1_600, pattern: .eventSourceARN) ?? ""
             change = readArchiveChange(&checker)
         }
         let bus = try sourceBus(source)
-        try authorizeOwn(call, "events:CreateArchive", on: address.arn)
+        let address = try authorize(call, "events:CreateArchive", on: resolved)
         // The bus of another account is answered like one that does not exist.
         if bus.account == call.caller.account {
-            try authorize(call, "events:CreateArchive", on: bus.arn, of: bus, context: tagContext(of: bus))
+            try authorize(call, "events:CreateArchive", on: resources.bus(bus))
         }
         try asking { () throws(CatalogError) in try catalog.state.checkNewArchive(address, of: bus) }
         if let pattern = change.pattern, !pattern.isEmpty { try checkPattern(pattern) }
@@ -50,8 +49,8 @@ extension EventService {
 
     private func updateArchive(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
         var change = ArchiveChange()
-        let address = try archiveReference(call) { checker throws(AWSError) in change = readArchiveChange(&checker) }
-        try authorizeOwn(call, "events:UpdateArchive", on: address.arn)
+        let resolved = try archiveReference(call) { checker throws(AWSError) in change = readArchiveChange(&checker) }
+        let address = try authorize(call, "events:UpdateArchive", on: resolved)
         guard !change.isEmpty else {
             throw .validation("At least one of EventPattern, RetentionDays or Description must be provided.")
         }
@@ -77,8 +76,7 @@ extension EventService {
     }
 
     private func describeArchive(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        let address = try archiveReference(call)
-        try authorizeOwn(call, "events:DescribeArchive", on: address.arn)
+        let address = try authorize(call, "events:DescribeArchive", on: archiveReference(call))
         let archive = try asking { () throws(CatalogError) in try catalog.state.existingArchive(address) }
         router.sizes(of: [archive]) { [self] result in
             answer(

@@ -26,9 +26,9 @@ extension EventService {
         guard !name.utf8.starts(with: "aws.".utf8) else {
             throw .validation("EventBus name starting with 'aws.' is not valid.")
         }
-        let address = call.ownBus(name)
-        try authorize(call, "events:CreateEventBus", on: address.arn, of: address, context: tags.tags.requestContext)
-        try authorizeTagging(tags, call, on: address.arn, of: address)
+        let resolved = resources.bus(call.ownBus(name))
+        let address = try authorize(call, "events:CreateEventBus", on: resolved, context: tags.tags.requestContext)
+        try authorizeTagging(tags, call, on: resolved)
         var bus = Bus(created: call.now)
         attributes.apply(to: &bus)
         bus.tags = try tags.checked()
@@ -48,8 +48,7 @@ extension EventService {
         let name = checker.string("Name", length: 1...256, pattern: .busName)
         let attributes = BusAttributes(&checker)
         try checker.finish()
-        let address = call.ownBus(name)
-        try authorize(call, "events:UpdateEventBus", on: address.arn, of: address, context: tagContext(of: address))
+        let address = try authorize(call, "events:UpdateEventBus", on: resources.bus(call.ownBus(name)))
         catalog.updateBus(address) { bus in
             var bus = bus
             attributes.apply(to: &bus)
@@ -70,8 +69,7 @@ extension EventService {
         var checker = ConstraintChecker(call.input)
         let name = checker.string("Name", required: true, length: 1...256, pattern: .busName) ?? ""
         try checker.finish()
-        let address = call.ownBus(name)
-        try authorize(call, "events:DeleteEventBus", on: address.arn, of: address, context: tagContext(of: address))
+        let address = try authorize(call, "events:DeleteEventBus", on: resources.bus(call.ownBus(name)))
         catalog.deleteBus(address) { result in
             answer(result.emptyAnswer)
         }
@@ -81,8 +79,7 @@ extension EventService {
         var checker = ConstraintChecker(call.input)
         let name = checker.string("Name", length: 1...1_600, pattern: .busNameOrARN)
         try checker.finish()
-        let address = try bus(name, call)
-        try authorize(call, "events:DescribeEventBus", on: address.arn, of: address, context: tagContext(of: address))
+        let address = try authorize(call, "events:DescribeEventBus", on: bus(name, call))
         let bus = try asking { () throws(CatalogError) in try catalog.state.existingBus(address) }
         var output: JSONObject = ["Name": .string(address.name), "Arn": .string(address.arn)]
         output.put("CreationTime", bus.created.jsonSeconds)

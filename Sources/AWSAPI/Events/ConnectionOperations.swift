@@ -5,34 +5,31 @@ import Router
 extension EventService {
     func addConnectionOperations() {
         addChange("CreateConnection") { [unowned self] call, answer throws(AWSError) in
-            let (key, change) = try readConnection(call, isCreation: true)
-            try authorizeOwn(call, "events:CreateConnection", on: arn(of: key))
+            let (resolved, change) = try readConnection(call, isCreation: true)
+            let key = try authorize(call, "events:CreateConnection", on: resolved)
             router.endpoints.createConnection(key, change) { answer($0.answer { $0.outline(key) }) }
         }
         addChange("UpdateConnection") { [unowned self] call, answer throws(AWSError) in
-            let (key, change) = try readConnection(call, isCreation: false)
-            try authorizeOwn(call, "events:UpdateConnection", on: arn(of: key))
+            let (resolved, change) = try readConnection(call, isCreation: false)
+            let key = try authorize(call, "events:UpdateConnection", on: resolved)
             router.endpoints.updateConnection(key, change) {
                 answer($0.answer { $0.outline(key, withAuthorized: true) })
             }
         }
         addChange("DeauthorizeConnection") { [unowned self] call, answer throws(AWSError) in
-            let key = try resourceKey(.connection, call)
-            try authorizeOwn(call, "events:DeauthorizeConnection", on: arn(of: key))
+            let key = try authorize(call, "events:DeauthorizeConnection", on: resourceKey(.connection, call))
             router.endpoints.deauthorizeConnection(key) { result in
                 answer(result.answer { $0.outline(key, state: "DEAUTHORIZING", withAuthorized: true) })
             }
         }
         addChange("DeleteConnection") { [unowned self] call, answer throws(AWSError) in
-            let key = try resourceKey(.connection, call)
-            try authorizeOwn(call, "events:DeleteConnection", on: arn(of: key))
+            let key = try authorize(call, "events:DeleteConnection", on: resourceKey(.connection, call))
             router.endpoints.deleteConnection(key) { result in
                 answer(result.answer { $0.outline(key, state: "DELETING", withAuthorized: true) })
             }
         }
         addImmediate("DescribeConnection") { [unowned self] call throws(AWSError) in
-            let key = try resourceKey(.connection, call)
-            try authorizeOwn(call, "events:DescribeConnection", on: arn(of: key))
+            let key = try authorize(call, "events:DescribeConnection", on: resourceKey(.connection, call))
             guard let connection = router.endpoints.connection(key) else {
                 let text = "Failed to describe the connection(s). Connection '\(key.name)' does not exist."
                 throw AWSError(.resourceNotFound, text)
@@ -47,29 +44,18 @@ extension EventService {
         _ kind: ResourceKey.Kind,
         _ call: APICall,
         also: (inout ConstraintChecker) throws(AWSError) -> Void = { _ in }
-    ) throws(AWSError) -> ResourceKey {
+    ) throws(AWSError) -> Resolved<ResourceKey> {
         var checker = ConstraintChecker(call.input)
         let name = checker.string("Name", required: true, length: 1...64, pattern: .name) ?? ""
         try also(&checker)
         try checker.finish()
-        return ResourceKey(kind, region: call.region, account: call.caller.account, name: name)
-    }
-
-    /// The ARN for policies. The id of a resource that does not exist yet is unknown, so it is left out.
-    func arn(of key: ResourceKey) -> String {
-        let known =
-            switch key.kind {
-            case .connection: router.endpoints.connection(key)?.arn(key)
-            case .apiDestination: router.endpoints.destination(key)?.arn(key)
-            }
-        let partition = ARN.partition(of: key.region)
-        return known ?? "arn:\(partition):events:\(key.region):\(key.account):\(key.kind.rawValue)/\(key.name)"
+        return resources.endpoint(ResourceKey(kind, region: call.region, account: call.caller.account, name: name))
     }
 
     private func readConnection(
         _ call: APICall,
         isCreation: Bool
-    ) throws(AWSError) -> (ResourceKey, Endpoints.ConnectionChange) {
+    ) throws(AWSError) -> (Resolved<ResourceKey>, Endpoints.ConnectionChange) {
         var change = Endpoints.ConnectionChange()
         let key = try resourceKey(.connection, call) { checker throws(AWSError) in
             change.description = checker.string("Description", length: 0...512)

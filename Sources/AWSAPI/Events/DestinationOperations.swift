@@ -5,23 +5,19 @@ import Router
 extension EventService {
     func addDestinationOperations() {
         addChange("CreateApiDestination") { [unowned self] call, answer throws(AWSError) in
-            let (key, change) = try readDestination(call, isCreation: true)
-            try authorizeDestination(call, "events:CreateApiDestination", key, change)
+            let (key, change) = try authorizedDestination(call, isCreation: true)
             router.endpoints.createDestination(key, change) { [self] in answer($0.answer { outline($0, key) }) }
         }
         addChange("UpdateApiDestination") { [unowned self] call, answer throws(AWSError) in
-            let (key, change) = try readDestination(call, isCreation: false)
-            try authorizeDestination(call, "events:UpdateApiDestination", key, change)
+            let (key, change) = try authorizedDestination(call, isCreation: false)
             router.endpoints.updateDestination(key, change) { [self] in answer($0.answer { outline($0, key) }) }
         }
         addChange("DeleteApiDestination") { [unowned self] call, answer throws(AWSError) in
-            let key = try resourceKey(.apiDestination, call)
-            try authorizeOwn(call, "events:DeleteApiDestination", on: arn(of: key))
+            let key = try authorize(call, "events:DeleteApiDestination", on: resourceKey(.apiDestination, call))
             router.endpoints.deleteDestination(key) { result in answer(result.answer { _ in JSONObject() }) }
         }
         addImmediate("DescribeApiDestination") { [unowned self] call throws(AWSError) in
-            let key = try resourceKey(.apiDestination, call)
-            try authorizeOwn(call, "events:DescribeApiDestination", on: arn(of: key))
+            let key = try authorize(call, "events:DescribeApiDestination", on: resourceKey(.apiDestination, call))
             guard let destination = router.endpoints.destination(key) else {
                 throw AWSError(
                     .resourceNotFound,
@@ -38,7 +34,7 @@ extension EventService {
     private func readDestination(
         _ call: APICall,
         isCreation: Bool
-    ) throws(AWSError) -> (ResourceKey, Endpoints.DestinationChange) {
+    ) throws(AWSError) -> (Resolved<ResourceKey>, Endpoints.DestinationChange) {
         var change = Endpoints.DestinationChange()
         let key = try resourceKey(.apiDestination, call) { checker throws(AWSError) in
             change.description = checker.string("Description", length: 0...512)
@@ -60,15 +56,29 @@ extension EventService {
         return (key, change)
     }
 
-    /// Asks about the destination, and about the connection that it will use.
-    private func authorizeDestination(
+    /// Reads a change, and checks the policies for the destination and for the connection whose secrets go to a new place.
+    private func authorizedDestination(
         _ call: APICall,
-        _ action: String,
-        _ key: ResourceKey,
-        _ change: Endpoints.DestinationChange
-    ) throws(AWSError) {
-        try authorizeOwn(call, action, on: arn(of: key))
-        if let connection = change.connection { try authorizeOwn(call, action, on: connection) }
+        isCreation: Bool
+    ) throws(AWSError) -> (ResourceKey, Endpoints.DestinationChange) {
+        let action = isCreation ? "events:CreateApiDestination" : "events:UpdateApiDestination"
+        let (resolved, given) = try readDestination(call, isCreation: isCreation)
+        let key = try authorize(call, action, on: resolved)
+        var change = given
+        if let text = given.connection {
+            change.connection = try authorizeOwn(call, action, on: connection(text)).description
+        } else if let present = router.endpoints.destination(key), present.movesSecrets(given) {
+            try authorizeOwn(call, action, on: connection(present.connection))
+            change.authorizedConnection = present.connection
+        }
+        return (key, change)
+    }
+
+    private func connection(_ arn: String) throws(AWSError) -> Resolved<ARN> {
+        guard let connection = resources.connection(arn: arn) else {
+            throw AWSError(.resourceNotFound, "Connection '\(arn)' does not exist.")
+        }
+        return connection
     }
 
     private func listDestinations(_ call: APICall) throws(AWSError) -> JSONObject? {
@@ -82,9 +92,11 @@ extension EventService {
             ResourceKey(.apiDestination, region: call.region, account: call.caller.account, name: name)
         }
         let all = router.endpoints.names(.apiDestination, of: call.caller.account, region: call.region)
+        let canonical = { [resources] (arn: String?) in arn.flatMap(resources.connection)?.resource.arn ?? arn }
+        let wanted = canonical(connection)
         let names = all.filter { name in
             name.utf8.starts(with: prefix.utf8)
-                && (connection == nil || router.endpoints.destination(key(name))?.connection == connection)
+                && (wanted == nil || canonical(router.endpoints.destination(key(name))?.connection) == wanted)
         }
         let (shown, token) = page.cut(names)
         let items = shown.compactMap { name in

@@ -4,95 +4,70 @@ import Router
 
 /// Who may call what (spec: control §8.4, §8.7).
 extension EventService {
-    /// Refuses unless the caller may do `action` on `resource`, which belongs to the owner of `bus`. The policy of the bus
-    /// speaks too.
-    func authorize(
+    var resources: ResourceResolver { router.resources }
+
+    /// Refuses unless the caller may do `action` on a resource, and returns the address on which to do it.
+    @discardableResult
+    func authorize<Address>(
         _ call: APICall,
         _ action: String,
-        on resource: String,
-        of bus: BusAddress,
-        context: [(key: String, values: [String])] = []
-    ) throws(AWSError) {
-        try ask(call, action, resource, bus.account, policy: catalog.state.bus(bus)?.policy, context)
+        on resolved: Resolved<Address>,
+        context: ConditionValues = [],
+        aliases: ConditionValues = []
+    ) throws(AWSError) -> Address {
+        try ask(call, action, resolved.resource, context, aliases: aliases)
+        return resolved.address
     }
 
-    /// Refuses unless the caller's own policies let it do `action` on a resource of its account that has no policy.
-    func authorizeOwn(_ call: APICall, _ action: String, on resource: String) throws(AWSError) {
-        try ask(call, action, resource, call.caller.account, policy: nil, [])
+    /// Like ``authorize(_:_:on:context:aliases:)``, but only the caller's own policies decide, whoever owns the resource.
+    @discardableResult
+    func authorizeOwn<Address>(
+        _ call: APICall,
+        _ action: String,
+        on resolved: Resolved<Address>
+    ) throws(AWSError) -> Address {
+        try ask(call, action, resolved.resource.forIdentityPolicies(of: call.caller.account))
+        return resolved.address
     }
 
     /// Refuses unless the caller's own policies let it do `action`, which has no resource that a policy could be attached
     /// to (spec: control §8.4).
     func authorizeWithoutResource(_ call: APICall, _ action: String) throws(AWSError) {
-        try ask(call, action, "*", call.caller.account, policy: nil, [])
-    }
-
-    /// Lists of a bus's rules name no resource. For a bus of another account its policy decides about the bus.
-    func authorizeListing(_ call: APICall, _ action: String, _ bus: BusAddress) throws(AWSError) {
-        if bus.account == call.caller.account {
-            try authorizeWithoutResource(call, action)
-        } else {
-            try authorize(call, action, on: bus.arn, of: bus)
-        }
+        try ask(call, action, call.anyResource)
     }
 
     /// Refuses unless the caller may pass the role and the service may assume it for the rule (spec: control §4.2, §8.4).
-    func authorizeRole(_ role: String?, _ call: APICall, rule: String, bus: BusAddress) throws(AWSError) {
-        guard let role else { return }
+    func authorizeRole(_ text: String?, _ call: APICall, rule: String, bus: BusAddress) throws(AWSError) {
+        guard let text else { return }
         let service = "events.amazonaws.com"
         let ruleARN = bus.ruleARN(rule)
-        guard let arn = ARN.ofResource(role), let owner = AccountID(arn.account) else {
-            throw .validation("Provided role '\(role)' cannot be assumed by principal '\(service)'.")
+        guard let resolved = resources.role(text, in: bus.region) else {
+            throw .validation("Provided role '\(text)' cannot be assumed by principal '\(service)'.")
         }
-        try ask(
-            call,
-            "iam:PassRole",
-            role,
-            owner,
-            policy: nil,
-            [("iam:PassedToService", [service]), ("iam:AssociatedResourceArn", [ruleARN])]
-        )
-        let verdict = router.decider.assume(role: role, of: bus.account, by: service, for: ruleARN)
+        let context = [("iam:PassedToService", [service]), ("iam:AssociatedResourceArn", [ruleARN])]
+        let role = try authorize(call, "iam:PassRole", on: resolved, context: context)
+        let verdict = router.decider.assume(role: role.description, of: bus.account, by: service, for: ruleARN)
         if case .denied(let text) = verdict { throw .validation(text) }
     }
 
     private func ask(
         _ call: APICall,
         _ action: String,
-        _ resource: String,
-        _ owner: AccountID,
-        policy: String?,
-        _ context: [(key: String, values: [String])]
+        _ resource: PolicyResource,
+        _ context: ConditionValues = [],
+        aliases: ConditionValues = []
     ) throws(AWSError) {
-        let request = AccessRequest(
-            subject: call.caller.subject,
-            action: action,
-            resource: resource,
-            resourceAccount: owner,
-            context: context + call.conditionContext
-        )
-        if case .denied(let text) = router.decider.decide(request, policy: policy) {
-            throw AWSError(.accessDenied, text)
+        let (subject, context) = (call.caller.subject, context + call.conditionContext)
+        for var request in AccessRequest.checks(subject: subject, action: action, resource: resource, context: context)
+        {
+            request.contextAliases += aliases
+            if case .denied(let text) = router.decider.decide(request) { throw AWSError(.accessDenied, text) }
         }
     }
 
-    /// The tags that a resource has, as condition keys.
-    func tagContext(of bus: BusAddress) -> [(key: String, values: [String])] {
-        catalog.state.bus(bus)?.tags.resourceContext ?? []
-    }
-
-    /// The condition keys of rule operations.
-    func ruleContext(
-        _ name: String,
-        on address: BusAddress,
-        _ call: APICall,
-        pattern: String? = nil
-    ) -> [(key: String, values: [String])] {
-        let present = try? catalog.state.existingRule(name, on: address)
-        var context: [(key: String, values: [String])] = [
-            ("events:creatorAccount", [(present?.createdBy ?? call.caller.account).description])
-        ]
-        context += present?.tags.resourceContext ?? []
+    /// The condition keys that the pattern of PutRule gives.
+    func patternContext(_ pattern: String?) -> ConditionValues {
+        var context: ConditionValues = []
         guard let pattern, let parsed = try? Pattern.parse(pattern) else { return context }
         let places = [
             ("events:source", "source"),
@@ -115,14 +90,12 @@ extension [Tag] {
         guard !isEmpty else { return [] }
         return map { ("aws:RequestTag/\($0.key)", [$0.value]) } + [("aws:TagKeys", map(\.key))]
     }
-
-    /// As the tags that a resource has: `aws:ResourceTag/...`.
-    var resourceContext: [(key: String, values: [String])] {
-        map { ("aws:ResourceTag/\($0.key)", [$0.value]) }
-    }
 }
 
 extension APICall {
+    /// The resource of actions that have none.
+    var anyResource: PolicyResource { .all(of: caller.account, in: region) }
+
     /// The condition keys that every signed call has.
     var conditionContext: [(key: String, values: [String])] {
         var keys: [(key: String, values: [String])] = [
@@ -132,6 +105,9 @@ extension APICall {
         if !sourceAddress.isEmpty { keys.append(("aws:SourceIp", [sourceAddress])) }
         if !userAgent.isEmpty { keys.append(("aws:UserAgent", [userAgent])) }
         if !referer.isEmpty { keys.append(("aws:Referer", [referer])) }
+        if let source = caller.source {
+            keys += [("aws:SourceArn", [source]), ("aws:SourceAccount", [caller.account.description])]
+        }
         return keys
     }
 }

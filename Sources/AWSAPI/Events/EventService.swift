@@ -50,13 +50,13 @@ public final class EventService: APIService {
     }
 
     /// The bus that a request names, which may belong to another account.
-    func bus(_ reference: String?, _ call: APICall) throws(AWSError) -> BusAddress {
+    func bus(_ reference: String?, _ call: APICall) throws(AWSError) -> Resolved<BusAddress> {
         guard let address = BusAddress(reference: reference, region: call.region, account: call.caller.account) else {
             throw .validation(
                 "Parameter \(reference ?? "") is not valid. Reason: Provided Arn is not in correct format."
             )
         }
-        return address
+        return resources.bus(address)
     }
 }
 

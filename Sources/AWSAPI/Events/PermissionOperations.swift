@@ -19,8 +19,7 @@ extension EventService {
         let principal = checker.string("Principal", length: 1...12, pattern: .permissionPrincipal)
         let condition = checker.object("Condition")
         try checker.finish()
-        let address = call.ownBus(name)
-        try authorizeWithoutResource(call, "events:PutPermission")
+        let address = try authorize(call, "events:PutPermission", on: resources.bus(call.ownBus(name)))
         if let policy {
             router.putPolicy(policy, on: address) { answer($0.emptyAnswer) }
             return
@@ -65,8 +64,7 @@ extension EventService {
         let sid = checker.string("StatementId", length: 1...64, pattern: .statementID)
         let all = checker.bool("RemoveAllPermissions") ?? false
         try checker.finish()
-        let address = call.ownBus(name)
-        try authorizeWithoutResource(call, "events:RemovePermission")
+        let address = try authorize(call, "events:RemovePermission", on: resources.bus(call.ownBus(name)))
         if all {
             router.removePolicy(of: address) { answer($0.emptyAnswer) }
             return

@@ -8,8 +8,7 @@ extension EventService {
         addChange("StartReplay") { [unowned self] call, answer throws(AWSError) in try startReplay(call, answer) }
         addChange("CancelReplay") { [unowned self] call, answer throws(AWSError) in try cancelReplay(call, answer) }
         addImmediate("DescribeReplay") { [unowned self] call throws(AWSError) in
-            let address = try replayReference(call)
-            try authorizeOwn(call, "events:DescribeReplay", on: address.arn)
+            let address = try authorize(call, "events:DescribeReplay", on: replayReference(call))
             return try existingReplay(address).details(address)
         }
         addImmediate("ListReplays") { [unowned self] call throws(AWSError) in try listReplays(call) }
@@ -19,12 +18,12 @@ extension EventService {
     private func replayReference(
         _ call: APICall,
         also: (inout ConstraintChecker) throws(AWSError) -> Void = { _ in }
-    ) throws(AWSError) -> ReplayAddress {
+    ) throws(AWSError) -> Resolved<ReplayAddress> {
         var checker = ConstraintChecker(call.input)
         let name = checker.string("ReplayName", required: true, length: 1...64, pattern: .name) ?? ""
         try also(&checker)
         try checker.finish()
-        return ReplayAddress(region: call.region, account: call.caller.account, name: name)
+        return resources.replay(ReplayAddress(region: call.region, account: call.caller.account, name: name))
     }
 
     private func existingReplay(_ address: ReplayAddress) throws(AWSError) -> Replay {
@@ -36,14 +35,13 @@ extension EventService {
 
     private func startReplay(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
         var members = ReplayMembers()
-        let address = try replayReference(call) { checker throws(AWSError) in members = ReplayMembers(&checker) }
-        try authorizeOwn(call, "events:StartReplay", on: address.arn)
-        try authorizeOwn(call, "events:StartReplay", on: members.source)
+        let resolved = try replayReference(call) { checker throws(AWSError) in members = ReplayMembers(&checker) }
+        let address = try authorize(call, "events:StartReplay", on: resolved)
+        let archive = try authorizeOwn(call, "events:StartReplay", on: resources.archive(members.archive()))
         if let bus = BusAddress(arn: members.bus) { try authorizeReplay(call, to: bus) }
         guard router.replays[address] == nil else {
             throw AWSError(.resourceAlreadyExists, "Replay \(address.name) already exists.")
         }
-        let archive = try members.archive()
         _ = try asking { () throws(CatalogError) in try router.archive(archive, forReplayOf: address) }
         router.replays.start(try members.request(archive), at: address) { result in
             answer(
@@ -61,13 +59,15 @@ extension EventService {
     /// The policy of another account's bus is asked about each event, and not about the caller.
     private func authorizeReplay(_ call: APICall, to bus: BusAddress) throws(AWSError) {
         let action = "events:StartReplay"
-        guard bus.account == call.caller.account else { return try authorizeOwn(call, action, on: bus.arn) }
-        try authorize(call, action, on: bus.arn, of: bus, context: tagContext(of: bus))
+        if bus.account == call.caller.account {
+            try authorize(call, action, on: resources.bus(bus))
+        } else {
+            try authorizeOwn(call, action, on: resources.bus(bus))
+        }
     }
 
     private func cancelReplay(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        let address = try replayReference(call)
-        try authorizeOwn(call, "events:CancelReplay", on: address.arn)
+        let address = try authorize(call, "events:CancelReplay", on: replayReference(call))
         guard try existingReplay(address).state.isActive else {
             throw AWSError(.illegalStatus, "Replay \(address.name) is not in a valid state for this operation.")
         }

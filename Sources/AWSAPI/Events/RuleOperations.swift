@@ -24,13 +24,13 @@ extension EventService {
         _ call: APICall,
         nameMember: String = "Name",
         also: (inout ConstraintChecker) throws(AWSError) -> Void = { _ in }
-    ) throws(AWSError) -> (name: String, bus: BusAddress) {
+    ) throws(AWSError) -> Resolved<(name: String, bus: BusAddress)> {
         var checker = ConstraintChecker(call.input)
         let name = checker.string(nameMember, required: true, length: 1...64, pattern: .name) ?? ""
         let busName = checker.string("EventBusName", length: 1...1_600, pattern: .busNameOrARN)
         try also(&checker)
         try checker.finish()
-        return (name, try bus(busName, call))
+        return resources.rule(name, on: try bus(busName, call).address, caller: call.caller.account)
     }
 
     private func putRule(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
@@ -40,7 +40,7 @@ extension EventService {
         var description: String?
         var role: String?
         var tagList: TagList?
-        let (name, address) = try ruleReference(call) { checker throws(AWSError) in
+        let resolved = try ruleReference(call) { checker throws(AWSError) in
             pattern = checker.string("EventPattern", length: 0...catalog.state.quotas.eventPatternCharacters)
             schedule = checker.string("ScheduleExpression", length: 0...256)
             let states = ["ENABLED", "DISABLED", "ENABLED_WITH_ALL_CLOUDTRAIL_MANAGEMENT_EVENTS"]
@@ -49,15 +49,10 @@ extension EventService {
             role = checker.string("RoleArn", length: 1...1_600)
             tagList = TagList(&checker)
         }
-        let arn = address.ruleARN(name)
-        try authorize(
-            call,
-            "events:PutRule",
-            on: arn,
-            of: address,
-            context: ruleContext(name, on: address, call, pattern: pattern) + (tagList?.tags.requestContext ?? [])
-        )
-        try authorizeTagging(tagList, call, on: arn, of: address)
+        let arn = resolved.resource.arn
+        let context = patternContext(pattern) + (tagList?.tags.requestContext ?? [])
+        let (name, address) = try authorize(call, "events:PutRule", on: resolved, context: context)
+        try authorizeTagging(tagList, call, on: resolved)
         try authorizeRole(role, call, rule: name, bus: address)
         try checkSchedule(schedule, state, isDefaultBus: address.name == BusAddress.defaultName)
         if pattern?.isEmpty ?? true, schedule?.isEmpty ?? true {
@@ -103,10 +98,10 @@ extension EventService {
 
     private func deleteRule(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
         var isForced = false
-        let (name, address) = try ruleReference(call) { checker throws(AWSError) in
+        let resolved = try ruleReference(call) { checker throws(AWSError) in
             isForced = checker.bool("Force") ?? false
         }
-        try authorizeRule(call, "events:DeleteRule", name, address)
+        let (name, address) = try authorize(call, "events:DeleteRule", on: resolved)
         catalog.deleteRule(name, on: address, isForced: isForced) { answer($0.emptyAnswer) }
     }
 
@@ -116,8 +111,7 @@ extension EventService {
         _ call: APICall,
         _ answer: @escaping (APIResult) -> Void
     ) throws(AWSError) {
-        let (name, address) = try ruleReference(call)
-        try authorizeRule(call, action, name, address)
+        let (name, address) = try authorize(call, action, on: ruleReference(call))
         catalog.updateRule(name, on: address) { rule in
             var rule = rule
             rule.state = state
@@ -127,14 +121,8 @@ extension EventService {
         }
     }
 
-    func authorizeRule(_ call: APICall, _ action: String, _ name: String, _ address: BusAddress) throws(AWSError) {
-        let context = ruleContext(name, on: address, call)
-        try authorize(call, action, on: address.ruleARN(name), of: address, context: context)
-    }
-
     private func describeRule(_ call: APICall) throws(AWSError) -> JSONObject? {
-        let (name, address) = try ruleReference(call)
-        try authorizeRule(call, "events:DescribeRule", name, address)
+        let (name, address) = try authorize(call, "events:DescribeRule", on: ruleReference(call))
         let rule = try asking { () throws(CatalogError) in try catalog.state.existingRule(name, on: address) }
         var output = rule.summary(on: address)
         output.put("CreatedBy", rule.createdBy.description)
@@ -147,8 +135,7 @@ extension EventService {
         let busName = checker.string("EventBusName", length: 1...1_600, pattern: .busNameOrARN)
         let page = try Page(&checker)
         try checker.finish()
-        let address = try bus(busName, call)
-        try authorizeListing(call, "events:ListRules", address)
+        let address = try authorize(call, "events:ListRules", on: bus(busName, call))
         _ = try asking { () throws(CatalogError) in try catalog.state.existingBus(address) }
         let (shown, token) = page.cut(catalog.state.ruleNames(on: address), prefix: prefix)
         let rules = shown.compactMap { name in
@@ -165,8 +152,7 @@ extension EventService {
         let busName = checker.string("EventBusName", length: 1...1_600, pattern: .busNameOrARN)
         let page = try Page(&checker)
         try checker.finish()
-        let address = try bus(busName, call)
-        try authorizeListing(call, "events:ListRuleNamesByTarget", address)
+        let address = try authorize(call, "events:ListRuleNamesByTarget", on: bus(busName, call))
         _ = try asking { () throws(CatalogError) in try catalog.state.existingBus(address) }
         let (shown, token) = page.cut(catalog.state.ruleNames(on: address, withTarget: target))
         var output: JSONObject = ["RuleNames": .array(shown.map(JSONValue.string))]

@@ -78,14 +78,9 @@ extension EventService {
     }
 
     /// Tags given on creation need the right to tag as well (spec: control §8.4).
-    func authorizeTagging(
-        _ list: TagList?,
-        _ call: APICall,
-        on resource: String,
-        of bus: BusAddress
-    ) throws(AWSError) {
+    func authorizeTagging<Address>(_ list: TagList?, _ call: APICall, on resolved: Resolved<Address>) throws(AWSError) {
         guard let tags = list?.tags, !tags.isEmpty else { return }
-        try authorize(call, "events:TagResource", on: resource, of: bus, context: tags.requestContext)
+        try authorize(call, "events:TagResource", on: resolved, context: tags.requestContext)
     }
 
     private func taggedResource(
@@ -97,12 +92,11 @@ extension EventService {
         guard let resource = TaggedResource(arn: arn) else {
             throw .validation("Parameter \(arn) is not valid. Reason: Provided Arn is not in correct format.")
         }
-        switch resource {
-        case .bus(let bus):
-            try authorize(call, action, on: resource.arn, of: bus, context: context + tagContext(of: bus))
-        case .rule(let name, let bus):
-            try authorize(call, action, on: resource.arn, of: bus, context: context + ruleContext(name, on: bus, call))
-        }
-        return resource
+        return try authorize(
+            call,
+            action,
+            on: resources.tagged(resource, caller: call.caller.account),
+            context: context
+        )
     }
 }

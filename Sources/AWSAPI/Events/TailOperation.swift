@@ -20,14 +20,14 @@ extension EventService {
         let tail = checker.string("Tail", length: 1...20)
         let wait = checker.integer("WaitSeconds", range: 0...Self.longestWait) ?? 0
         try checker.finish()
-        let bus = try bus(name, call)
-        try authorize(call, Self.action, on: bus.arn, of: bus)
+        let resolved = try bus(name, call)
+        let bus = try authorize(call, Self.action, on: resolved)
         guard catalog.state.bus(bus) != nil else {
             throw AWSError(.resourceNotFound, "Event bus \(bus.name) does not exist.")
         }
         let view = MemberView { [unowned self] path in
             let context = [(key: Self.memberKey, values: [path])]
-            do throws(AWSError) { try authorize(call, Self.action, on: bus.arn, of: bus, context: context) } catch {
+            do throws(AWSError) { try authorize(call, Self.action, on: resolved, context: context) } catch {
                 return false
             }
             return true

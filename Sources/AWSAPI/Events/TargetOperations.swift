@@ -12,18 +12,18 @@ extension EventService {
 
     private func putTargets(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
         var elements: [JSONValue] = []
-        let (name, address) = try ruleReference(call, nameMember: "Rule") { checker throws(AWSError) in
+        let resolved = try ruleReference(call, nameMember: "Rule") { checker throws(AWSError) in
             elements = checker.list("Targets", required: true, length: 1...100) ?? []
             checker.objects(elements[...], of: "Targets", read: TargetConstraints.check)
         }
         let definitions = elements.compactMap(\.object)
-        let arns = definitions.compactMap { $0["Arn"]?.string }
-        try authorize(
+        let names = resources.targetNames(definitions.compactMap { $0["Arn"]?.string }, caller: call.caller.account)
+        let (name, address) = try authorize(
             call,
             "events:PutTargets",
-            on: address.ruleARN(name),
-            of: address,
-            context: ruleContext(name, on: address, call) + [("events:TargetArn", arns)]
+            on: resolved,
+            context: [("events:TargetArn", names.arns)],
+            aliases: [("events:TargetArn", names.aliases)]
         )
         _ = try asking { () throws(CatalogError) in try catalog.state.existingRule(name, on: address) }
         var targets: [(id: String, arn: String, definition: JSONObject)] = []
@@ -57,7 +57,7 @@ extension EventService {
         guard definition["DeadLetterConfig"]?.object == nil else {
             throw .validation("DeadLetterConfig is not allowed on cross-account PutTargets calls.")
         }
-        try authorize(call, "events:PutEvents", on: destination.arn, of: destination)
+        try authorize(call, "events:PutEvents", on: resources.bus(destination))
     }
 
     /// A foreign bus must let the rule's account in already when it becomes a target (spec: control §7.5). What another cell
@@ -76,16 +76,15 @@ extension EventService {
             subject: role.map { .role(arn: $0, session: rule, account: bus.account) }
                 ?? .principal(arn: root, account: bus.account),
             action: "events:PutEvents",
-            resource: destination.arn,
-            resourceAccount: destination.account,
+            resource: resources.bus(destination).resource,
             context: [
                 ("events:eventBusInvocation", ["true"]), ("aws:SourceArn", [bus.ruleARN(rule)]),
                 ("aws:SourceAccount", [bus.account.description]),
-            ] + call.conditionContext
+            ] + call.conditionContext.filter { $0.key != "aws:SourceArn" && $0.key != "aws:SourceAccount" }
         )
         if let text = router.refusalToTarget(destination, request: request) { throw AWSError(.accessDenied, text) }
-        guard let receiver = catalog.state.bus(destination) else { return }
-        if case .denied(let text) = router.decider.decide(request, policy: receiver.policy) {
+        guard catalog.state.bus(destination) != nil else { return }
+        if case .denied(let text) = router.decider.decide(request) {
             throw AWSError(.accessDenied, text)
         }
     }
@@ -93,11 +92,11 @@ extension EventService {
     private func removeTargets(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
         var ids: [String] = []
         var isForced = false
-        let (name, address) = try ruleReference(call, nameMember: "Rule") { checker throws(AWSError) in
+        let resolved = try ruleReference(call, nameMember: "Rule") { checker throws(AWSError) in
             ids = checker.strings("Ids", required: true, length: 1...100, element: 1...64) ?? []
             isForced = checker.bool("Force") ?? false
         }
-        try authorizeRule(call, "events:RemoveTargets", name, address)
+        let (name, address) = try authorize(call, "events:RemoveTargets", on: resolved)
         router.removeTargets(ids, rule: name, on: address, isForced: isForced) { result in
             // Removing an id that is not there succeeds: Terraform takes any failed entry for an error
             // (spec: control §4.3, §16 point 2).
@@ -107,10 +106,10 @@ extension EventService {
 
     private func listTargets(_ call: APICall) throws(AWSError) -> JSONObject? {
         var page: Page?
-        let (name, address) = try ruleReference(call, nameMember: "Rule") { checker throws(AWSError) in
+        let resolved = try ruleReference(call, nameMember: "Rule") { checker throws(AWSError) in
             page = try Page(&checker)
         }
-        try authorizeRule(call, "events:ListTargetsByRule", name, address)
+        let (name, address) = try authorize(call, "events:ListTargetsByRule", on: resolved)
         let rule = try asking { () throws(CatalogError) in try catalog.state.existingRule(name, on: address) }
         let sorted = rule.targets.sorted { $0.id.utf8.lexicographicallyPrecedes($1.id.utf8) }
         guard let (shown, token) = page?.cut(sorted.map(\.id)) else { return nil }

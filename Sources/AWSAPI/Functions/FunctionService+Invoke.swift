@@ -37,8 +37,7 @@ extension FunctionService {
         let context = checker.string("ClientContext", length: 0...3_583)
         let trace = checker.string("TraceHeader", length: 0...500) ?? ""
         let text = checker.string("Payload") ?? ""
-        let reference = try reference(call, &checker)
-        try authorise(call, "InvokeFunction", reference)
+        let reference = try authorise(call, "InvokeFunction", reference(call, &checker))
         guard router.function(reference.function) != nil else { throw .missingFunction(reference) }
         let payload = Array((text.isEmpty ? "{}" : text).utf8)
         do throws(JSONError) {

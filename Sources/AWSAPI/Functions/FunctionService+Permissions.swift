@@ -33,8 +33,7 @@ extension FunctionService {
         permission.sourceAccount = checker.string("SourceAccount", pattern: .account)
         permission.organization = checker.string("PrincipalOrgID", length: 12...34)
         let revision = checker.string("RevisionId")
-        let reference = try reference(call, &checker)
-        try authorise(call, "AddPermission", reference)
+        let reference = try authorise(call, "AddPermission", reference(call, &checker))
         // Without its condition, the statement would allow more than its author wants.
         for name in ["EventSourceToken", "FunctionUrlAuthType", "InvokedViaFunctionUrl"] where call.input[name] != nil {
             throw AWSError(.functionParameter, "Busbar does not support \(name): it has no function URLs.")
@@ -61,8 +60,7 @@ extension FunctionService {
         var checker = ConstraintChecker(call.input)
         let sid = checker.string("StatementId", required: true, length: 1...100) ?? ""
         let revision = checker.string("RevisionId")
-        let reference = try reference(call, &checker)
-        try authorise(call, "RemovePermission", reference)
+        let reference = try authorise(call, "RemovePermission", reference(call, &checker))
         guard router.function(reference.function) != nil else {
             throw AWSError(.functionNotFound, "No policy found for: \(reference.function.arn)")
         }
@@ -73,8 +71,7 @@ extension FunctionService {
 
     private func getPolicy(_ call: APICall) throws(AWSError) -> JSONObject? {
         var checker = ConstraintChecker(call.input)
-        let reference = try reference(call, &checker)
-        try authorise(call, "GetPolicy", reference)
+        let reference = try authorise(call, "GetPolicy", reference(call, &checker))
         guard let policy = router.function(reference.function)?.policy(reference.qualifier) else {
             throw AWSError(.functionNotFound, "The resource you requested does not exist.")
         }

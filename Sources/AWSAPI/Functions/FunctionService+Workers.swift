@@ -29,15 +29,15 @@ extension FunctionService {
     }
 
     private func ownFunction(_ call: APICall, _ checker: inout ConstraintChecker) throws(AWSError) -> FunctionAddress {
-        let reference = try reference(call, &checker)
+        let resolved = try reference(call, &checker)
+        let reference = resolved.address
         guard reference.function.account == call.caller.account else {
             throw AWSError(.functionAccessDenied, "Only account \(reference.function.account) runs \(reference.arn).")
         }
         guard reference.qualifier == nil else {
             throw AWSError(.functionParameter, "A worker runs all versions of a function: name no qualifier.")
         }
-        try authorise(call, "RunFunction", reference)
-        return reference.function
+        return try authorise(call, "RunFunction", resolved).function
     }
 
     /// Waits for an invocation; answers without members when there is none.

@@ -54,14 +54,17 @@ public final class FunctionService: APIService {
     }
 
     /// The function that a request names, once the checker has found nothing wrong.
-    func reference(_ call: APICall, _ checker: inout ConstraintChecker) throws(AWSError) -> FunctionReference {
+    func reference(
+        _ call: APICall,
+        _ checker: inout ConstraintChecker
+    ) throws(AWSError) -> Resolved<FunctionReference> {
         let name = checker.string("FunctionName", required: true, length: 1...256, pattern: .function)
         let qualifier = checker.string("Qualifier", length: 1...128, pattern: .functionQualifier)
         try checker.finish()
         guard var found = FunctionReference(name ?? "", region: call.region, account: call.caller.account) else {
             throw AWSError(.functionParameter, "The name of the function is not valid.")
         }
-        guard let qualifier else { return found }
+        guard let qualifier else { return router.resources.function(found) }
         guard found.qualifier == nil || found.qualifier == qualifier else {
             throw AWSError(
                 .functionParameter,
@@ -69,20 +72,27 @@ public final class FunctionService: APIService {
             )
         }
         found.qualifier = qualifier
-        return found
+        return router.resources.function(found)
     }
 
-    /// Refuses unless the caller may do `action`. The function's policy speaks too; nil stands for all functions of the caller.
-    func authorise(_ call: APICall, _ action: String, _ reference: FunctionReference?) throws(AWSError) {
+    /// Refuses unless the caller may do `action` on a function, and returns that function.
+    func authorise(
+        _ call: APICall,
+        _ action: String,
+        _ resolved: Resolved<FunctionReference>
+    ) throws(AWSError) -> FunctionReference {
+        try ask(call, action, resolved.resource)
+        return resolved.address
+    }
+
+    private func ask(_ call: APICall, _ action: String, _ resource: PolicyResource) throws(AWSError) {
         let request = AccessRequest(
             subject: call.caller.subject,
             action: "lambda:\(action)",
-            resource: reference?.arn ?? "*",
-            resourceAccount: reference?.function.account ?? call.caller.account,
+            resource: resource,
             context: call.conditionContext
         )
-        let policy = reference.flatMap { router.function($0.function)?.policy($0.qualifier) }
-        if case .denied(let text) = router.decider.decide(request, policy: policy) {
+        if case .denied(let text) = router.decider.decide(request) {
             throw AWSError(.functionAccessDenied, text)
         }
     }
@@ -92,8 +102,7 @@ public final class FunctionService: APIService {
 extension FunctionService {
     private func getFunction(_ call: APICall) throws(AWSError) -> JSONObject? {
         var checker = ConstraintChecker(call.input)
-        let reference = try reference(call, &checker)
-        try authorise(call, "GetFunction", reference)
+        let reference = try authorise(call, "GetFunction", reference(call, &checker))
         guard let function = router.function(reference.function) else { throw .missingFunction(reference) }
         return ["Configuration": .object(configuration(reference, function)), "Code": .object([:])]
     }
@@ -103,7 +112,7 @@ extension FunctionService {
         let marker = checker.string("Marker")
         let limit = checker.integer("MaxItems", range: 1...10_000)
         try checker.finish()
-        try authorise(call, "ListFunctions", nil)
+        try ask(call, "ListFunctions", call.anyResource)
         let all = router.functions(of: call.caller.account, region: call.region)
         let rest = all.drop { address in marker.map { address.name <= $0 } ?? false }
         // AWS returns at most 50 functions at a time.
@@ -118,11 +127,11 @@ extension FunctionService {
 
     private func deleteFunction(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
         var checker = ConstraintChecker(call.input)
-        let reference = try reference(call, &checker)
-        guard reference.qualifier == nil else {
+        let resolved = try reference(call, &checker)
+        guard resolved.address.qualifier == nil else {
             throw AWSError(.functionParameter, "A function is deleted as a whole: name no qualifier.")
         }
-        try authorise(call, "DeleteFunction", reference)
+        let reference = try authorise(call, "DeleteFunction", resolved)
         router.deleteFunction(reference.function) { result in
             answer(result.map { nil }.mapError { AWSError($0, reference) })
         }

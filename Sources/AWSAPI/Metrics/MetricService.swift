@@ -72,11 +72,10 @@ public final class MetricService: APIService {
         let request = AccessRequest(
             subject: call.caller.subject,
             action: "cloudwatch:\(action)",
-            resource: "*",
-            resourceAccount: call.caller.account,
+            resource: call.anyResource,
             context: call.conditionContext
         )
-        if case .denied(let text) = access.decide(request, policy: nil) { throw AWSError(.metricAccessDenied, text) }
+        if case .denied(let text) = access.decide(request) { throw AWSError(.metricAccessDenied, text) }
     }
 
     /// The error for a failure of the store.

@@ -13,9 +13,10 @@ extension QueueService {
         let key = QueueKey(region: call.region, account: call.caller.account, name: name)
         let requested = tags.requestContext
         let present = driver.queue(key)
-        try authorise(call, .createQueue, key, policy: present?.attributes.policy, context: requested)
+        let resolved = Resolved(key, in: driver)
+        try authorise(call, .createQueue, resolved, context: requested)
         if !tags.isEmpty {
-            try authorise(call, .tagQueue, key, policy: present?.attributes.policy, context: requested)
+            try authorise(call, .tagQueue, resolved, context: requested)
         }
         let isFIFO = Self.asksForFIFO(given)
         let changes = try QueueAttributeRules.changes(given, isFIFO: isFIFO, fault: access.fault(inPolicy:))
@@ -54,7 +55,7 @@ extension QueueService {
         }
         let key = QueueKey(region: call.region, account: account, name: name)
         guard let queue = driver.queue(key) else { throw Self.noSuchQueue }
-        try authorise(call, .getQueueURL, queue.key, policy: queue.attributes.policy)
+        try authorise(call, .getQueueURL, Resolved(queue))
         reply(.success(["QueueUrl": .string(QueueURL.text(queue.key, endpoint: call.endpoint))]))
     }
 
@@ -63,12 +64,8 @@ extension QueueService {
         let prefix = try input.string("QueueNamePrefix") ?? ""
         let page = try QueuePage(input)
         // The resource is every queue of the caller's account and region.
-        try authorise(
-            call,
-            .listQueues,
-            QueueKey(region: call.region, account: call.caller.account, name: "*"),
-            policy: nil
-        )
+        let all = QueueKey(region: call.region, account: call.caller.account, name: "*")
+        try authorise(call, .listQueues, Resolved(all, in: driver))
         let keys = driver.list(
             region: call.region,
             account: call.caller.account,

@@ -16,17 +16,31 @@ extension QueueService {
             "Must be between 1 and 500, if provided."
         )
         guard let queue = driver.queue(source) else { throw Self.noSuchResource("SourceArn") }
-        try authorise(call, .startMessageMoveTask, source, policy: queue.attributes.policy)
+        try authorise(call, .startMessageMoveTask, Resolved(queue))
+        try authorise(call, .receiveMessage, Resolved(queue), needsAllow: false)
+        try authorise(call, .deleteMessage, Resolved(queue), needsAllow: false)
         var target: QueueKey?
         if let destination {
             let key = try Self.key(ofARN: destination, in: call, member: "DestinationArn")
             guard let queue = driver.queue(key) else { throw Self.noSuchResource("DestinationArn") }
-            try authorise(call, .sendMessage, key, policy: queue.attributes.policy)
+            try authorise(call, .sendMessage, Resolved(queue))
             target = key
         }
-        switch driver.startMove(from: source, to: target, rate: rate) {
+        switch driver.startMove(from: source, to: target, rate: rate, refusal: refusalToSend(call)) {
         case .success(let task): reply(.success(["TaskHandle": .string(Self.handle(of: task))]))
         case .failure(let fault): reply(.failure(Self.error(fault)))
+        }
+    }
+
+    /// Checks the queues that messages return to, which are known only once the task reads the messages.
+    private func refusalToSend(_ call: APICall) -> (Queue) -> String? {
+        let (subject, context) = (call.caller.subject, call.conditionContext)
+        return { [access] queue in
+            let (action, resource) = (QueueAction.sendMessage.name, Resolved(queue).resource)
+            var request = AccessRequest(subject: subject, action: action, resource: resource, context: context)
+            request.needsAllow = false
+            guard case .denied(let text) = access.decide(request) else { return nil }
+            return text
         }
     }
 
@@ -35,7 +49,7 @@ extension QueueService {
         let source = try Self.key(ofARN: input.required("SourceArn"), in: call, member: "SourceArn")
         let limit = try input.integer("MaxResults", 1...10, "Must be between 1 and 10, if provided.")
         guard let queue = driver.queue(source) else { throw Self.noSuchResource("SourceArn") }
-        try authorise(call, .listMessageMoveTasks, source, policy: queue.attributes.policy)
+        try authorise(call, .listMessageMoveTasks, Resolved(queue))
         let tasks = driver.moves(from: source, limit: limit ?? 1)
         reply(.success(["Results": .array(tasks.map { .object(Self.json($0)) })]))
     }
@@ -48,7 +62,7 @@ extension QueueService {
         }
         let noSuchTask = AWSError(.queueResourceNotFound, "Task does not exist.")
         guard let task = driver.move(id: id), let source = QueueKey(task.source) else { throw noSuchTask }
-        try authorise(call, .cancelMessageMoveTask, source, policy: driver.queue(source)?.attributes.policy)
+        try authorise(call, .cancelMessageMoveTask, Resolved(source, in: driver))
         guard let cancelled = driver.cancelMove(id: id) else { throw noSuchTask }
         reply(.success(["ApproximateNumberOfMessagesMoved": .integer(cancelled.moved)]))
     }

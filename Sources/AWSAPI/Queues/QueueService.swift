@@ -46,8 +46,7 @@ public final class QueueService: APIService {
         let url = try QueueInput(call.input).required("QueueUrl")
         let key = QueueURL.key(url, region: call.region, caller: call.caller.account)
         guard let queue = key.flatMap(driver.queue) else { throw Self.noSuchQueue }
-        let tags = queue.tags.resourceContext
-        try authorise(call, action, queue.key, policy: queue.attributes.policy, context: context + tags)
+        try authorise(call, action, Resolved(queue), context: context)
         return queue
     }
 
@@ -57,25 +56,24 @@ public final class QueueService: APIService {
         for warning in access.warnings(aboutPolicy: text) { onDoubtfulPolicy(key.description, warning) }
     }
 
-    /// Throws unless the caller may do `action` to the queue of `key`.
+    /// Throws unless the caller may do `action` to a queue. Without `needsAllow`, only an explicit Deny refuses it.
     func authorise(
         _ call: APICall,
         _ action: QueueAction,
-        _ key: QueueKey,
-        policy: String?,
-        context: [(key: String, values: [String])] = []
+        _ queue: Resolved<QueueKey>,
+        context: ConditionValues = [],
+        needsAllow: Bool = true
     ) throws(AWSError) {
-        // No policy can grant these operations to other accounts.
-        let isForeign = call.caller.account != key.account
-        let request = AccessRequest(
+        var request = AccessRequest(
             subject: call.caller.subject,
-            action: "sqs:\(action.rawValue)",
-            resource: key.description,
-            resourceAccount: key.account,
+            action: action.name,
+            resource: queue.resource,
             context: context + call.conditionContext
         )
-        let verdict = access.decide(request, policy: isForeign && action.isOwnerOnly ? nil : policy)
-        if case .denied(let text) = verdict { throw AWSError(.queueAccessDenied, text) }
+        request.needsAllow = needsAllow
+        // SQS accepts tag keys that differ only in case. They share a condition key, and must not hide each other.
+        request.contextAliases += context.filter { $0.key.hasPrefix("aws:RequestTag/") }
+        if case .denied(let text) = access.decide(request) { throw AWSError(.queueAccessDenied, text) }
     }
 }
 
@@ -103,14 +101,8 @@ enum QueueAction: String {
     case cancelMessageMoveTask = "CancelMessageMoveTask"
 
     /// Whether no policy can grant the action to another account.
-    var isOwnerOnly: Bool {
-        switch self {
-        case .addPermission, .removePermission, .createQueue, .deleteQueue, .listQueues, .listQueueTags,
-            .setQueueAttributes, .tagQueue, .untagQueue, .startMessageMoveTask, .listMessageMoveTasks,
-            .cancelMessageMoveTask:
-            return true
-        default:
-            return false
-        }
-    }
+    var isOwnerOnly: Bool { AccessRequest.ownerOnlyActions.contains(name) }
+
+    /// The name in policies.
+    var name: String { "sqs:\(rawValue)" }
 }

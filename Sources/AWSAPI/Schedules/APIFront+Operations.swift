@@ -78,7 +78,7 @@ extension APIFront: OperationPort {
             )
         }
         let apiCall = APICall(
-            caller: .session(call.session, of: call.role, call.account),
+            caller: .session(call.session, of: call.role, call.account, for: call.source),
             region: call.region,
             requestID: EventID.make(using: &generator),
             now: clock.now,

@@ -13,8 +13,7 @@ extension ScheduleService {
         }
         add("GetScheduleGroup", RESTBinding("GET", Self.place)) { [unowned self] call, answer throws(AWSError) in
             var checker = ConstraintChecker(call.input)
-            let address = try group(call, &checker)
-            try authorise(call, "scheduler:GetScheduleGroup", on: address.groupARN, context: tagContext(address))
+            let address = try authorise(call, "scheduler:GetScheduleGroup", on: group(call, &checker))
             let found = try existingGroup(address.group, region: address.region, of: address.account)
             answer(.success(found.description(at: address, epoch: router.catalog.state.epoch)))
         }
@@ -23,8 +22,7 @@ extension ScheduleService {
             [unowned self] call, answer throws(AWSError) in
             var checker = ConstraintChecker(call.input)
             _ = Self.token(&checker)
-            let address = try group(call, &checker)
-            try authorise(call, "scheduler:DeleteScheduleGroup", on: address.groupARN, context: tagContext(address))
+            let address = try authorise(call, "scheduler:DeleteScheduleGroup", on: group(call, &checker))
             // The schedules of the group go, too.
             let members = ScheduleAddress(
                 region: address.region,
@@ -32,7 +30,7 @@ extension ScheduleService {
                 group: address.group,
                 name: "*"
             )
-            try authorise(call, "scheduler:DeleteSchedule", on: members.arn)
+            try authorise(call, "scheduler:DeleteSchedule", on: router.resources.schedule(members))
             driver.deleteGroup(address.group, region: address.region, account: address.account) { result in
                 answer(result.answer { [:] })
             }
@@ -44,10 +42,14 @@ extension ScheduleService {
     }
 
     /// The group that a request names, as the address of a schedule without a name.
-    private func group(_ call: APICall, _ checker: inout ConstraintChecker) throws(AWSError) -> ScheduleAddress {
+    private func group(
+        _ call: APICall,
+        _ checker: inout ConstraintChecker
+    ) throws(AWSError) -> Resolved<ScheduleAddress> {
         let name = checker.string("Name", required: true, length: 1...64, pattern: .schedule) ?? ""
         try checker.finish()
-        return ScheduleAddress(region: call.region, account: call.caller.account, group: name, name: "")
+        let address = ScheduleAddress(region: call.region, account: call.caller.account, group: name, name: "")
+        return router.resources.scheduleGroup(address)
     }
 
     func existingGroup(_ name: String, region: String, of account: AccountID) throws(AWSError) -> ScheduleGroup {
@@ -55,19 +57,14 @@ extension ScheduleService {
         return group
     }
 
-    /// The tags that a group has, as condition keys.
-    private func tagContext(_ address: ScheduleAddress) -> [(key: String, values: [String])] {
-        driver.group(address.group, region: address.region, account: address.account)?.tags.resourceContext ?? []
-    }
-
     private func createGroup(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
         var checker = ConstraintChecker(call.input)
         let list = TagList(&checker, tooMany: .tooManyGroupTags)
         let token = Self.token(&checker)
-        let address = try group(call, &checker)
+        let resolved = try group(call, &checker)
         let context = list.tags.requestContext
-        try authorise(call, "scheduler:CreateScheduleGroup", on: address.groupARN, context: context)
-        if !list.tags.isEmpty { try authorise(call, "scheduler:TagResource", on: address.groupARN, context: context) }
+        let address = try authorise(call, "scheduler:CreateScheduleGroup", on: resolved, context: context)
+        if !list.tags.isEmpty { try authorise(call, "scheduler:TagResource", on: resolved, context: context) }
         let tags = try list.checked()
         guard address.group != ScheduleAddress.defaultGroup else {
             throw AWSError(ScheduleFault.groupExists(address.group))
@@ -109,9 +106,9 @@ extension ScheduleService {
         add("TagResource", RESTBinding("POST", place)) { [unowned self] call, answer throws(AWSError) in
             var checker = ConstraintChecker(call.input)
             let list = TagList(&checker, required: true, tooMany: .tooManyGroupTags)
-            let address = try taggedGroup(&checker)
-            let context = list.tags.requestContext + tagContext(address)
-            try authorise(call, "scheduler:TagResource", on: address.groupARN, of: address.account, context: context)
+            let resolved = try taggedGroup(&checker)
+            let context = list.tags.requestContext
+            let address = try authorise(call, "scheduler:TagResource", on: resolved, context: context)
             try changeTags(of: address, set: try list.checked(), remove: [], answer)
         }
         let keys = [WireMember("TagKeys", .list(.text))]
@@ -119,36 +116,29 @@ extension ScheduleService {
             [unowned self] call, answer throws(AWSError) in
             var checker = ConstraintChecker(call.input)
             let keys = checker.strings("TagKeys", required: true, length: 0...200, element: 1...128) ?? []
-            let address = try taggedGroup(&checker)
-            let context = [("aws:TagKeys", keys)] + tagContext(address)
-            try authorise(call, "scheduler:UntagResource", on: address.groupARN, of: address.account, context: context)
+            let resolved = try taggedGroup(&checker)
+            let context = [("aws:TagKeys", keys)]
+            let address = try authorise(call, "scheduler:UntagResource", on: resolved, context: context)
             try changeTags(of: address, set: [], remove: keys, answer)
         }
         add("ListTagsForResource", RESTBinding("GET", place)) { [unowned self] call, answer throws(AWSError) in
             var checker = ConstraintChecker(call.input)
-            let address = try taggedGroup(&checker)
-            let context = tagContext(address)
-            try authorise(
-                call,
-                "scheduler:ListTagsForResource",
-                on: address.groupARN,
-                of: address.account,
-                context: context
-            )
+            let address = try authorise(call, "scheduler:ListTagsForResource", on: taggedGroup(&checker))
             let group = try existingGroup(address.group, region: address.region, of: address.account)
             let tags = group.tags.map { JSONValue.object(["Key": .string($0.key), "Value": .string($0.value)]) }
             answer(.success(["Tags": .array(tags)]))
         }
     }
 
-    private func taggedGroup(_ checker: inout ConstraintChecker) throws(AWSError) -> ScheduleAddress {
+    private func taggedGroup(_ checker: inout ConstraintChecker) throws(AWSError) -> Resolved<ScheduleAddress> {
         let text = checker.string("ResourceArn", required: true, length: 1...1_011, pattern: .scheduleGroupARN) ?? ""
         try checker.finish()
         guard let arn = ARN(text), let account = AccountID(arn.account) else {
             throw .validation("Provided Arn is not in correct format.")
         }
         let name = String(arn.resource.dropFirst("schedule-group/".count))
-        return ScheduleAddress(region: arn.region, account: account, group: name, name: "")
+        let address = ScheduleAddress(region: arn.region, account: account, group: name, name: "")
+        return router.resources.scheduleGroup(address)
     }
 
     private func changeTags(

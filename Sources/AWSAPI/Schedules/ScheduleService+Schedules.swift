@@ -14,8 +14,7 @@ extension ScheduleService {
         add("GetSchedule", RESTBinding("GET", Self.place, query: [Self.group])) {
             [unowned self] call, answer throws(AWSError) in
             var checker = ConstraintChecker(call.input)
-            let address = try address(call, &checker)
-            try authorise(call, "scheduler:GetSchedule", on: address.arn)
+            let address = try authorise(call, "scheduler:GetSchedule", on: address(call, &checker))
             driver.read(address) { result in answer(result.answer { $0.description(at: address) }) }
         }
         add("UpdateSchedule", RESTBinding("PUT", Self.place)) { [unowned self] call, answer throws(AWSError) in
@@ -26,8 +25,7 @@ extension ScheduleService {
             [unowned self] call, answer throws(AWSError) in
             var checker = ConstraintChecker(call.input)
             let token = Self.token(&checker)
-            let address = try address(call, &checker)
-            try authorise(call, "scheduler:DeleteSchedule", on: address.arn)
+            let address = try authorise(call, "scheduler:DeleteSchedule", on: address(call, &checker))
             driver.delete(address, token: token) { result in answer(result.answer { [:] }) }
         }
         let selection = [
@@ -44,24 +42,27 @@ extension ScheduleService {
     }
 
     /// The schedule that a request names, once the checker has found nothing wrong.
-    private func address(_ call: APICall, _ checker: inout ConstraintChecker) throws(AWSError) -> ScheduleAddress {
+    private func address(
+        _ call: APICall,
+        _ checker: inout ConstraintChecker
+    ) throws(AWSError) -> Resolved<ScheduleAddress> {
         let name = checker.string("Name", required: true, length: 1...64, pattern: .schedule) ?? ""
         let group = checker.string("GroupName", length: 1...64, pattern: .schedule)
         try checker.finish()
-        return ScheduleAddress(
+        let address = ScheduleAddress(
             region: call.region,
             account: call.caller.account,
             group: group ?? ScheduleAddress.defaultGroup,
             name: name
         )
+        return router.resources.schedule(address)
     }
 
     private func createSchedule(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
         var checker = ConstraintChecker(call.input)
         let body = ScheduleBody(&checker, now: call.now)
         let token = Self.token(&checker)
-        let address = try address(call, &checker)
-        try authorise(call, "scheduler:CreateSchedule", on: address.arn)
+        let address = try authorise(call, "scheduler:CreateSchedule", on: address(call, &checker))
         try authoriseRole(body.target, call, address)
         try body.check(zones, now: call.now)
         try check(body.target, of: address)
@@ -74,8 +75,7 @@ extension ScheduleService {
         var checker = ConstraintChecker(call.input)
         let body = ScheduleBody(&checker, now: call.now)
         let token = Self.token(&checker)
-        let address = try address(call, &checker)
-        try authorise(call, "scheduler:UpdateSchedule", on: address.arn)
+        let address = try authorise(call, "scheduler:UpdateSchedule", on: address(call, &checker))
         try authoriseRole(body.target, call, address)
         try check(body.target, of: address)
         driver.read(address) { [driver, zones] result in
@@ -96,10 +96,11 @@ extension ScheduleService {
 
     /// Refuses unless the caller may pass the role, and the service may assume it for the group (spec: patterns §8.6).
     private func authoriseRole(_ target: JSONObject, _ call: APICall, _ address: ScheduleAddress) throws(AWSError) {
-        let role = target["RoleArn"]?.string ?? ""
+        guard let resolved = router.resources.role(target["RoleArn"]?.string ?? "", in: address.region) else {
+            throw .validation("RoleArn is not the ARN of a role.")
+        }
         let context = [("iam:PassedToService", [Self.principal]), ("iam:AssociatedResourceArn", [address.arn])]
-        let owner = ARN(role).flatMap { AccountID($0.account) }
-        try authorise(call, "iam:PassRole", on: role, of: owner, context: context)
+        let role = try authorise(call, "iam:PassRole", on: resolved, context: context).description
         let verdict = router.decider.assume(
             role: role,
             of: address.account,

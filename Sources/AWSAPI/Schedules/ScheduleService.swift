@@ -43,21 +43,33 @@ public final class ScheduleService: APIService {
 
     /// Refuses unless the caller's policies let it do `action`. Schedules and groups have no policies of their own, so only their
     /// account can use them (spec: control §5.2).
-    func authorise(
+    @discardableResult
+    func authorise<Address>(
         _ call: APICall,
         _ action: String,
-        on resource: String = "*",
-        of owner: AccountID? = nil,
-        context: [(key: String, values: [String])] = []
+        on resolved: Resolved<Address>,
+        context: ConditionValues = []
+    ) throws(AWSError) -> Address {
+        try ask(call, action, resolved.resource, context)
+        return resolved.address
+    }
+
+    /// Refuses unless the caller may do `action`, which has no resource.
+    func authorise(_ call: APICall, _ action: String) throws(AWSError) { try ask(call, action, call.anyResource, []) }
+
+    private func ask(
+        _ call: APICall,
+        _ action: String,
+        _ resource: PolicyResource,
+        _ context: ConditionValues
     ) throws(AWSError) {
         let request = AccessRequest(
             subject: call.caller.subject,
             action: action,
             resource: resource,
-            resourceAccount: owner ?? call.caller.account,
             context: context + call.conditionContext
         )
-        if case .denied(let text) = router.decider.decide(request, policy: nil) {
+        if case .denied(let text) = router.decider.decide(request) {
             throw AWSError(.scheduleAccessDenied, text)
         }
     }

@@ -12,6 +12,8 @@ public struct Caller: Sendable, Equatable {
     public var userID: String
     /// Who calls, for the policies.
     public var subject: AccessRequest.Subject
+    /// The ARN of the schedule group for which a role calls; nil for signed calls.
+    var source: String?
 
     /// Creates a principal of an account that acts as itself.
     public init(account: AccountID, arn: String, userID: String) {
@@ -40,11 +42,12 @@ public struct Caller: Sendable, Equatable {
     }
 
     /// A session of a role.
-    static func session(_ name: String, of role: String, _ account: AccountID) -> Caller {
+    static func session(_ name: String, of role: String, _ account: AccountID, for source: String) -> Caller {
         let roleName = role.split(separator: "/").last ?? ""
         let arn = "arn:\(ARN(role)?.partition ?? "aws"):sts::\(account):assumed-role/\(roleName)/\(name)"
         var caller = Caller(account: account, arn: arn, userID: "\(roleName):\(name)")
         caller.subject = .role(arn: role, session: name, account: account)
+        caller.source = source
         return caller
     }
 }

@@ -20,26 +20,47 @@ public struct AccessRequest: Sendable {
     public var subject: Subject
     /// The action, e.g. `events:PutEvents`.
     public var action: String
-    /// The ARN of the resource.
-    public var resource: String
+    /// The canonical ARN of the resource.
+    public let resource: String
     /// The account that owns the resource.
-    public var resourceAccount: AccountID
+    public let resourceAccount: AccountID
+    /// The text of the resource's policy; nil if none applies.
+    public internal(set) var policy: String?
     /// Further condition keys with their values, in the order given.
-    public var context: [(key: String, values: [String])]
+    public private(set) var context: ConditionValues
+    /// Other names of the resource, which can only restrict access.
+    let resourceAliases: [String]
+    /// Other values of condition keys, which can only restrict access.
+    public var contextAliases: ConditionValues
+    /// Whether a statement must allow the request. If not, only an explicit Deny refuses it.
+    public var needsAllow: Bool = true
 
-    /// Creates a request.
-    public init(
-        subject: Subject,
-        action: String,
-        resource: String,
-        resourceAccount: AccountID,
-        context: [(key: String, values: [String])] = []
-    ) {
-        self.subject = subject
+    /// Creates a request. The resource determines its tags, `aws:RequestedRegion` and the partition of the subject.
+    public init(subject: Subject, action: String, resource: PolicyResource, context: ConditionValues = []) {
+        let partition = resource.region.map(ARN.partition)
+        self.subject = partition.map(subject.named) ?? subject
         self.action = action
-        self.resource = resource
-        self.resourceAccount = resourceAccount
+        self.resource = resource.arn
+        resourceAccount = resource.account
+        policy = subject.account != resource.account && Self.ownerOnlyActions.contains(action) ? nil : resource.policy
+        resourceAliases = resource.aliases
+        contextAliases = Self.context(of: resource.inheritedTags)
+        // Principals are declared in the partition `aws`, so a Deny with that name holds in every region.
+        if let partition, partition != "aws", subject.name.hasPrefix("arn:") {
+            contextAliases.append(("aws:PrincipalArn", [subject.named(in: "aws").name]))
+        }
         self.context = context
+        if !resource.tags.isEmpty { self.context += Self.context(of: resource.tags) }
+        if !resource.attributes.isEmpty { self.context += resource.attributes }
+        if let region = resource.region, let index = context.firstIndex(where: { $0.key == "aws:RequestedRegion" }),
+            context[index].values.first != region
+        {
+            self.context[index].values = [region]
+        }
+    }
+
+    private static func context(of tags: [Tag]) -> ConditionValues {
+        tags.map { ("aws:ResourceTag/\($0.key)", [$0.value]) }
     }
 }
 
@@ -56,8 +77,8 @@ public enum AccessVerdict: Sendable, Equatable {
 
 /// Decides access for the router and the queues.
 public protocol AccessDecider: AnyObject {
-    /// Decides a request by the text of the resource's policy; nil when it has none.
-    func decide(_ request: AccessRequest, policy: String?) -> AccessVerdict
+    /// Decides a request.
+    func decide(_ request: AccessRequest) -> AccessVerdict
 
     /// Whether a service may assume a role for a resource, e.g. `events.amazonaws.com` for a rule (spec: control §10.1).
     ///
@@ -69,8 +90,8 @@ public protocol AccessDecider: AnyObject {
     /// - Returns: the answer; a refusal has AWS's text for roles that cannot be assumed (spec: control §4.2).
     func assume(role: String, of account: AccountID, by service: String, for sourceARN: String) -> AccessVerdict
 
-    /// Decides like ``decide(_:policy:)`` and explains why, in lines for a person.
-    func explain(_ request: AccessRequest, policy: String?) -> AccessExplanation
+    /// Decides like ``decide(_:)`` and explains why, in lines for a person.
+    func explain(_ request: AccessRequest) -> AccessExplanation
 
     /// The organization of an account, as this cell's configuration states it; nil for none.
     func organization(of account: AccountID) -> OrganizationPlace?

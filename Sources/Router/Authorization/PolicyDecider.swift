@@ -51,18 +51,20 @@ public final class PolicyDecider: AccessDecider {
         self.directory = directory
     }
 
-    /// Decides a request by the text of the resource's policy; nil when it has none.
-    public func decide(_ request: AccessRequest, policy: String?) -> AccessVerdict {
+    /// Decides a request.
+    public func decide(_ request: AccessRequest) -> AccessVerdict {
         // Without a policy nothing can refuse the owner's root (spec: control §8.8). This is the case for every local event.
-        if policy == nil, case .principal(let arn, let account) = request.subject, account == request.resourceAccount,
+        if request.policy == nil, case .principal(let arn, let account) = request.subject,
+            account == request.resourceAccount,
             Self.isRoot(arn)
         {
             return .allowed
         }
-        switch question(request, policy) {
+        switch question(request) {
         case .refused(let text): return .denied(text)
         case .ask(let question, let policies):
             let decision = PolicyEvaluator.decide(question, under: policies)
+            if !request.needsAllow, case .deny(.implicit) = decision { return .allowed }
             guard let text = decision.denialText(for: question) else { return .allowed }
             // The cell that sends the event must learn why its organization did not help.
             guard case .remote = request.subject, let remark = remark(request, policies) else { return .denied(text) }
@@ -71,14 +73,14 @@ public final class PolicyDecider: AccessDecider {
     }
 
     /// Decides a request and explains why.
-    public func explain(_ request: AccessRequest, policy: String?) -> AccessExplanation {
-        switch question(request, policy) {
+    public func explain(_ request: AccessRequest) -> AccessExplanation {
+        switch question(request) {
         case .refused(let text):
             return AccessExplanation(verdict: .denied(text), lines: ["refused: \(text)"])
         case .ask(let question, let policies):
             var explanation = AccessExplanation(PolicyEvaluator.explain(question, under: policies), of: question)
             if let remark = remark(request, policies) { explanation.lines.append(remark) }
-            if policy != nil, Self.isAboveThePolicy(request) {
+            if request.policy != nil, Self.isAboveThePolicy(request) {
                 explanation.lines.append("No policy of a queue can refuse this to the root of the queue's account.")
             }
             return explanation
@@ -107,16 +109,18 @@ public final class PolicyDecider: AccessDecider {
         return arn.utf8.count == 30 || ARN(arn)?.resource == "root"
     }
 
-    private func question(_ request: AccessRequest, _ policy: String?) -> Question {
+    private func question(_ request: AccessRequest) -> Question {
         guard let identity = identity(request.subject) else {
             return .refused("The caller's identity \(request.subject.name) is not one that policies know.")
         }
-        let question = AuthorizationRequest(
+        var question = AuthorizationRequest(
             principal: identity.principal,
             action: PolicyAction(request.action),
             resource: request.resource,
             context: context(request)
         )
+        question.resourceAliases = request.resourceAliases
+        if !request.contextAliases.isEmpty { question.contextAliases = context(request.contextAliases) }
         if identity.isClosed {
             return .refused(Self.refusal(question, missing: .identity) + " (one of its policies cannot be read)")
         }
@@ -128,7 +132,7 @@ public final class PolicyDecider: AccessDecider {
         )
         // A remote node owns no resource, even if its certificate covers the owner: the resource's policy must allow it.
         if case .remote = request.subject { policies.demandsResourceGrant = true }
-        switch Self.isAboveThePolicy(request) ? nil : entry(policy) {
+        switch Self.isAboveThePolicy(request) ? nil : entry(request.policy) {
         case nil: break
         case .policy(let compiled)?: policies.resource = compiled
         // A policy that cannot be read allows nothing.
@@ -157,12 +161,17 @@ public final class PolicyDecider: AccessDecider {
         PolicyDecision.deny(.implicit(missing: missing)).denialText(for: question) ?? "denied"
     }
 
-    private func context(_ request: AccessRequest) -> RequestContext {
+    private func context(_ keys: ConditionValues) -> RequestContext {
         var context = RequestContext()
-        for (name, values) in request.context {
+        for (name, values) in keys {
             let key = conditionKey(name)
             for value in values { context.add(key, value) }
         }
+        return context
+    }
+
+    private func context(_ request: AccessRequest) -> RequestContext {
+        var context = context(request.context)
         switch request.subject {
         case .principal: context.add(.viaAWSService, false)
         case .role, .remote: break

@@ -36,6 +36,10 @@ extension Endpoints {
             guard let resource = state.resources[key], let destination = APIDestination(resource.object) else {
                 throw .missing(key)
             }
+            // Another change may have been applied since the caller was authorized.
+            guard !destination.movesSecrets(change) || change.authorizedConnection == destination.connection else {
+                throw .store(StoreError(.conflict, "the API destination was changed concurrently"))
+            }
             return destination
         }
     }

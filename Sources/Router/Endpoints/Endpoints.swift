@@ -33,6 +33,8 @@ public final class Endpoints {
         public var method: String?
         /// `InvocationRateLimitPerSecond`
         public var rate: Int?
+        /// The destination's current connection, if the caller may use it. A new origin without a `ConnectionArn` needs this.
+        public var authorizedConnection: String?
 
         /// Creates a change that changes nothing.
         public init() {}

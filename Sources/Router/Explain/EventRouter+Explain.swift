@@ -98,24 +98,21 @@ extension EventRouter {
     public func explain(_ question: AccessQuestion) throws(AccessQuestion.Fault) -> AccessExplanation {
         if let fault = AccessQuestion.fault(inResource: question.resource) { throw fault }
         let (subject, account) = try question.subject()
-        let resource = resourcePolicy(question.resource)
-        let request = AccessRequest(
-            subject: subjectAsSeenHere(subject),
-            action: question.action,
-            resource: question.resource,
-            resourceAccount: resource.owner ?? account,
-            context: question.requestContext(of: subject)
-        )
-        guard let bus = BusAddress(arn: question.resource), context.isRemote(bus.account) else {
-            return decider.explain(request, policy: resource.policy)
+        guard var request = request(for: question, by: subjectAsSeenHere(subject)) else {
+            let line = "allowed: the resource has no policy, and belongs to the account of the rule"
+            return AccessExplanation(verdict: .allowed, lines: [line])
         }
+        guard let bus = BusAddress(arn: question.resource), context.isRemote(bus.account) else {
+            return decider.explain(request)
+        }
+        request.policy = DeliveryAuthorizer.openPolicy
         guard catalog.state.accounts.contains(account) else {
             let line = "the policies of account \(account) are not known here"
             var explanation = AccessExplanation(verdict: .allowed, lines: [line] + linesOnBus(bus, target: nil))
             explanation.isOpen = true
             return explanation
         }
-        var explanation = decider.explain(request, policy: DeliveryAuthorizer.openPolicy)
+        var explanation = decider.explain(request)
         if explanation.verdict.isAllowed {
             explanation.lines = ["the caller's side allows it; the policy of the bus is not known here"]
             explanation.statement = nil
@@ -143,22 +140,44 @@ extension EventRouter {
     /// this cell. The remote cell asks the policy of the bus for each event.
     public func refusalToTarget(_ bus: BusAddress, request: AccessRequest) -> String? {
         guard context.isRemote(bus.account) else { return nil }
-        let explanation = decider.explain(request, policy: DeliveryAuthorizer.openPolicy)
+        var request = request
+        request.policy = DeliveryAuthorizer.openPolicy
+        let explanation = decider.explain(request)
         guard case .denied(let text) = explanation.verdict else { return nil }
         // A statement with conditions about the event may still allow an actual event.
         let misses = explanation.lines.filter { $0.hasPrefix("  ") }.map { $0.drop { $0 == " " } }
         return !misses.isEmpty && misses.allSatisfy { $0.hasPrefix("condition ") } ? nil : text
     }
 
-    private func resourcePolicy(_ text: String) -> (owner: AccountID?, policy: String?) {
-        if let resource = TaggedResource(arn: text) {
-            switch resource {
-            case .bus(let bus), .rule(_, let bus): return (bus.account, catalog.state.bus(bus)?.policy)
+    /// The request that decides a question; nil if a rule would deliver without any policy being checked.
+    private func request(for question: AccessQuestion, by subject: AccessRequest.Subject) -> AccessRequest? {
+        let region = question.first("aws:RequestedRegion")
+        var resource = resources.resource(named: question.resource, caller: subject.account, region: region)
+        let (queue, function) = (resources.queue(resource.arn), ARN(resource.arn).flatMap(FunctionReference.init))
+        if case .service(DeliveryAuthorizer.service, _, let account) = subject,
+            (queue != nil && question.action == QueueTarget.action)
+                || (function != nil && question.action == FunctionTarget.action)
+        {
+            guard let checked = DeliveryAuthorizer(context).checked(resource, function, forRuleOf: account) else {
+                return nil
             }
+            resource = checked
         }
-        guard let arn = ARN(text) else { return (nil, nil) }
-        if let queue = queues.policy(of: arn) { return (queue.owner, queue.policy) }
-        return (AccountID(arn.account), nil)
+        // Values in the question replace those of the resource, so that an operator can try others.
+        resource.tags.removeAll { question.first("aws:ResourceTag/\($0.key)") != nil }
+        resource.attributes.removeAll { question.first($0.key) != nil }
+        var (keys, aliases) = (question.requestContext(of: subject), ConditionValues())
+        for index in keys.indices where keys[index].key.lowercased() == "events:targetarn" {
+            let names = resources.targetNames(keys[index].values, caller: subject.account)
+            keys[index].values = names.arns
+            aliases.append((keys[index].key, names.aliases))
+        }
+        if case .principal = subject, region == nil, question.first("aws:SourceArn") == nil, let own = resource.region {
+            keys.append(("aws:RequestedRegion", [own]))
+        }
+        var checks = AccessRequest.checks(subject: subject, action: question.action, resource: resource, context: keys)
+        for index in checks.indices { checks[index].contextAliases += aliases }
+        return checks.first { !decider.decide($0).isAllowed } ?? checks[0]
     }
 
     /// Tells what would happen to a hypothetical event from a bus on, without asking remote cells.

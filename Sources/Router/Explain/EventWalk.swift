@@ -57,8 +57,8 @@ struct EventWalk {
             let reason = "there is no such bus; PutEvents says nothing of it"
             return WalkStep(.bus, address.arn, .dropped, reasons: [reason])
         }
-        let request = path.request(sources: [event.source], detailTypes: [event.detailType])
-        let explanation = router.decider.explain(request, policy: path.place?.policy)
+        let request = path.request(sources: [event.source], detailTypes: [event.detailType], router.resources)
+        let explanation = router.decider.explain(request)
         guard case .success = admission else {
             return WalkStep(.bus, address.arn, .refused, reasons: explanation.reasons)
         }
@@ -70,6 +70,16 @@ struct EventWalk {
         remotelyBy putter: EventPutter,
         to address: BusAddress
     ) -> WalkStep {
+        let path = IntakePath(to: address, by: putter.sender)
+        if state.accounts.contains(putter.account),
+            let failure = router.intake.rules.denial(
+                ofCallBy: path,
+                sources: [event.source],
+                detailTypes: [event.detailType]
+            )
+        {
+            return WalkStep(.bus, address.arn, .refused, reasons: [failure.message])
+        }
         var step = WalkStep(.bus, address.arn, .decidedRemotely, reasons: linesOnBus(address, nil))
         let entry = ForwardEntry(
             id: Self.noDelivery,
@@ -168,12 +178,12 @@ struct EventWalk {
         guard let text = target.deadLetterQueue else {
             return WalkStep(.deadLetterQueue, "(none)", .lost, reasons: ["the target has no dead-letter queue"])
         }
-        guard let arn = ARN(text), let queue = router.queues.policy(of: arn) else {
+        guard let queue = router.resources.queue(text) else {
             return WalkStep(.deadLetterQueue, text, .lost, reasons: ["the dead-letter queue does not exist"])
         }
         let authorizer = DeliveryAuthorizer(router.context)
         let action = QueueTarget.action
-        if let failure = authorizer.refusal(of: action, on: text, queue, from: target, isDeadLetter: true) {
+        if let failure = authorizer.refusal(of: action, on: queue.resource, from: target, isDeadLetter: true) {
             return WalkStep(.deadLetterQueue, text, .lost, reasons: [failure.message])
         }
         return WalkStep(.deadLetterQueue, text, .kept)

@@ -26,12 +26,10 @@ struct StoryForPeer {
         let request = AccessRequest(
             subject: path.sender.subject,
             action: Self.action,
-            resource: path.bus,
-            resourceAccount: path.destination.account,
+            resource: router.resources.bus(path.destination).resource,
             context: path.sender.context()
         )
-        let policy = router.catalog.state.bus(path.destination)?.policy
-        isAllowed = router.decider.decide(request, policy: policy).isAllowed
+        isAllowed = router.decider.decide(request).isAllowed
     }
 
     func add(to frame: VerdictFrame, completion: @escaping (VerdictFrame) -> Void) {

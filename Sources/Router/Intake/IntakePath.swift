@@ -71,6 +71,8 @@ final class IntakePath {
     var asksPolicies = true
     /// The kind of event that the policies allowed last.
     var allowed: EventKind?
+    /// The destination as policies see it, once they were asked.
+    private var resource: PolicyResource?
     private var head: (hops: [String], bytes: [UInt8])?
 
     init(
@@ -142,7 +144,9 @@ final class IntakePath {
     }
 
     /// The request to the policies for events of the sender.
-    func request(sources: [String], detailTypes: [String]) -> AccessRequest {
+    func request(sources: [String], detailTypes: [String], _ resources: ResourceResolver) -> AccessRequest {
+        let resource = self.resource ?? resources.bus(destination).resource
+        self.resource = resource
         var context = sender.context()
         context.append(("events:eventBusInvocation", [sender.isRule ? "true" : "false"]))
         context.append(("events:source", sources))
@@ -150,8 +154,7 @@ final class IntakePath {
         return AccessRequest(
             subject: sender.subject,
             action: LocalBusTarget.action,
-            resource: bus,
-            resourceAccount: destination.account,
+            resource: resource,
             context: context
         )
     }

@@ -144,8 +144,9 @@ struct IntakeRules {
         if policy == nil, path.sender.isRoot(of: path.destination.account) { return nil }
         let authorizer = DeliveryAuthorizer(context)
         if let role = path.sender.role, let failure = authorizer.refusalToAssume(role) { return failure }
-        let request = path.request(sources: sources, detailTypes: detailTypes)
-        guard case .denied(var text) = context.decider.decide(request, policy: policy) else { return nil }
+        var request = path.request(sources: sources, detailTypes: detailTypes, context.resources)
+        request.policy = policy
+        guard case .denied(var text) = context.decider.decide(request) else { return nil }
         if case .remote(_, _, let account, _) = path.sender.subject, state.accounts.contains(account) {
             let hint = "A node of another cell acts in its name only where the bus's policy allows it."
             text += " (Account \(account) is hosted here. \(hint))"

@@ -3,7 +3,8 @@ import EventModel
 
 /// Decides whether a rule or a schedule may deliver, for deliveries and for explanations.
 struct DeliveryAuthorizer {
-    private let decider: any AccessDecider
+    private let context: RouterContext
+    private var decider: any AccessDecider { context.decider }
     /// Whether a resource without a policy refuses the rules of its own account, as on AWS.
     private let isStrict: Bool
 
@@ -20,21 +21,27 @@ struct DeliveryAuthorizer {
     static let serviceContext: [(key: String, values: [String])] = [("aws:SecureTransport", ["true"])]
 
     init(_ context: RouterContext) {
-        decider = context.decider
+        self.context = context
         isStrict = context.settings.strictCompatibility
     }
 
     /// Why a rule may not perform an action on its target; nil when it may (spec: control §10.1, patterns §5.6).
     func refusal(
         of action: String,
-        on arn: String,
-        _ resource: (owner: AccountID, policy: String?),
+        on resource: PolicyResource,
+        function: FunctionReference? = nil,
         from target: RuleTarget,
         isDeadLetter: Bool = false
     ) -> DeliveryFailure? {
         // A schedule sends its dead letters with its role, too.
         let role = isDeadLetter && !target.isScheduled ? nil : target.sender.role
-        if role == nil, resource.policy == nil, resource.owner == target.account, !isStrict { return nil }
+        guard var resource = role == nil ? checked(resource, function, forRuleOf: target.account) : resource else {
+            return nil
+        }
+        // A Deny that spells the ARN as the target does holds too.
+        if let given = isDeadLetter ? target.deadLetterQueue : target.revision.target.arn, given != resource.arn {
+            resource.aliases.append(given)
+        }
         if let role, let failure = refusalToAssume(role) { return failure }
         let subject: AccessRequest.Subject =
             if let role {
@@ -45,12 +52,27 @@ struct DeliveryAuthorizer {
         let request = AccessRequest(
             subject: subject,
             action: action,
-            resource: arn,
-            resourceAccount: resource.owner,
+            resource: resource,
             context: role == nil ? Self.serviceContext : target.sourceContext
         )
-        guard case .denied(let text) = decider.decide(request, policy: resource.policy) else { return nil }
+        guard case .denied(let text) = decider.decide(request) else { return nil }
         return .permanent("NO_PERMISSIONS", text)
+    }
+
+    /// The resource whose policy decides about a rule without a role; nil if the rule needs no permission, because the resource
+    /// belongs to its account and has no policy.
+    ///
+    /// All qualifiers of a function lead to the same workers. Once any of them has a policy, the policy of the unqualified
+    /// function decides for those that have none.
+    func checked(
+        _ resource: PolicyResource,
+        _ reference: FunctionReference?,
+        forRuleOf account: AccountID
+    ) -> PolicyResource? {
+        guard resource.policy == nil, resource.account == account, !isStrict else { return resource }
+        guard let function = reference?.function, context.catalog.state.functions[function]?.policies.isEmpty == false
+        else { return nil }
+        return context.resources.function(FunctionReference(function)).resource
     }
 
     /// Why the service may not assume a role for a rule or a group of schedules; nil when it may.

@@ -38,11 +38,11 @@ final class RuleTarget {
                 maximumEventAgeInSeconds: retry?["MaximumEventAgeInSeconds"]?.integer ?? 86_400
             ) ?? RetryPolicy()
         deadLetterQueue = definition["DeadLetterConfig"]?.object?["Arn"]?.string
-        roleARN = definition["RoleArn"]?.string
+        let partition = ARN.partition(of: revision.bus.region)
+        roleARN = definition["RoleArn"]?.string.map { ARN($0)?.canonicalRole(in: partition).description ?? $0 }
         rule = revision.ruleARN
         isScheduled = revision.scheduleGroup != nil
         session = revision.scheduleGroup ?? revision.rule
-        let partition = ARN.partition(of: revision.bus.region)
         principal = roleARN ?? "arn:\(partition):iam::\(revision.bus.account):root"
     }
 

@@ -23,18 +23,18 @@ extension TargetDispatcher {
     /// Why the dead-letter queue of a target would not take a delivery that fails now; nil if it would.
     func deadLetterObstacle(of target: RuleTarget) -> String? {
         if let obstacle = deadLetterObstacle(target.deadLetterQueue) { return obstacle }
-        guard let text = target.deadLetterQueue, let queue = ARN(text).flatMap(context.queues.policy) else {
+        guard let text = target.deadLetterQueue, let queue = context.resources.queue(text) else {
             return nil
         }
         let refusal = DeliveryAuthorizer(context)
-            .refusal(of: QueueTarget.action, on: text, queue, from: target, isDeadLetter: true)
+            .refusal(of: QueueTarget.action, on: queue.resource, from: target, isDeadLetter: true)
         return refusal.map { "its dead-letter queue would refuse the event if it failed again: \($0.message)" }
     }
 
     /// Why a dead-letter queue cannot take anything; nil if it exists.
     private func deadLetterObstacle(_ queue: String?) -> String? {
         guard let queue else { return "the target has no dead-letter queue now: give it one" }
-        let exists = ARN(queue).flatMap(context.queues.policy) != nil
+        let exists = context.resources.queue(queue) != nil
         return exists ? nil : "the dead-letter queue \(queue) of the target does not exist: create it"
     }
 
@@ -49,19 +49,19 @@ extension TargetDispatcher {
         guard let definition = self.target(target)?.target, let text = definition.deadLetterQueue else {
             return completion(letters.map { _ in .noQueue })
         }
-        guard let arn = ARN(text), let queue = context.queues.policy(of: arn) else {
+        guard let queue = context.resources.queue(text) else {
             return completion(letters.map { _ in .refused("the dead-letter queue \(text) does not exist") })
         }
         let authorizer = DeliveryAuthorizer(context)
         let action = QueueTarget.action
-        if let refusal = authorizer.refusal(of: action, on: text, queue, from: definition, isDeadLetter: true) {
+        if let refusal = authorizer.refusal(of: action, on: queue.resource, from: definition, isDeadLetter: true) {
             return completion(letters.map { _ in .refused(refusal.message) })
         }
         let batch = letters.map { letter($0, of: definition, limit: limit) }
         let attempts = letters.map(\.attempt)
         context.queues.deliver(
             batch,
-            to: arn,
+            to: queue.address.arn,
             settling: attempts.settling,
             finishing: attempts.finishing,
             mayRepeat: attempts.contains(where: \.mayRepeat),

@@ -131,10 +131,7 @@ final class NodeCore {
         queues.onDoubtfulPolicy = { queue, warning in
             RouterLog.write(.doubtfulPolicy(resource: queue, warning: warning), to: log)
         }
-        return [
-            EventService(router: router), queues, IdentityService(), FunctionService(router: router),
-            ScheduleService(router: router, zones: zones), MetricService(router: router),
-        ]
+        return APIServices.all(router: router, queues: queues, zones: zones)
     }
 
     private static func cluster(

@@ -14,7 +14,8 @@ final class EndpointTarget: HTTPTarget {
     let calls: TargetCalls
     private let parameters: HTTPParameters
     private let arn: String
-    private let place: (key: ResourceKey, uuid: String)?
+    /// An API destination has neither tags nor a policy, so it is resolved once.
+    private let place: Resolved<(key: ResourceKey, uuid: String)>?
     /// Where the request of this target is prepared; nil once the connection has other credentials or none.
     private weak var requests: PreparedRequests?
 
@@ -22,7 +23,9 @@ final class EndpointTarget: HTTPTarget {
         self.target = target
         context = intake.context
         arn = target.revision.target.arn
-        place = ARN(arn).flatMap(ResourceKey.parse)
+        place = ARN(arn).flatMap(ResourceKey.parse).map {
+            Resolved(address: $0, resource: intake.context.resources.endpoint($0.key, uuid: $0.uuid))
+        }
         endpoints = intake.context.endpoints
         calls = TargetCalls(target, intake.context)
         parameters = HTTPParameters(target.revision.target.definition)
@@ -67,11 +70,10 @@ final class EndpointTarget: HTTPTarget {
     }
 
     func way() -> Result<Way, DeliveryFailure> {
-        guard let (key, uuid) = place, let destination = endpoints.destination(key),
+        guard let place, case let (key, uuid) = place.address, let destination = endpoints.destination(key),
             destination.uuid == uuid
         else { return .failure(.permanent("NO_RESOURCE", "The API destination does not exist: \(arn).")) }
-        let owner: (AccountID, String?) = (key.account, nil)
-        if let failure = DeliveryAuthorizer(context).refusal(of: Self.action, on: arn, owner, from: target) {
+        if let failure = DeliveryAuthorizer(context).refusal(of: Self.action, on: place.resource, from: target) {
             return .failure(failure)
         }
         let unusable = { (text: String) in
@@ -94,7 +96,7 @@ final class EndpointTarget: HTTPTarget {
 
     /// Deliveries that wait for the rate of the destination are under way too, so there are no more of them than a second takes.
     var concurrency: Int? {
-        guard let key = place?.key, let destination = endpoints.destination(key) else {
+        guard let key = place?.address.key, let destination = endpoints.destination(key) else {
             return calls.concurrency
         }
         return min(calls.concurrency, destination.rate)

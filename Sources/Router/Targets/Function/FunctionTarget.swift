@@ -42,8 +42,8 @@ final class FunctionTarget: TargetKind {
         }
         // The caller of Invoke was asked when the invocation was accepted.
         if target.revision.isInvocation { return nil }
-        let policy = context.catalog.state.functions[reference.function]?.policy(reference.qualifier)
-        return DeliveryAuthorizer(context).refusal(of: Self.action, on: arn, (owner, policy), from: target)
+        let resource = context.resources.function(reference).resource
+        return DeliveryAuthorizer(context).refusal(of: Self.action, on: resource, function: reference, from: target)
     }
 
     func attempt(_ attempts: [DeliveryAttempt], report: @escaping ([DeliveryResult]) -> Void) {

@@ -190,8 +190,8 @@ final class LocalBusTarget: TargetKind {
         let admission = intake.rules.admit(arriving, by: path)
         let lines = { [context] in
             let kind = EnvelopeRewriting.kind(event.envelope)
-            let request = path.request(sources: [kind.source], detailTypes: [kind.detailType])
-            return context.decider.explain(request, policy: path.place?.policy).lines
+            let request = path.request(sources: [kind.source], detailTypes: [kind.detailType], context.resources)
+            return context.decider.explain(request).lines
         }
         switch admission {
         case .success:

@@ -48,6 +48,8 @@ public struct OperationCall: Sendable {
     public var account: AccountID
     /// The region in which the operation acts.
     public var region: String
+    /// The ARN of the schedule's group, for `aws:SourceArn`.
+    public var source: String
 }
 
 extension EventRouter {

@@ -46,7 +46,8 @@ final class OperationTarget: TargetKind {
                 role: role.arn,
                 session: session,
                 account: target.account,
-                region: target.revision.bus.region
+                region: target.revision.bus.region,
+                source: target.rule
             )
         )
     }

@@ -19,6 +19,9 @@ final class QueueTarget: TargetKind {
     /// The `MessageGroupId` of the messages: a constant, or a path into the event (spec: patterns §4.8).
     private let group: HTTPParameters.Value?
     private let isFIFO: Bool
+    private let key: QueueKey?
+    /// The queue as it is now; nil if it does not exist.
+    private var queue: Resolved<QueueKey>? { key.flatMap(context.queues.queue).map { Resolved($0) } }
     private var arn: String { target.revision.target.arn }
 
     init(_ target: RuleTarget, intake: BusIntake) {
@@ -28,6 +31,7 @@ final class QueueTarget: TargetKind {
         let text = definition["SqsParameters"]?.object?["MessageGroupId"]?.string ?? ""
         group = text.isEmpty ? nil : target.isScheduled ? .text(text) : HTTPParameters.Value(text)
         isFIFO = target.revision.target.arn.hasSuffix(".fifo")
+        key = ARN(target.revision.target.arn).flatMap { QueueKey($0) }
     }
 
     static func covers(_ arn: ARN, in context: RouterContext) -> Bool { arn.service == "sqs" }
@@ -51,10 +55,10 @@ final class QueueTarget: TargetKind {
 
     /// Renders the payloads and puts them into the queue with one write.
     func attempt(_ attempts: [DeliveryAttempt], report: @escaping ([DeliveryResult]) -> Void) {
-        guard let queue = ARN(arn), let owner = context.queues.policy(of: queue) else {
+        guard let queue else {
             return report(.all(attempts.count, .failed(.missingQueue(arn))))
         }
-        if let failure = DeliveryAuthorizer(context).refusal(of: Self.action, on: arn, owner, from: target) {
+        if let failure = DeliveryAuthorizer(context).refusal(of: Self.action, on: queue.resource, from: target) {
             return report(.all(attempts.count, .failed(failure)))
         }
         var batch: [Message] = []
@@ -70,7 +74,7 @@ final class QueueTarget: TargetKind {
             batch.append(Message(index: index, delivery: delivery))
             return nil
         }
-        if !batch.isEmpty { send(batch, attempts, to: queue, report: report) }
+        if !batch.isEmpty { send(batch, attempts, to: queue.address.arn, report: report) }
         if !results.isEmpty { report(results) }
     }
 
@@ -135,10 +139,10 @@ final class QueueTarget: TargetKind {
     }
 
     func foresee(_ event: ForeseenEvent, in walk: inout EventWalk) -> WalkStep {
-        guard let queue = ARN(arn), let owner = context.queues.policy(of: queue) else {
+        guard let queue else {
             return walk.failed(target, .missingQueue(arn))
         }
-        if let failure = DeliveryAuthorizer(context).refusal(of: Self.action, on: arn, owner, from: target) {
+        if let failure = DeliveryAuthorizer(context).refusal(of: Self.action, on: queue.resource, from: target) {
             return walk.failed(target, failure)
         }
         return target.foresee(event, in: walk, at: context.clock.wall) { bytes in

@@ -13,6 +13,8 @@ final class ServiceTarget: HTTPTarget {
     let context: RouterContext
     let calls: TargetCalls
     private let arn: String
+    /// Nil unless the ARN names exactly one resource. Its tags and policy are unknown here, so it is resolved once.
+    private let resolved: Resolved<ARN>?
     /// The completions that wait for the log stream which a call creates.
     private var waiting: [(DeliveryOutcome) -> Void] = []
     /// Until then, each event has a call of its own.
@@ -26,6 +28,9 @@ final class ServiceTarget: HTTPTarget {
         context = intake.context
         calls = TargetCalls(target, intake.context)
         arn = target.revision.target.arn
+        resolved = ARN(arn).flatMap {
+            Self.namesResource($0) ? intake.context.resources.service($0, caller: target.account) : nil
+        }
     }
 
     static func covers(_ arn: ARN, in context: RouterContext) -> Bool {
@@ -42,9 +47,10 @@ final class ServiceTarget: HTTPTarget {
     }
 
     func way() -> Result<Way, DeliveryFailure> {
-        guard let arn = ARN(self.arn), let owner = AccountID(arn.account), let service = TargetService.of(arn) else {
+        guard let resolved, let service = TargetService.of(resolved.address) else {
             return .failure(.permanent("INVALID_PARAMETER", "\(self.arn) is no ARN of a target."))
         }
+        let arn = resolved.address
         let gap = context.services.gap(for: arn, usedBy: target.account)
         guard gap == nil, let endpoint = context.services.endpoint(for: arn) else {
             // The operator can correct the configuration before the event is too old.
@@ -55,9 +61,8 @@ final class ServiceTarget: HTTPTarget {
         }
         // Without a role, only the service's own policies decide.
         if target.roleARN != nil {
-            let policy = owner == target.account ? nil : DeliveryAuthorizer.openPolicy
             let authorizer = DeliveryAuthorizer(context)
-            if let failure = authorizer.refusal(of: service.action, on: self.arn, (owner, policy), from: target) {
+            if let failure = authorizer.refusal(of: service.action, on: resolved.resource, from: target) {
                 return .failure(failure)
             }
         }
@@ -199,9 +204,7 @@ extension DeliveryOutcome {
 extension ServiceTarget {
     static func check(_ request: TargetRequest) throws(TargetFault) {
         let arn = request.arn
-        guard let service = TargetService.of(arn), AccountID(arn.account) != nil, !arn.region.isEmpty,
-            arn.resource.hasPrefix(service.resource), !ServiceEvent.name(in: arn, of: service).isEmpty
-        else { throw .malformed("\(arn)") }
+        guard let service = TargetService.of(arn), namesResource(arn) else { throw .malformed("\(arn)") }
         if service.needsRole, request.definition["RoleArn"]?.string == nil {
             throw .invalid("RoleArn is required for target \(arn).")
         }
@@ -210,17 +213,13 @@ extension ServiceTarget {
         case "kinesis": try checkStream(request)
         case "logs": try checkLogGroup(request)
         case "events": try LocalBusTarget.checkForms(request)
-        case "lambda":
-            guard isName(ServiceEvent.name(in: arn, of: service), with: ":$") else { throw .malformed("\(arn)") }
         default: break
         }
     }
 
     static func checkScheduled(_ request: TargetRequest) throws(TargetFault) {
         let arn = request.arn
-        guard let service = TargetService.of(arn), AccountID(arn.account) != nil, !arn.region.isEmpty,
-            arn.resource.hasPrefix(service.resource), !ServiceEvent.name(in: arn, of: service).isEmpty
-        else { throw .malformedARN }
+        guard let service = TargetService.of(arn), namesResource(arn) else { throw .malformedARN }
         switch service.name {
         case "sqs" where arn.resource.hasSuffix(".fifo"):
             _ = try request.parameter("SqsParameters", "MessageGroupId", longest: 128)
@@ -228,6 +227,22 @@ extension ServiceTarget {
         case "events": try LocalBusTarget.checkScheduledEvent(request)
         case "logs": throw .invalid("Schedules cannot have log groups as targets: \(arn).")
         default: break
+        }
+    }
+
+    /// Whether an ARN names a resource of a service. With other characters, such as a slash in a queue URL, the service could
+    /// find another resource than the one that the policies were checked against.
+    private static func namesResource(_ arn: ARN) -> Bool {
+        guard let service = TargetService.of(arn), AccountID(arn.account) != nil, !arn.region.isEmpty,
+            arn.resource.hasPrefix(service.resource)
+        else { return false }
+        let name = ServiceEvent.name(in: arn, of: service)
+        guard !name.split(separator: ":", omittingEmptySubsequences: false).contains("") else { return false }
+        switch service.name {
+        case "lambda": return isName(name, with: ":$")
+        case "states": return isName(name, with: ".:!'()+=@")
+        case "logs": return isName(name, with: "./#")
+        default: return isName(name, with: ".")
         }
     }
 
@@ -242,7 +257,6 @@ extension ServiceTarget {
     }
 
     private static func checkQueue(_ request: TargetRequest) throws(TargetFault) {
-        guard isName(request.arn.resource, with: ".") else { throw .malformed("\(request.arn)") }
         let group = request.definition["SqsParameters"]?.object?["MessageGroupId"]?.string ?? ""
         guard !request.arn.resource.hasSuffix(".fifo") || !group.isEmpty else {
             throw .invalid("Parameter(s) SqsParameters must be specified for target: \(request.id).")

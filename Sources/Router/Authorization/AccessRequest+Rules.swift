@@ -1,0 +1,58 @@
+import EventModel
+
+/// Rules for particular actions, which API calls and explanations share.
+extension AccessRequest {
+    /// The actions that no queue policy can grant to another account.
+    public static let ownerOnlyActions: Set<String> = [
+        "sqs:AddPermission", "sqs:RemovePermission", "sqs:CreateQueue", "sqs:DeleteQueue", "sqs:ListQueues",
+        "sqs:ListQueueTags", "sqs:SetQueueAttributes", "sqs:TagQueue", "sqs:UntagQueue", "sqs:StartMessageMoveTask",
+        "sqs:ListMessageMoveTasks", "sqs:CancelMessageMoveTask",
+    ]
+
+    /// The actions on a bus whose resource is `*` within an account (spec: control §8.4).
+    private static let wildcardActions: Set<String> = [
+        "events:PutPermission", "events:RemovePermission", "events:ListRules", "events:ListRuleNamesByTarget",
+    ]
+
+    /// The requests that must all be allowed for an action. One that is granted on `*` can still be denied on its bus, except
+    /// to the account's root, so that no policy locks a bus for good.
+    public static func checks(
+        subject: Subject,
+        action: String,
+        resource: PolicyResource,
+        context: ConditionValues
+    ) -> [AccessRequest] {
+        var request = AccessRequest(subject: subject, action: action, resource: resource, context: context)
+        guard subject.account == resource.account, wildcardActions.contains(action) else { return [request] }
+        let all = PolicyResource.all(of: resource.account, in: resource.region)
+        let grant = AccessRequest(subject: subject, action: action, resource: all, context: context)
+        request.needsAllow = false
+        return PolicyDecider.isRoot(subject.name) ? [grant] : [grant, request]
+    }
+}
+
+extension AccessRequest.Subject {
+    /// The account of the principal, or the one for which a service acts.
+    var account: AccountID {
+        switch self {
+        case .principal(_, let account), .role(_, _, let account), .remote(_, _, let account, _),
+            .service(_, _, let account):
+            account
+        }
+    }
+
+    /// The subject under its name in a partition, so that `aws:PrincipalArn` does not depend on what the caller wrote.
+    func named(in partition: String) -> Self {
+        let present = name.utf8.dropFirst("arn:".utf8.count).prefix { $0 != UInt8(ascii: ":") }
+        if case .service = self { return self }
+        guard !present.elementsEqual(partition.utf8), var arn = ARN(name) else { return self }
+        arn.partition = partition
+        switch self {
+        case .principal: return .principal(arn: arn.description, account: account)
+        case .role(_, let session, _): return .role(arn: arn.description, session: session, account: account)
+        case .remote(_, let session, _, let organization):
+            return .remote(arn: arn.description, session: session, account: account, organization: organization)
+        case .service: return self
+        }
+    }
+}

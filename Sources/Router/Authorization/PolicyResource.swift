@@ -1,0 +1,85 @@
+import EventModel
+import Queues
+
+/// Condition keys with their values.
+public typealias ConditionValues = [(key: String, values: [String])]
+
+/// A resource as policies see it: its canonical ARN, owner, tags and policy.
+///
+/// No initializer takes the text of a request. Values come from ``ResourceResolver``, which derives them from the same typed
+/// address that the action uses.
+public struct PolicyResource: Sendable {
+    /// The canonical ARN, or `*`.
+    public let arn: String
+    /// The account that owns the resource.
+    public private(set) var account: AccountID
+    /// The region in which the resource is used; nil if it is unknown.
+    let region: String?
+    var tags: [Tag] = []
+    /// The text of the resource-based policy.
+    var policy: String?
+    /// Other names of the resource. They can restrict access, but never grant it.
+    var aliases: [String] = []
+    /// The tags of the resource's container. They can restrict access, but never grant it.
+    var inheritedTags: [Tag] = []
+    /// Further condition keys that describe the resource.
+    var attributes: ConditionValues = []
+
+    /// The resource `*`, for actions that have no resource.
+    public static func all(of account: AccountID, in region: String?) -> PolicyResource {
+        PolicyResource(arn: "*", account: account, region: region)
+    }
+
+    /// The resource for a check in which only the policies of a caller of `account` decide.
+    public func forIdentityPolicies(of account: AccountID) -> PolicyResource {
+        var resource = self
+        resource.account = account
+        resource.policy = nil
+        return resource
+    }
+}
+
+/// A resolved name: the address that an action uses, and the same resource as policies see it.
+public struct Resolved<Address: Sendable>: Sendable {
+    /// What the action uses.
+    public let address: Address
+    /// What the policy check uses.
+    public let resource: PolicyResource
+}
+
+extension Resolved where Address == QueueKey {
+    /// Resolves a queue that exists.
+    public init(_ queue: Queue) { self.init(queue.key, tags: queue.tags, policy: queue.attributes.policy) }
+
+    /// Resolves a queue that may not exist.
+    public init(_ key: QueueKey, in driver: QueueDriver) {
+        let queue = driver.queue(key)
+        self.init(queue?.key ?? key, tags: queue?.tags ?? [], policy: queue?.attributes.policy)
+    }
+
+    private init(_ key: QueueKey, tags: [Tag], policy: String?) {
+        address = key
+        resource = PolicyResource(
+            arn: key.description,
+            account: key.account,
+            region: key.region,
+            tags: tags,
+            policy: policy
+        )
+    }
+}
+
+extension ARN {
+    /// The ARN with the partition of its region. An ARN without a region is unchanged.
+    var canonical: ARN {
+        region.isEmpty ? self : ARN(service: service, region: region, account: account, resource: resource)
+    }
+
+    /// The canonical ARN of a role that is used in a region of `partition`. Roles are declared in the partition `aws`, so that
+    /// name is valid everywhere.
+    func canonicalRole(in partition: String) -> ARN {
+        var role = self
+        if role.partition != "aws" { role.partition = partition }
+        return role
+    }
+}
