@@ -17,11 +17,12 @@ final class APIScene {
     var region = "us-east-1"
     static let secret = "swift/Example+Secret/Key0123456789abcdEFG"
 
-    init(isStrict: Bool = false) {
+    init(isStrict: Bool = false, regions: Set<String>? = nil) {
         store = MemoryStore { [shard] in shard.post($0) }
         let decider = PolicyDecider(clock: shard)
         var settings = RouterSettings()
         settings.strictCompatibility = isStrict
+        settings.regions = regions
         router = EventRouter(
             accounts: Set(accounts),
             store: store,

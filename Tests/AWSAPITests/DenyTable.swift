@@ -1,0 +1,212 @@
+import EventModel
+
+/// One resource that an operation uses. An operation with several resources has several rows.
+struct DenyRow {
+    /// A resource with all the ways in which a request can name it.
+    struct Resource {
+        var arn: String
+        var spellings = [""]
+        var isTagged = false
+    }
+
+    var operation: String
+    var action: String
+    var resource: Resource
+    /// The fields of the request, with `@` for the spelling.
+    var fields: String
+}
+
+/// The table of ``OperationDenyTests``.
+struct DenyTable {
+    private typealias Resource = DenyRow.Resource
+
+    private(set) var rows: [DenyRow] = []
+    private let scene: DenyScene
+    private var service = "events"
+    private let none = Resource(arn: "*")
+    private let tags = "'Tags':[{'Key':'k','Value':'v'}]"
+
+    /// No policy can deny these, as on AWS.
+    static let unauthorized = ["sts:GetCallerIdentity"]
+
+    init(_ scene: DenyScene) {
+        self.scene = scene
+        addBus("b")
+        addBus("default")
+        addOtherEvents()
+        addQueues()
+        addSchedules()
+        addFunctions()
+        addMetrics()
+    }
+
+    private mutating func add(
+        _ operations: String,
+        _ resource: Resource,
+        _ fields: String = "",
+        action: String? = nil
+    ) {
+        for name in operations.split(separator: " ").map({ "\(service):\($0)" }) {
+            rows.append(DenyRow(operation: name, action: action ?? name, resource: resource, fields: fields))
+        }
+    }
+
+    private func byARN(_ arn: String, isTagged: Bool = false, anyPartition: Bool = false) -> Resource {
+        Resource(arn: arn, spellings: scene.spellings(arn, anyPartition: anyPartition), isTagged: isTagged)
+    }
+
+    private var replay: String { "'ReplayName':'p','EventStartTime':1,'EventEndTime':2" }
+    private var role: Resource { byARN(scene.role, anyPartition: true) }
+
+    private mutating func addBus(_ name: String) {
+        let arn = byARN(scene.arn("events", "event-bus/\(name)"), isTagged: true)
+        // These spellings are JSON values, because a request can leave the default bus out.
+        var named = Resource(arn: arn.arn, spellings: ["'\(name)'"], isTagged: true)
+        add("CreateEventBus DeleteEventBus", named, "'Name':@")
+        if name == "default" { named.spellings.append("null") }
+        add("UpdateEventBus", named, "'Name':@")
+        add("PutPermission", named, "'EventBusName':@,'StatementId':'s','Action':'events:PutEvents','Principal':'*'")
+        add("RemovePermission", named, "'EventBusName':@,'RemoveAllPermissions':true")
+        named.spellings += arn.spellings.map { "'\($0)'" }
+        add("DescribeEventBus", named, "'Name':@")
+        add("ListRules ListRuleNamesByTarget", named, "'EventBusName':@,'TargetArn':'x'")
+        add("TailEvents", named, "'EventBusName':@", action: "busbar:TailEvents")
+        add("PutEvents", named, "'Entries':[{\(DenyScene.event),'EventBusName':@}]")
+        add("CreateArchive", arn, "'ArchiveName':'new','EventSourceArn':'@'")
+        add(
+            "StartReplay",
+            arn,
+            "\(replay),'EventSourceArn':'\(scene.arn("events", "archive/a"))','Destination':{'Arn':'@'}"
+        )
+
+        var rule = byARN(scene.arn("events", name == "default" ? "rule/r" : "rule/b/r"), isTagged: true)
+        if name == "default" { rule.spellings += scene.spellings(scene.arn("events", "rule/default/r")) }
+        for resource in [arn, rule] {
+            add("TagResource UntagResource ListTagsForResource", resource, "'ResourceARN':'@',\(tags),'TagKeys':['k']")
+        }
+        rule.spellings = named.spellings
+        let fields = "'Name':'r','EventBusName':@,\(DenyScene.pattern)"
+        add("PutRule DescribeRule EnableRule DisableRule DeleteRule", rule, fields)
+        add("PutRule", rule, "\(fields),\(tags)", action: "events:TagResource")
+        let targets = "'Targets':[{'Id':'t','Arn':'\(scene.arn("sqs", "K"))'}],'Ids':['t']"
+        add("PutTargets RemoveTargets ListTargetsByRule", rule, "'Rule':'r','EventBusName':@,\(targets)")
+    }
+
+    private mutating func addOtherEvents() {
+        add("ListEventBuses ListArchives ListReplays ListConnections ListApiDestinations", none)
+        add("TestEventPattern", none, "\(DenyScene.pattern),'Event':'{}'")
+        add("PutRule", role, "'Name':'r',\(DenyScene.pattern),'RoleArn':'@'", action: "iam:PassRole")
+        let target = "{'Id':'t','Arn':'\(scene.arn("sqs", "K"))','RoleArn':'@'}"
+        add("PutTargets", role, "'Rule':'r','Targets':[\(target)]", action: "iam:PassRole")
+
+        let (bus, archive) = (scene.arn("events", "event-bus/b"), scene.arn("events", "archive/a"))
+        let fields = "'ArchiveName':'a','EventSourceArn':'\(bus)','Description':'x'"
+        add("CreateArchive DescribeArchive UpdateArchive DeleteArchive", Resource(arn: archive), fields)
+        let start = "\(replay),'EventSourceArn':'@','Destination':{'Arn':'\(bus)'}"
+        add("StartReplay", byARN(archive), start)
+        add(
+            "StartReplay DescribeReplay CancelReplay",
+            Resource(arn: scene.arn("events", "replay/p"), spellings: [archive]),
+            start
+        )
+
+        let connections = "CreateConnection DescribeConnection UpdateConnection DeauthorizeConnection DeleteConnection"
+        let destinations = "CreateApiDestination DescribeApiDestination UpdateApiDestination DeleteApiDestination"
+        let destination = "'Name':'d','ConnectionArn':'@',\(DenyScene.endpoint)"
+        for arn in [scene.connection, scene.arn("events", "connection/c")] {
+            add(connections, Resource(arn: arn), "'Name':'c',\(DenyScene.apiKey)")
+            let spelled = Resource(arn: arn, spellings: scene.spellings(scene.connection, anyPartition: true))
+            add("CreateApiDestination UpdateApiDestination", spelled, destination)
+            add(
+                "UpdateApiDestination",
+                Resource(arn: arn),
+                "'Name':'d','InvocationEndpoint':'https://other.example.com'"
+            )
+        }
+        add("CreateConnection", Resource(arn: scene.arn("events", "connection/n/*")), "'Name':'n',\(DenyScene.apiKey)")
+        for arn in [scene.destination, scene.arn("events", "api-destination/d")] {
+            add(destinations, Resource(arn: arn, spellings: [scene.connection]), destination)
+        }
+    }
+
+    private mutating func addQueues() {
+        service = "sqs"
+        let arn = byARN(scene.arn("sqs", "K"), isTagged: true)
+        var queue = Resource(arn: arn.arn, spellings: ["K"], isTagged: true)
+        add("CreateQueue", queue, "'QueueName':'@'")
+        add("CreateQueue", queue, "'QueueName':'@','tags':{'k':'v'}", action: "sqs:TagQueue")
+        // Swift takes the kelvin sign for the letter K.
+        queue.spellings.append("\u{212A}")
+        add("GetQueueUrl", queue, "'QueueName':'@'")
+        queue.spellings += [
+            "/K", "\(DenyScene.account)/K", "https://sqs.eu-west-1.example.com/x/\(DenyScene.account)/K",
+        ]
+        add("DeleteQueue PurgeQueue ListDeadLetterSourceQueues ListQueueTags ReceiveMessage", queue, "'QueueUrl':'@'")
+        add("GetQueueAttributes SetQueueAttributes", queue, "'QueueUrl':'@','Attributes':{}")
+        add("TagQueue UntagQueue", queue, "'QueueUrl':'@','Tags':{'k':'v'},'TagKeys':['k']")
+        add("AddPermission RemovePermission", queue, "'QueueUrl':'@','Label':'l'")
+        let message = "'MessageBody':'m','ReceiptHandle':'h','VisibilityTimeout':1"
+        for name in ["SendMessage", "DeleteMessage", "ChangeMessageVisibility"] {
+            add(name, queue, "'QueueUrl':'@',\(message)")
+            add(name + "Batch", queue, "'QueueUrl':'@','Entries':[{'Id':'i',\(message)}]", action: "sqs:\(name)")
+        }
+        add("ListQueues", Resource(arn: scene.arn("sqs", "*")))
+        add("StartMessageMoveTask ListMessageMoveTasks", arn, "'SourceArn':'@'")
+        add("StartMessageMoveTask", arn, "'SourceArn':'@'", action: "sqs:ReceiveMessage")
+        add("StartMessageMoveTask", arn, "'SourceArn':'@'", action: "sqs:DeleteMessage")
+        let move = "'SourceArn':'\(scene.arn("sqs", "dead"))','DestinationArn':'@'"
+        add("StartMessageMoveTask", arn, move, action: "sqs:SendMessage")
+        queue.spellings = [
+            scene.root("sqs:StartMessageMoveTask", "'SourceArn':'\(arn.arn)'")["TaskHandle"]?.string ?? ""
+        ]
+        add("CancelMessageMoveTask", queue, "'TaskHandle':'@'")
+    }
+
+    private mutating func addSchedules() {
+        service = "scheduler"
+        add("ListSchedules ListScheduleGroups", none)
+        let group = byARN(scene.arn("scheduler", "schedule-group/g"), isTagged: true, anyPartition: true)
+        add("TagResource UntagResource ListTagsForResource", group, "'ResourceArn':'@',\(tags),'TagKeys':['k']")
+        add(
+            "CreateScheduleGroup GetScheduleGroup DeleteScheduleGroup",
+            Resource(arn: group.arn, isTagged: true),
+            "'Name':'g'"
+        )
+        let all = Resource(arn: scene.arn("scheduler", "schedule/g/*"), isTagged: true)
+        add("DeleteScheduleGroup", all, "'Name':'g'", action: "scheduler:DeleteSchedule")
+        let fields = "'Name':'s',\(DenyScene.timing),'Target':{'Arn':'\(scene.arn("sqs", "K"))','RoleArn':'@'}"
+        add("CreateSchedule UpdateSchedule", role, fields, action: "iam:PassRole")
+        for (name, spellings) in [("g", ["'g'"]), ("default", ["'default'", "null"])] {
+            let schedule = Resource(
+                arn: scene.arn("scheduler", "schedule/\(name)/s"),
+                spellings: spellings,
+                isTagged: name == "g"
+            )
+            let named = fields.replacing("@", with: scene.role) + ",'GroupName':@"
+            add("CreateSchedule GetSchedule UpdateSchedule DeleteSchedule", schedule, named)
+        }
+    }
+
+    private mutating func addFunctions() {
+        service = "lambda"
+        add("ListFunctions", none)
+        var function = byARN(scene.arn("lambda", "function:f"))
+        function.spellings += ["f", "function:f", "\(DenyScene.account):function:f"]
+        add("DeleteFunction", function, "'FunctionName':'@'")
+        let worker = "'FunctionName':'@','Worker':'w','TimeoutSeconds':1,'RequestId':'r'"
+        add("ReceiveInvocation ReportInvocation LeaveFunction", function, worker, action: "lambda:RunFunction")
+        function.spellings += function.spellings.map { $0 + ":madeup" } + ["f:$LATEST", "f','Qualifier':'1"]
+        add("Invoke", function, "'FunctionName':'@','InvocationType':'DryRun'", action: "lambda:InvokeFunction")
+        let permission = "'StatementId':'s','Action':'lambda:InvokeFunction','Principal':'events.amazonaws.com'"
+        add("GetFunction GetPolicy AddPermission RemovePermission", function, "'FunctionName':'@',\(permission)")
+    }
+
+    private mutating func addMetrics() {
+        service = "cloudwatch"
+        let (metric, times) = ("'Namespace':'AWS/Events','MetricName':'Invocations'", "'StartTime':60,'EndTime':120")
+        add("ListMetrics", none)
+        add("GetMetricStatistics", none, "\(metric),\(times),'Period':60,'Statistics':['Sum']")
+        let query = "{'Id':'q','MetricStat':{'Metric':{\(metric)},'Period':60,'Stat':'Sum'}}"
+        add("GetMetricData", none, "\(times),'MetricDataQueries':[\(query)]")
+    }
+}

@@ -1,0 +1,71 @@
+import EventModel
+import PeerProtocol
+import Router
+import SansIO
+import Simulation
+import Testing
+
+/// A Deny holds for a bus of another cell, however the sender spells the ARNs.
+@Suite struct RemoteDenyTests {
+    private let scene = PeerScene()
+    private let a = PeerScene.a
+    private let b = PeerScene.b
+    private static let arn = "arn:aws-cn:events:cn-north-1:\(PeerScene.b):event-bus/default"
+    private var bus: BusAddress { scene.bus(b, region: "cn-north-1") }
+
+    init() {
+        scene.addCell([a])
+        scene.addCell([b])
+    }
+
+    /// A policy that allows everything except what the fields deny.
+    private func policy(denying fields: String, principal: String = "") -> String {
+        let common = "\(principal)'Action':'events:PutEvents'"
+        return "{'Statement':[{'Effect':'Allow',\(common),'Resource':'*'},{'Effect':'Deny',\(common),\(fields)}]}"
+            .replacing("'", with: "\"")
+    }
+
+    @Test(
+        arguments: ["aws", "aws-cn"],
+        [
+            "'Resource':'\(arn)'", "'Resource':'*','Condition':{'StringEquals':{'aws:ResourceTag/env':'prod'}}",
+            "'Resource':'*','Condition':{'ArnEquals':{'aws:PrincipalArn':'arn:aws-cn:iam::\(PeerScene.a):root'}}",
+        ]
+    )
+    func theReceiverChecksTheBusThatItUses(partition: String, fields: String) throws {
+        let router = scene.cell(1).router
+        router.catalog.changeTags(of: .bus(bus), set: [.init(key: "env", value: "prod")], remove: []) { _ in }
+        router.putPolicy(policy(denying: fields, principal: "'Principal':'*',"), on: bus) { _ in }
+        scene.run(.seconds(1))
+        var entry = try #require(scene.entry(1))
+        entry.bus = Self.arn.replacing("aws-cn", with: partition)
+        #expect("\(scene.offer([entry], to: 1, as: 0))".contains("explicit deny"))
+    }
+
+    @Test(arguments: ["aws", "aws-cn"]) func theSenderChecksItsOwnPolicies(partition: String) throws {
+        var role = PrincipalDeclaration(kind: .role, name: "out")
+        var user = PrincipalDeclaration(kind: .user, name: "alice")
+        role.policies = [policy(denying: "'Resource':'\(Self.arn)'")]
+        user.policies = role.policies
+        role.trustPolicy =
+            #"{"Statement":{"Effect":"Allow","Principal":{"Service":"events.amazonaws.com"},"Action":"sts:AssumeRole"}}"#
+        var declaration = AccountDeclaration(account: a)
+        declaration.principals = [role, user]
+        let router = scene.cell(0).router
+        (router.decider as? PolicyDecider)?.directory = IdentityDirectory([declaration])
+        let target = Self.arn.replacing("aws-cn", with: partition)
+        scene.putRule(
+            "out",
+            on: scene.bus(a),
+            of: 0,
+            to: target,
+            ["RoleArn": .string("arn:\(partition):iam::\(a):role/out")]
+        )
+        scene.put("1", by: a, on: 0)
+        scene.run(.seconds(1))
+        #expect("\(scene.notices[0])".contains("explicit deny"))
+        let text = #"{"source":"s","detail-type":"t","detail":{}}"#
+        let event = try HypotheticalEvent(Array(text.utf8), from: a, region: bus.region, now: router.now)
+        #expect(router.simulate(event, by: user.arn(in: a), of: a, to: bus).outcome == .refused)
+    }
+}
