@@ -85,7 +85,10 @@ public struct DeliveryFailure: Error, Sendable, Equatable {
     /// What to put in the dead letter instead of the payload, e.g. the text that is not JSON.
     public var body: [UInt8]?
 
-    /// Creates a failure.
+    /// Messages quote events and responses, and are copied into logs, the history and dead letters.
+    private static let maximumMessageBytes: Int = 8 << 10
+
+    /// Creates a failure. A message of more than 8 KB is truncated.
     public init(
         code: String,
         message: String,
@@ -96,7 +99,10 @@ public struct DeliveryFailure: Error, Sendable, Equatable {
         body: [UInt8]? = nil
     ) {
         self.code = code
-        self.message = message
+        let isLong = message.utf8.count > Self.maximumMessageBytes
+        self.message =
+            isLong
+            ? String(decoding: message.utf8.prefix(Self.maximumMessageBytes - 8), as: UTF8.self) + "..." : message
         self.isRetryable = isRetryable
         self.isOwn = isOwn
         self.retryAfter = retryAfter

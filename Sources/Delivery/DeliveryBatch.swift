@@ -9,6 +9,8 @@ final class DeliveryBatch {
     let began: Timestamp
     /// Whether the deliveries end on this cell's own disk.
     let isLocal: Bool
+    /// The estimate with which the attempts were counted. The target's may change before they end.
+    let growth: PayloadGrowth
     private(set) var attempts: [DeliveryAttempt]
     private var isUnderWay: [Bool]
     /// Attempts without an outcome.
@@ -40,9 +42,11 @@ final class DeliveryBatch {
         pass: CircuitBreaker.Pass,
         returns: Int,
         isLocal: Bool = false,
+        growth: PayloadGrowth = .unchanged,
         now: Timestamp
     ) {
         self.isLocal = isLocal
+        self.growth = growth
         self.attempts = attempts
         self.pass = pass
         self.returns = returns

@@ -26,6 +26,9 @@ public protocol DeliveryDispatcher: AnyObject {
     /// How many attempts of a target may be under way; nil for ``DeliverySettings/inFlightPerTarget``.
     func concurrency(of target: UInt64) -> Int?
 
+    /// How large the payloads of a target become.
+    func growth(of target: UInt64) -> PayloadGrowth
+
     /// Takes events for a target that gathers them and ends their deliveries by itself. The intake journal holds them. False if
     /// the deliveries have to be attempted, as for most targets.
     func gather(_ records: ArraySlice<IntakeRecord>, _ sequences: ArraySlice<UInt64>, target: UInt64) -> Bool
@@ -71,6 +74,9 @@ extension DeliveryDispatcher {
 
     /// Nil.
     public func concurrency(of target: UInt64) -> Int? { nil }
+
+    /// Events are sent as they are.
+    public func growth(of target: UInt64) -> PayloadGrowth { .unchanged }
 
     /// False.
     public func gather(_ records: ArraySlice<IntakeRecord>, _ sequences: ArraySlice<UInt64>, target: UInt64) -> Bool {

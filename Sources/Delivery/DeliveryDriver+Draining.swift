@@ -39,6 +39,7 @@ extension DeliveryDriver {
     private func drain(_ queue: TargetQueue, now: Timestamp) -> Timestamp? {
         if dispatcher.isPaused(queue.target) { return now + .seconds(1) }
         if let end = queue.backlog.restTime(now: now, longest: settings.heldBackDelay) { return end }
+        guard hasMemory(for: queue, cost: averageCost(inBacklogOf: queue)) else { return now + settings.heldBackDelay }
         switch queue.health.admit(now: now) {
         case .refused(let until), .probing(let until): return max(until, now + .milliseconds(1))
         case .admitted(let pass):
@@ -46,7 +47,10 @@ extension DeliveryDriver {
                 queue.health.cancel(pass)
                 return later
             }
-            let slots = drainSlots(of: queue)
+            let slots = dispatcher.growth(of: queue.target).count(
+                upTo: drainSlots(of: queue),
+                within: readGrant(settings.drainBytes)
+            )
             let limit = pass.isProbe ? min(slots, probes(of: queue)) : allowance(queue, slots: slots, now: now)
             guard limit > 0 else {
                 queue.health.cancel(pass)
@@ -69,11 +73,15 @@ extension DeliveryDriver {
     /// Begins a question to the store about a retry queue, and tells how many bytes of events it may return: at most `bytes`, and
     /// less where much was read of others. The late attempts come on top.
     func beginReading(_ queue: TargetQueue, bytes: UInt64) -> UInt64 {
-        let granted = min(bytes, max(readingShare, settings.drainBytes / 32))
-        queue.backlog.ask(bytes: granted)
+        let granted = readGrant(bytes)
+        // The store returns at least one delivery, however large.
+        queue.backlog.ask(bytes: max(granted, UInt64(averageCost(inBacklogOf: queue))))
         countMemory(of: queue)
-        return granted + queue.backlog.underWay.bytes
+        return dispatcher.growth(of: queue.target).eventBytes(within: granted) + queue.backlog.underWay.bytes
     }
+
+    /// How many of the wanted bytes one more read gets.
+    func readGrant(_ wanted: UInt64) -> UInt64 { min(wanted, max(readingShare, settings.drainBytes / 32)) }
 
     /// Bytes of events that one more question may return.
     private var readingShare: UInt64 {
@@ -123,11 +131,12 @@ extension DeliveryDriver {
             // More may be there of what was held back, or it may be once more.
             if let first { queue.backlog.holdBack(first) }
             queue.backlog.take(parked.size)
-            queue.spend(Int(parked.size.bytes))
+            let growth = dispatcher.growth(of: queue.target)
+            queue.spend(parked.reduce(0) { $0 + growth.cost(ofEvent: $1.event.count) })
             let timely = buryOld(parked, on: queue)
             if !pass.isProbe { queue.health.giveBackRetries(limit - timely.count) }
             guard !timely.isEmpty else { return queue.health.cancel(pass) }
-            dispatch(timely.map(DeliveryAttempt.init(parked:)), pass: pass, on: queue)
+            dispatch(timely.map(DeliveryAttempt.init(parked:)), pass: pass, growth: growth, on: queue)
         }
     }
 

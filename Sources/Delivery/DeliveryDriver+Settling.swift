@@ -26,9 +26,11 @@ extension DeliveryDriver {
         var aftermath = Aftermath()
         var verdict = DeliveryBatch.Verdict()
         var ended = BacklogSize.zero
+        var cost = 0
         for result in results {
             let attempt = batch.end(result.index)
             ended += attempt.size
+            cost += batch.growth.cost(ofEvent: attempt.event.count)
             switch result.outcome {
             case .settled, .delivered:
                 aftermath.delivered += 1
@@ -51,10 +53,7 @@ extension DeliveryDriver {
             queue.fresh.end(ended)
             pendingBytes -= Int(ended.bytes)
         }
-        if batch.isLocal {
-            localBytes -= Int(ended.bytes)
-            resumeTurns()
-        }
+        countInFlight(-cost, of: queue, isLocal: batch.isLocal)
         batch.forgetEvents(of: results)
         // What failed before the target was back tells nothing of it.
         if verdict.troubles > 0, batch.returns == queue.health.returns {
@@ -267,9 +266,13 @@ extension DeliveryDriver {
         let isFresh = letters.first?.attempt.source == .intake
         let leaving = isFresh ? letters.lazy.map(\.attempt).size : .zero
         queue.fresh.bury(leaving)
+        // A dead letter contains the rendered payload.
+        let cost = dispatcher.growth(of: queue.target).cost(of: letters.lazy.map(\.attempt))
+        countInFlight(cost, of: queue, isLocal: true)
         dispatcher.deadLetter(letters, target: queue.target) { [self] outcomes in
             precondition(outcomes.count == letters.count, "a dispatcher answers every dead letter")
             queue.fresh.endBurial(leaving)
+            countInFlight(-cost, of: queue, isLocal: true)
             if isOverflow { noteOverflow(outcomes, of: queue.target) }
             var aftermath = Aftermath()
             var settled = 0

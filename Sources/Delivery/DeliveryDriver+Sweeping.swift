@@ -81,6 +81,15 @@ extension DeliveryDriver {
     func expire(_ queue: TargetQueue) {
         guard !isStopped, queue.backlog.isFree, let passed = queue.backlog.expiresBefore else { return }
         guard queue.backlog.isFilled else { return queue.backlog.expire(before: nil) }
+        // Expiry takes no turns, so thousands of targets could write their dead letters at once.
+        if busyBytes / 4 >= settings.busyBytes, dispatcher.hasDeadLetterQueue(queue.target) {
+            _ = clock.schedule(after: settings.heldBackDelay) { [weak self] in self?.expire(queue) }
+            return
+        }
+        let count = dispatcher.growth(of: queue.target).count(
+            upTo: settings.drainBatch,
+            within: readGrant(settings.drainBytes)
+        )
         let late = queue.backlog.late
         let bytes = beginReading(queue, bytes: settings.drainBytes)
         guard dispatcher.hasDeadLetterQueue(queue.target) else {
@@ -104,7 +113,7 @@ extension DeliveryDriver {
             target: queue.target,
             after: nil,
             acceptedBefore: passed,
-            limit: settings.drainBatch + late.count,
+            limit: count + late.count,
             bytes: bytes
         ) { [self] result in
             let old = (try? result.get())?.without(late) ?? []

@@ -38,8 +38,10 @@ public final class DeliveryDriver {
     var drainingBytes = 0
     /// The part of them that may come of reads under way.
     var readingBytes = 0
-    /// Bytes of deliveries to targets of this cell that are under way.
+    /// Bytes of payloads and dead letters on their way to this cell's store.
     var localBytes = 0
+    /// Bytes of payloads in flight to all other targets.
+    var outboundBytes: Int = 0
     private(set) var isStopped = false
 
     /// Creates a driver. The dispatcher must outlive it.
@@ -231,6 +233,12 @@ public final class DeliveryDriver {
             spill(queue, now: now)
             return false
         }
+        let growth = dispatcher.growth(of: queue.target)
+        guard hasMemory(for: queue, cost: growth.cost(ofEvent: next.event.count)) else {
+            // The end of an attempt wakes its own target only.
+            if queue.inFlight > 0 { spill(queue, now: now) } else { hold(queue, until: now, now: now) }
+            return false
+        }
         switch queue.health.admit(now: now) {
         case .refused(let until):
             hold(queue, until: until, now: now)
@@ -240,14 +248,15 @@ public final class DeliveryDriver {
             hold(queue, until: now + .seconds(1), now: now)
             return false
         case .admitted(let pass):
-            let limit = pass.isProbe ? probes(of: queue) : settings.batch
-            let allowed = max(allowance(of: queue), next.size.bytes)
+            let allowance = allowance(of: queue)
+            let limit = growth.count(upTo: pass.isProbe ? probes(of: queue) : settings.batch, within: allowance)
+            let allowed = max(growth.eventBytes(within: allowance), next.size.bytes)
             let batch = queue.fresh.begin(min(room.slots, limit), bytes: min(room.bytes, allowed))
-            let bytes = max(Int(batch.size.bytes), batch.count << 10)
+            let bytes = max(growth.cost(of: batch), batch.count << 10)
             queue.spend(bytes)
             begunBytes += bytes
             queue.health.beginFresh(batch.count, now: now)
-            dispatch(batch, pass: pass, on: queue)
+            dispatch(batch, pass: pass, growth: growth, on: queue)
             return queue.fresh.count > 0
         }
     }
@@ -276,12 +285,24 @@ public final class DeliveryDriver {
         if excess > 0 { parkFresh(queue.fresh.take(excess), of: queue, due: now) }
     }
 
-    func dispatch(_ attempts: [DeliveryAttempt], pass: CircuitBreaker.Pass, on queue: TargetQueue) {
+    func dispatch(
+        _ attempts: [DeliveryAttempt],
+        pass: CircuitBreaker.Pass,
+        growth: PayloadGrowth,
+        on queue: TargetQueue
+    ) {
         let isLocal = dispatcher.isLocal(queue.target)
         queue.isLocal = isLocal
-        if isLocal { localBytes += Int(attempts.size.bytes) }
+        countInFlight(growth.cost(of: attempts), of: queue, isLocal: isLocal)
         let returns = queue.health.returns
-        let batch = DeliveryBatch(attempts, pass: pass, returns: returns, isLocal: isLocal, now: clock.now)
+        let batch = DeliveryBatch(
+            attempts,
+            pass: pass,
+            returns: returns,
+            isLocal: isLocal,
+            growth: growth,
+            now: clock.now
+        )
         if batch.isRetry {
             queue.backlog.wait(for: batch)
             countMemory(of: queue)

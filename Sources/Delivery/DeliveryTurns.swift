@@ -11,6 +11,8 @@ final class AccountLine: TurnTaker {
     /// What the account uses; nil for targets that are no longer known.
     let usage: AccountUsage?
     var credit = 0
+    /// The account's part of ``DeliveryDriver/outboundBytes``.
+    var outboundBytes: Int = 0
     /// Those that wait for a turn.
     var queues: TurnRing<TargetQueue>
     /// Whether the account waits for a turn.
@@ -168,7 +170,7 @@ extension DeliveryDriver {
     }
 
     /// Bytes of deliveries to targets of this cell that are under way, and of events that the store was asked for.
-    private var busyBytes: Int { localBytes + readingBytes }
+    var busyBytes: Int { localBytes + readingBytes }
 
     /// The bytes of new deliveries that the target whose turn it is may begin.
     func allowance(of queue: TargetQueue) -> UInt64 {

@@ -32,6 +32,8 @@ final class TargetQueue: TurnTaker {
     /// True when its retry queue is to be read with the next turn.
     var isDue = false
     var credit = 0
+    /// The target's part of ``DeliveryDriver/outboundBytes``.
+    var outboundBytes: Int = 0
     /// True when the target is known to be back, until it fails again.
     var isBack = false
     /// When the target may be tried, if it has to wait for others that fail too.

@@ -75,6 +75,15 @@ struct BoundedOutput {
         append("]")
     }
 
+    /// Appends the result of a path: `{}` for `null` or if nothing was found.
+    mutating func append(_ selection: Selection, of event: [UInt8]) {
+        switch selection {
+        case .value(.null, _), .nothing: append("{}")
+        case .value(_, let range): appendCompact(event, range)
+        case .list(let ranges): appendCompact(event, listOf: ranges)
+        }
+    }
+
     /// The bytes, shortened to whole characters if the limit was exceeded.
     var wholeCharacters: [UInt8] {
         guard exceeded else { return bytes }

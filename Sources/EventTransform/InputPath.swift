@@ -103,11 +103,7 @@ public struct InputPath: Hashable, Sendable, CustomStringConvertible {
         var collector = PathCollector(tree: tree, maximumResults: .max)
         guard collector.collect(event) else { return nil }
         var output = BoundedOutput(limit: .max)
-        switch collector.selection(slot: tree.slots[0], of: event) {
-        case .value(.null, _), .nothing: output.append("{}")
-        case .value(_, let range): output.appendCompact(event, range)
-        case .list(let ranges): output.appendCompact(event, listOf: ranges)
-        }
+        output.append(collector.selection(slot: tree.slots[0], of: event), of: event)
         return output.bytes
     }
 

@@ -28,6 +28,7 @@ public struct InputTransformer: Sendable, Equatable {
     let parts: [TemplatePart]
     /// The paths of the variables that the template uses.
     let tree: PathTree
+    let bound: PayloadBound
 
     /// Compiles and validates.
     ///
@@ -49,6 +50,7 @@ public struct InputTransformer: Sendable, Equatable {
             }
         }
         (parts, tree) = TemplatePart.parts(of: text, paths: paths)
+        bound = PayloadBound(text, parts, tree)
     }
 
     private static func parse(_ variables: [InputVariable]) throws(TargetInputError) -> [String: InputPath] {

@@ -65,10 +65,10 @@ enum ConnectionParameters {
         var result = JSONObject()
         let name = authorization.block
         var block = former[name]?.object ?? JSONObject()
-        for member in changes[name]?.object?.members ?? [] {
+        for member in knownFields(of: changes[name]) {
             if member.key == "ClientParameters" {
                 var client = block[member.key]?.object ?? JSONObject()
-                for change in member.value.object?.members ?? [] { client[change.key] = change.value }
+                for change in knownFields(of: member.value) { client[change.key] = change.value }
                 block[member.key] = .object(client)
             } else if member.key == oauthHTTP {
                 block[member.key] = .object(replaced(block[member.key]?.object, with: member.value.object))
@@ -83,6 +83,16 @@ enum ConnectionParameters {
             result[invocation] = former[invocation]
         }
         return result
+    }
+
+    /// The last occurrence of each field that an authorization uses. Others are neither validated nor shown, and each would cost
+    /// a pass over the block.
+    private static func knownFields(of block: JSONValue?) -> [JSONObject.Member] {
+        var unseen: Set = [
+            "Username", "Password", "ApiKeyName", "ApiKeyValue", "AuthorizationEndpoint", "HttpMethod",
+            "ClientParameters", "ClientID", "ClientSecret", oauthHTTP,
+        ]
+        return (block?.object?.members ?? []).reversed().filter { unseen.remove($0.key) != nil }.reversed()
     }
 
     /// The new lists. A parameter without a value keeps the one that it had, and a secret value stays secret.

@@ -133,6 +133,8 @@ extension TargetDispatcher: DeliveryDispatcher {
 
     func concurrency(of key: UInt64) -> Int? { target(key)?.concurrency }
 
+    func growth(of key: UInt64) -> PayloadGrowth { target(key)?.growth ?? .unchanged }
+
     func hasDeadLetterQueue(_ key: UInt64) -> Bool { target(key)?.target.deadLetterQueue != nil }
 
     func gather(_ records: ArraySlice<IntakeRecord>, _ sequences: ArraySlice<UInt64>, target key: UInt64) -> Bool {

@@ -49,6 +49,9 @@ protocol TargetKind: AnyObject {
     /// How many attempts may be under way; nil for as many as the delivery driver allows.
     var concurrency: Int? { get }
 
+    /// How large payloads and requests become. A kind that adds to the payload must count that here.
+    var growth: PayloadGrowth { get }
+
     var target: RuleTarget { get }
 }
 
@@ -70,6 +73,8 @@ extension TargetKind {
     var limits: BacklogLimits? { nil }
 
     var concurrency: Int? { nil }
+
+    var growth: PayloadGrowth { target.growth }
 }
 
 enum TargetKinds {

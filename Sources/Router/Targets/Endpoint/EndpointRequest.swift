@@ -14,8 +14,10 @@ struct EndpointRequest {
     private let credentials: ConnectionCredentials
     private let parameters: HTTPParameters
     private let hasInputForm: Bool
-    /// The head for all events; nil if it depends on the event, or cannot be made.
+    /// The head for all events; nil if it depends on the event, is large, or cannot be made.
     private var fixedHead: Head?
+    /// Each target would keep a copy of its connection's parameters in the head, so they must be small.
+    private static let maximumCachedBytes: Int = 8 << 10
 
     /// Prepares requests. The payload of a target with an input form is the data of a CloudEvent.
     init(
@@ -28,7 +30,10 @@ struct EndpointRequest {
         self.credentials = credentials
         self.parameters = parameters
         self.hasInputForm = hasInputForm
-        if parameters.areFixed { fixedHead = try? head(for: []).get() }
+        let shared = (credentials.query + credentials.headers).reduce(0) {
+            $0 + $1.key.utf8.count + $1.value.utf8.count
+        }
+        if parameters.areFixed, shared <= Self.maximumCachedBytes { fixedHead = try? head(for: []).get() }
     }
 
     /// As EventBridge names itself, with Busbar's own name behind it.
@@ -71,12 +76,14 @@ struct EndpointRequest {
     }
 
     private func head(for event: [UInt8]) -> Result<Head, DeliveryFailure> {
-        guard let base = url(for: event) else {
+        let values: HTTPParameters.Resolved
+        do throws(DeliveryFailure) { values = try parameters.resolved(for: event) } catch { return .failure(error) }
+        guard let base = url(with: values.path) else {
             let text = "The values of the target do not fill the path of \(destination.endpoint)."
             return .failure(.permanent("INVALID_PARAMETER", text))
         }
-        let query = Self.merged(HTTPParameters.values(parameters.query, for: event), credentials.query) { $0 }
-        var headers = Self.merged(HTTPParameters.values(parameters.headers, for: event), credentials.headers) {
+        let query = Self.merged(values.query, credentials.query) { $0 }
+        var headers = Self.merged(values.headers, credentials.headers) {
             $0.lowercased()
         }.map { HTTPField.written($0.key, $0.value) }
         headers.removeAll { Self.isReserved($0.name) || !Self.isFieldValue($0.value) }
@@ -117,7 +124,7 @@ struct EndpointRequest {
     /// The endpoint with the values of the target for each `*` in its path; nil if a value is missing.
     ///
     /// A `*` elsewhere stays: an event must not choose the host, which gets the secrets of the connection.
-    private func url(for event: [UInt8]) -> String? {
+    private func url(with values: [String?]) -> String? {
         let endpoint = destination.endpoint
         let end = endpoint.firstIndex { $0 == "?" || $0 == "#" } ?? endpoint.endIndex
         guard let host = endpoint[..<end].firstRange(of: "://")?.upperBound,
@@ -125,10 +132,10 @@ struct EndpointRequest {
         else { return endpoint }
         let parts = endpoint[start..<end].split(separator: "*", omittingEmptySubsequences: false)
         guard parts.count > 1 else { return endpoint }
-        guard parts.count - 1 <= parameters.path.count else { return nil }
+        guard parts.count - 1 <= values.count else { return nil }
         var path = String(parts[0])
-        for (part, value) in zip(parts.dropFirst(), parameters.path) {
-            guard let text = value.text(for: event), !text.isEmpty, text != ".", text != ".." else { return nil }
+        for (part, value) in zip(parts.dropFirst(), values) {
+            guard let text = value, !text.isEmpty, text != ".", text != ".." else { return nil }
             path += String(decoding: URLEncoding.encode(text), as: UTF8.self) + part
         }
         return "\(endpoint[..<start])\(path)\(endpoint[end...])"
@@ -159,7 +166,11 @@ struct EndpointRequest {
         to body: ArraySlice<UInt8>
     ) -> ArraySlice<UInt8> {
         guard !members.isEmpty, var object = (try? JSONValue(parsing: Array(body)))?.object else { return body }
-        for member in members { object[member.key] = .string(member.value) }
+        var added = JSONObject()
+        for member in members { added[member.key] = .string(member.value) }
+        let keys = Set(members.map { Array($0.key.utf8) })
+        object.members.removeAll { keys.contains(Array($0.key.utf8)) }
+        object.members += added.members
         return JSONValue.object(object).bytes[...]
     }
 }

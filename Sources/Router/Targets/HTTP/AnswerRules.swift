@@ -18,8 +18,7 @@ import SansIO
 enum AnswerRules {
     /// Characters of the target's own error that a failure's message has.
     static let errorCharacters = 512
-    /// Bytes of an answer that are read for them. A connection can have hundreds of secrets, and each is looked for at each
-    /// place, while everybody else waits.
+    /// Bytes of an answer that are read for them.
     private static let errorBytes = 4_096
 
     static func outcome(

@@ -1,0 +1,28 @@
+/// Several paths that are evaluated in one pass over an event.
+public struct InputPathSet: Sendable {
+    private let tree: PathTree
+
+    /// Compiles paths.
+    public init(_ paths: [InputPath]) { tree = PathTree(paths.map(\.steps)) }
+
+    /// Evaluates each path as ``InputPath/evaluate(_:)`` does. In a text that is not JSON, paths find nothing.
+    ///
+    /// - Parameters:
+    ///   - event: the JSON text of the event.
+    ///   - maximumBytes: the limit for all results together.
+    /// - Returns: the results in the order of the paths; nil if they exceed the limit.
+    public func evaluate(_ event: [UInt8], maximumBytes: Int) -> [[UInt8]]? {
+        var collector = PathCollector(tree: tree, maximumResults: maximumBytes)
+        let isJSON = collector.collect(event)
+        guard !collector.overflowed else { return nil }
+        var output = BoundedOutput(limit: maximumBytes)
+        var results: [[UInt8]] = []
+        for slot in tree.slots {
+            let start = output.bytes.count
+            output.append(isJSON ? collector.selection(slot: slot, of: event) : .nothing, of: event)
+            guard !output.exceeded else { return nil }
+            results.append(Array(output.bytes[start...]))
+        }
+        return results
+    }
+}

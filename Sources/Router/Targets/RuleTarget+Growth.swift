@@ -1,0 +1,12 @@
+import Delivery
+import EventTransform
+
+extension RuleTarget {
+    /// How large the input form makes payloads.
+    var growth: PayloadGrowth {
+        // `<aws.scheduler.schedule-arn>` becomes up to seven times as long.
+        if isScheduled { return PayloadGrowth(copies: 7, constant: 0) }
+        let bound = input.bound
+        return PayloadGrowth(copies: bound.copies, constant: bound.constant + bound.contextValues * rule.utf8.count)
+    }
+}
