@@ -16,17 +16,25 @@ enum PatternEvaluator {
     ///   - numbers: for each path of the pattern, its number in the event.
     /// - Returns: whether the pattern matches.
     static func matches(_ pattern: Pattern, _ event: FlatEvent, numbers: [Int32]) -> Bool {
+        var work = MatchBudget.unlimited
+        return matches(pattern, event, numbers: numbers, work: &work)
+    }
+
+    /// The same within a budget. The result has no meaning if that is exhausted afterwards.
+    static func matches(_ pattern: Pattern, _ event: FlatEvent, numbers: [Int32], work: inout MatchBudget) -> Bool {
         var budget = -1
         guard pattern.branches.count > 1 else {
-            return matches(pattern, pattern.branches[0], event, numbers, &budget) { index in
-                judge(pattern.conditions[index], event, numbers)
+            return matches(pattern, pattern.branches[0], event, numbers, &budget, &work) { index, work in
+                judge(pattern.conditions[index], event, numbers, &work)
             }
         }
         // Branches share conditions.
         var verdicts = [Verdict](repeating: .unknown, count: pattern.conditions.count)
-        for branch in pattern.branches {
-            let found = matches(pattern, branch, event, numbers, &budget) { index in
-                if verdicts[index] == .unknown { verdicts[index] = judge(pattern.conditions[index], event, numbers) }
+        for branch in pattern.branches where work.spend(branch.conditions.count) {
+            let found = matches(pattern, branch, event, numbers, &budget, &work) { index, work in
+                if verdicts[index] == .unknown {
+                    verdicts[index] = judge(pattern.conditions[index], event, numbers, &work)
+                }
                 return verdicts[index]
             }
             if found { return true }
@@ -40,11 +48,12 @@ enum PatternEvaluator {
         _ event: FlatEvent,
         _ numbers: [Int32],
         _ budget: inout Int,
-        _ verdict: (Int) -> Verdict
+        _ work: inout MatchBudget,
+        _ verdict: (Int, inout MatchBudget) -> Verdict
     ) -> Bool {
         var isOpen = false
         for index in branch.conditions {
-            switch verdict(Int(index)) {
+            switch verdict(Int(index), &work) {
             case .failed: return false
             case .open: isOpen = true
             case .satisfied, .unknown: continue
@@ -52,15 +61,23 @@ enum PatternEvaluator {
         }
         guard isOpen else { return true }
         if budget < 0 { budget = BranchSearch.budget(for: event) }
+        guard budget > 0, work.spend(onSearchOf: branch, in: pattern, event, numbers) else { return false }
         var search = BranchSearch(pattern, branch, event, numbers: numbers, budget: budget)
         let found = search.run()
+        work.spend((budget - search.budget) * MatchBudget.lookup)
         budget = max(0, search.budget)
         return found
     }
 
     /// Decides a condition by itself. Tokens outside arrays of containers are consistent with every membership. If a path
     /// has only such tokens, the result does not depend on the rest of the branch.
-    private static func judge(_ condition: Pattern.Condition, _ event: FlatEvent, _ numbers: [Int32]) -> Verdict {
+    private static func judge(
+        _ condition: Pattern.Condition,
+        _ event: FlatEvent,
+        _ numbers: [Int32],
+        _ work: inout MatchBudget
+    ) -> Verdict {
+        guard work.spend(on: condition, event, numbers) else { return .failed }
         let text = event.storage.span
         var next = event.heads[Int(numbers[condition.path])]
         if next < 0 { return condition.acceptsAbsence ? .satisfied : .failed }

@@ -33,7 +33,7 @@ public struct PatternExplanation: Hashable, Sendable {
 
     /// Whether the pattern matches.
     public var matches: Bool
-    /// The outcomes of the branches in their order, up to ``maximumBranches``.
+    /// The outcomes of the branches in their order, up to ``maximumBranches``; fewer if they take too many comparisons.
     public var branches: [BranchOutcome]
 }
 
@@ -57,7 +57,11 @@ extension Pattern {
         let numbers = numbers(in: event.filter)
         let matches = PatternEvaluator.matches(self, event, numbers: numbers)
         var explanation = PatternExplanation(matches: matches, branches: [])
+        var work = MatchBudget(eventBytes: event.storage.count, rules: 1)
         for branch in branches.prefix(PatternExplanation.maximumBranches) {
+            guard work.spend(onSearchOf: branch, in: self, event, numbers) || explanation.branches.isEmpty else {
+                break
+            }
             var search = BranchSearch(
                 self,
                 branch,
@@ -66,6 +70,7 @@ extension Pattern {
                 budget: BranchSearch.budget(for: event)
             )
             let matches = search.run()
+            work.spend((BranchSearch.budget(for: event) - search.budget) * MatchBudget.lookup)
             let index = Int(branch.conditions[matches ? 0 : search.furthest])
             let failure = matches ? nil : self.failure(of: conditions[index], event, numbers)
             explanation.branches.append(PatternExplanation.BranchOutcome(failure: failure))

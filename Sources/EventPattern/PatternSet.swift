@@ -28,8 +28,14 @@ public struct PatternSet: Sendable {
 
     /// Whether a pattern, given by its index, matches an event that ``flatten(_:)`` of this set returned.
     public func matches(_ index: Int, _ event: FlatEvent) -> Bool {
+        var work = MatchBudget.unlimited
+        return matches(index, event, work: &work)
+    }
+
+    /// The same within a budget. The result has no meaning if that is exhausted afterwards.
+    func matches(_ index: Int, _ event: FlatEvent, work: inout MatchBudget) -> Bool {
         precondition(event.heads.count == filter.paths.count, "the event was flattened for another set")
-        return PatternEvaluator.matches(patterns[index], event, numbers: numbers[index])
+        return PatternEvaluator.matches(patterns[index], event, numbers: numbers[index], work: &work)
     }
 
     /// The indexes of the patterns that match an event, in ascending order.

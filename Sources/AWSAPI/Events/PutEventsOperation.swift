@@ -97,8 +97,12 @@ extension EventService {
         let bytes = Array(event.utf8)
         if router.isStrict, let fault = EventValidation.check(bytes) { throw .validation(fault.message) }
         // Otherwise, a part of an event is as good as a whole one.
-        guard let pattern = try? Pattern.parse(text), let matches = try? pattern.matches(bytes) else {
+        let matches: Bool?
+        do { matches = try Pattern.parse(text).matchesWithLimitedWork(bytes) } catch {
             throw .validation(EventFault.notAnEvent.message)
+        }
+        guard let matches else {
+            throw .validation("Matching the event against the pattern exceeds the limit of comparisons.")
         }
         return ["Result": .bool(matches)]
     }

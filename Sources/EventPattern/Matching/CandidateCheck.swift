@@ -8,6 +8,7 @@ enum CandidateCheck {
         }
         var undecided: [UInt32] = []
         for index in 0..<scratch.candidates.count {
+            if scratch.work.isExhausted { return }
             let branch = scratch.candidates.base[index]
             let flags = Blocks.head(branch).pointee.flags
             let needsSearch = scratch.hasSharedArray && flags & BranchBlock.sharesNodes != 0
@@ -36,6 +37,7 @@ enum CandidateCheck {
             let atoms = Int(words[1] & 0xFFFF_FFFF)
             let exclusions = Int(words[1] &>> 32)
             words += 2
+            scratch.work.spend(1 &+ atoms &+ exclusions)
             var isMet = acceptsAbsence && (ignoringAbsence || scratch.fired.count(of: path) == 0)
             for index in 0..<atoms where !isMet { isMet = scratch.fired.count(of: words[index]) > 0 }
             for index in atoms..<(atoms + exclusions) where !isMet {
@@ -63,7 +65,9 @@ enum CandidateCheck {
         }
         let set = PatternSet(patterns)
         guard let flat = try? set.flatten(Array(event)) else { return }
-        for (index, rule) in numbers.enumerated() where set.matches(index, flat) { scratch.matched.append(rule) }
+        for (index, rule) in numbers.enumerated() where set.matches(index, flat, work: &scratch.work) {
+            scratch.matched.append(rule)
+        }
     }
 
     private static func sort(_ scratch: inout MatchScratch) {

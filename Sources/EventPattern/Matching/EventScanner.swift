@@ -8,13 +8,15 @@ extension RuleMatcher {
     /// - Parameters:
     ///   - event: the event's JSON text, which ``JSONReader`` accepts.
     ///   - scratch: the thread's working memory.
-    /// - Returns: false if the scan detects that the text is not a JSON object. In this case, there are no matches.
+    /// - Returns: false if the scan detects that the text is not a JSON object, or if ``limitsWork`` ends it.
+    ///   In these cases, there are no matches.
     @discardableResult
     public func match(_ event: UnsafeBufferPointer<UInt8>, scratch: inout MatchScratch) -> Bool {
         scratch.matched.count = 0
         scratch.candidates.count = 0
         scratch.hasSharedArray = false
         scratch.token = 0
+        scratch.work = limitsWork ? MatchBudget(eventBytes: event.count, rules: storage.count) : .unlimited
         scratch.fired.begin()
         guard let base = event.baseAddress, let root = storage.root else { return false }
         return withExtendedLifetime(storage) {
@@ -23,7 +25,8 @@ extension RuleMatcher {
                 return false
             }
             CandidateCheck.run(storage, event, &scratch)
-            return true
+            if scratch.work.isExhausted { scratch.matched.count = 0 }
+            return !scratch.work.isExhausted
         }
     }
 

@@ -29,6 +29,8 @@ public struct MatchScratch: ~Copyable {
     var hasSharedArray = false
     /// The number of the current token.
     var token: UInt32 = 0
+    /// What is left for the current event.
+    var work: MatchBudget = .unlimited
     /// Whether ``cuts`` are noted.
     var wantsExcerpt = false
     /// The parts of the event that no rule reads, in its order.

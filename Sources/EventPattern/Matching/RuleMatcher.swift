@@ -13,6 +13,9 @@
 /// containers, the search for consistent memberships decides (spec: patterns §2.4).
 public struct RuleMatcher: Sendable {
     var storage: MatcherStorage
+    /// Whether matching fails, as for a text that is not JSON, when an event takes too many comparisons. For rules and events
+    /// that are not trusted.
+    public var limitsWork: Bool = false
 
     /// A matcher without rules.
     public init() {

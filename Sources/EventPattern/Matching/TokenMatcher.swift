@@ -64,6 +64,7 @@ enum TokenMatcher {
         _ scratch: inout MatchScratch
     ) {
         MapEntry.at(entry).pointee.items.visit { item in
+            scratch.work.spend(MatchBudget.comparison)
             if item.tag == MatcherItem.Kind.exclusion.rawValue {
                 scratch.fired.count(item.value, token: scratch.token)
             }
@@ -78,6 +79,7 @@ enum TokenMatcher {
         _ node: Block,
         _ scratch: inout MatchScratch
     ) {
+        if scratch.work.isExhausted { return }
         anyToken(node, &scratch)
         let path = PathNode.at(node)
         if value.isNaN {
@@ -92,6 +94,7 @@ enum TokenMatcher {
             }
         }
         path.pointee.ranges.visit { item in
+            scratch.work.spend(MatchBudget.comparison)
             guard let program = item.block else { return }
             let bytes = Program.bytes(program)
             let bounds = UnsafeRawPointer(bytes)
@@ -102,12 +105,14 @@ enum TokenMatcher {
             guard value >= lower, value <= upper else { return }
             if value == lower, bytes[16] & 1 == 0 { return }
             if value == upper, bytes[16] & 2 == 0 { return }
+            scratch.work.spend(MatchBudget.lookup)
             fire(.range, bytes, 17, path, &scratch)
         }
     }
 
     /// Handles a decoded string.
     static func string(_ bytes: BytePointer, _ count: Int, _ node: Block, _ scratch: inout MatchScratch) {
+        if scratch.work.isExhausted { return }
         anyToken(node, &scratch)
         let path = PathNode.at(node)
         let kinds = path.pointee.kinds
@@ -126,8 +131,10 @@ enum TokenMatcher {
         if kinds & addressKinds != 0 { address(bytes, count, path, &scratch) }
         if kinds & AtomKind.units.bit != 0 {
             path.pointee.scans.visit { item in
+                scratch.work.spend(MatchBudget.lookup)
                 guard let program = item.block, Program.at(program).pointee.head.kind == .units else { return }
                 let length = Int(Program.at(program).pointee.length)
+                scratch.work.spend(length)
                 if TextProgram.units(Program.bytes(program), length, bytes, count) {
                     fire(.units, Program.bytes(program), length, path, &scratch)
                 }
@@ -154,6 +161,7 @@ enum TokenMatcher {
         _ path: UnsafeMutablePointer<PathNode>,
         _ scratch: inout MatchScratch
     ) {
+        scratch.work.spend(MatchBudget.lookup &+ length / 8)
         guard let entry = MatcherMap.find(path.pointee.values, MapKey(kind, start, length)) else { return }
         fire(entry, &scratch)
         guard MapEntry.at(entry).pointee.head.flags & MapEntry.actsOnEveryToken != 0 else { return }
@@ -171,7 +179,11 @@ enum TokenMatcher {
     ) {
         MapEntry.at(entry).pointee.items.visit { item in
             guard item.tag == MatcherItem.Kind.program.rawValue, let program = item.block else { return }
-            if count >= WildcardScan.leastBytes { return scratch.wildcards.append(program) }
+            if count >= WildcardScan.leastBytes {
+                scratch.work.spend(8 * MatchBudget.lookup)
+                return scratch.wildcards.append(program)
+            }
+            guard scratch.work.spend(MatchBudget.lookup &+ count) else { return }
             let length = Int(Program.at(program).pointee.length)
             if TextProgram.wildcard(Program.bytes(program), length, bytes, count) {
                 fire(.wildcard, Program.bytes(program), length, path, &scratch)
@@ -236,6 +248,7 @@ enum TokenMatcher {
             }
         }
         path.pointee.scans.visit { item in
+            scratch.work.spend(MatchBudget.lookup)
             guard let program = item.block, Program.at(program).pointee.head.kind == .block else { return }
             let length = Int(Program.at(program).pointee.length)
             if TextProgram.block(Program.bytes(program), length, address) {

@@ -131,10 +131,14 @@ public final class EventTails {
     func show(_ event: WatchedEvent) {
         for id in byBus[event.bus] ?? [] {
             guard let tail = tails[id] else { continue }
-            if let matcher = tail.matcher, matcher.match(event.bytes, from: event.start).matchedRules == 0 { continue }
+            let outcome = tail.matcher?.match(event.bytes, from: event.start)
+            let isUndecided = outcome?.isReadable == false
+            if outcome?.matchedRules == 0, !isUndecided { continue }
             let envelope = event.bytes[event.start...]
             // Once one is lost, the following ones are too until the next answer, so that its number has a place.
-            if tail.lost > 0 || tail.events.count >= Self.keptEvents || tail.bytes + envelope.count > Self.keptBytes {
+            if isUndecided || tail.lost > 0 || tail.events.count >= Self.keptEvents
+                || tail.bytes + envelope.count > Self.keptBytes
+            {
                 tail.lost += 1
             } else {
                 tail.events.append(envelope)
