@@ -13,6 +13,8 @@ public enum QueueFault: Error, Sendable, Equatable {
     case overQuota(QuotaExcess)
     /// The queue would have more tags than a queue may have.
     case tooManyTags(limit: Int)
+    /// The attributes and tags exceed a limit in bytes; the text for the client.
+    case tooLarge(String)
     /// The queue was purged less than a minute ago.
     case purgeInProgress
     /// The queue has reached its limit of messages in flight.

@@ -17,6 +17,8 @@ public struct RouterSettings: Sendable {
     /// Bytes of events that may wait for the disk before PutEvents is throttled. Default 64 MB.
     public var appendingBytes = 64 << 20
 
+    /// Bytes of memory that the buses, rules, queues and other resources of one account may take. Default 256 MB.
+    public var catalogBytes: Int = 256 << 20
     /// The settings of archives.
     public var archives = ArchiveSettings()
 

@@ -18,7 +18,10 @@ extension Schedule {
     }
 
     init?(encoded bytes: [UInt8]) {
-        guard let object = (try? JSONValue(parsing: bytes))?.object else { return nil }
+        // The record wraps JSON of a request, which earlier releases accepted up to the parser's own depth limit.
+        guard let object = (try? JSONValue(parsing: bytes, maximumDepth: Quotas.maximumJSONDepth + 8))?.object else {
+            return nil
+        }
         var expression: String?
         var created: Timestamp?
         for member in object.members {

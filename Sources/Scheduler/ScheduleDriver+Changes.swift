@@ -56,7 +56,7 @@ extension ScheduleDriver {
         token: String?,
         completion: @escaping (Result<Void, ScheduleFault>) -> Void
     ) {
-        change(address, completion: completion) { row, _ throws(ScheduleFault) in
+        change(address, removesUndecodable: true, completion: completion) { row, _ throws(ScheduleFault) in
             guard row != nil else { throw .noSuchSchedule(address.name) }
             return .remove
         }
@@ -118,17 +118,21 @@ extension ScheduleDriver {
     }
 
     static func unreadable(_ path: SchedulePath) -> ScheduleFault {
-        .store(StoreError(.corrupt, "the entry \(path.key) does not parse"))
+        .store(undecodable(path.key))
     }
+
+    static func undecodable(_ key: String) -> StoreError { StoreError(.corrupt, "the entry \(key) does not parse") }
 
     /// Reads a schedule, and writes what `decide` makes of it. Nothing else changes the schedule in between.
     ///
     /// - Parameters:
     ///   - address: the schedule.
+    ///   - removesUndecodable: whether a record that cannot be decoded is removed, instead of failing the change.
     ///   - completion: receives the outcome.
     ///   - decide: receives the schedule's entry, if there is one, and the time of the wall clock.
     func change(
         _ address: ScheduleAddress,
+        removesUndecodable: Bool = false,
         completion: @escaping (Result<Void, ScheduleFault>) -> Void,
         _ decide: @escaping (ScheduleRow?, Timestamp) throws(ScheduleFault) -> RowChange
     ) {
@@ -145,7 +149,11 @@ extension ScheduleDriver {
                     do throws(ScheduleFault) {
                         let entry = try result.mapError(ScheduleFault.store).get().first.flatMap { $0 }
                         let row = entry.flatMap { ScheduleRow($0.value) }
-                        if entry != nil, row == nil { throw Self.unreadable(path) }
+                        if let entry, row == nil {
+                            guard removesUndecodable else { throw Self.unreadable(path) }
+                            try check(address, .remove, from: nil)
+                            return write(.remove, path, from: nil, revision: entry.revision, completion: finish)
+                        }
                         let change = try decide(row, clock.wall)
                         try check(address, change, from: row)
                         write(change, path, from: row, revision: entry?.revision ?? 0, completion: finish)

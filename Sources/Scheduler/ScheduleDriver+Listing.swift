@@ -1,3 +1,4 @@
+import EventModel
 import SansIO
 
 extension ScheduleDriver {
@@ -8,6 +9,9 @@ extension ScheduleDriver {
 
     /// The bytes of schedules that one read returns, apart from the last one.
     private static let readBytes = 1 << 20
+
+    /// The bytes of schedules after which a page ends. They are all in memory, parsed.
+    private static let pageBytes: Int = 2 << 20
 
     /// Reads entries of schedules, which can be large.
     ///
@@ -42,6 +46,7 @@ extension ScheduleDriver {
         var after: String?
         var page: Page = ([], nil)
         var seen = 0
+        var bytes: Int = 0
     }
 
     /// Lists schedules in the order of group and name.
@@ -112,12 +117,16 @@ extension ScheduleDriver {
             let text = Substring(entry.key.utf8.dropFirst(ScheduleKeys.schedules.utf8.count))
             guard let address = SchedulePath(text)?.address else { continue }
             let schedule = ScheduleRow(entry.value)?.schedule
+            if schedule == nil { onUndecodable(Self.undecodable(entry.key)) }
             if let schedule, reading.selection.isEnabled ?? schedule.isEnabled == schedule.isEnabled {
-                guard reading.page.schedules.count < reading.limit else {
+                guard reading.page.schedules.count < reading.limit, reading.bytes < Self.pageBytes else {
                     reading.page.next = reading.page.schedules.last.map { "\($0.address.group)/\($0.address.name)" }
                     return true
                 }
                 reading.page.schedules.append((address, schedule))
+                // A long string takes no more memory when it is parsed.
+                reading.bytes +=
+                    entry.value.count - (schedule.members["Target"]?.object?["Input"]?.string?.utf8.count ?? 0)
             }
             reading.after = address.name
             reading.seen += 1

@@ -54,6 +54,7 @@ extension ScheduleDriver {
         }
         guard let found else { return DueCase(gone: entry) }
         guard let row = ScheduleRow(found.value) else {
+            onUndecodable(Self.undecodable(found.key))
             // An entry that cannot be read stays as it is. The next start or change of the clock looks at it again.
             turns.end(entry.key.path.text)
             due.finish(entry)

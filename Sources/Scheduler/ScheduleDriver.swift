@@ -58,6 +58,8 @@ public final class ScheduleDriver {
     public weak var runner: (any ScheduleRunner)?
     /// Says why the schedules of an account may not grow by so many bytes; nil if they may.
     public var refuseGrowth: (AccountID, Int) -> String? = { _, _ in nil }
+    /// Is told when a schedule is not run or listed, because its record cannot be decoded.
+    public var onUndecodable: (StoreError) -> Void = { _ in }
     /// Figures for metrics.
     public internal(set) var statistics = ScheduleStatistics()
 

@@ -23,6 +23,8 @@ extension AWSError {
             self.init(.managedRule, "Rule \(rule) is managed by \(service). \(text)")
         case .limit, .tooManyTags:
             self.init(.limitExceeded, "The requested resource exceeds the maximum number allowed.")
+        case .tooLarge(let text):
+            self.init(.limitExceeded, text)
         case .noSuchStatement:
             self.init(.resourceNotFound, "Statement with the provided id does not exist.")
         case .policyTooLong:

@@ -22,6 +22,7 @@ extension QueueService {
             return AWSError(excess.quota == .queues ? .queueOverLimit : .queueThrottled, excess.description)
         case .tooManyTags(let limit):
             return AWSError(.invalidParameterValue, "Queue \(name) cannot have more than \(limit) tags.")
+        case .tooLarge(let text): return AWSError(.queueOverLimit, text)
         case .purgeInProgress:
             return AWSError(
                 .purgeQueueInProgress,

@@ -53,7 +53,18 @@ struct QueueInput {
             guard let text = element.string else { throw Self.mistyped(name, "a list of strings") }
             result.append(text)
         }
+        try Self.checkSize(of: result, name)
         return result
+    }
+
+    /// Names are compared with each other, with the attributes of messages and with policies.
+    private static func checkSize(of names: [String], _ parameter: String) throws(AWSError) {
+        let (count, bytes) = (1_000, 64 << 10)
+        guard names.count > count || names.reduce(0, { $0 + $1.utf8.count }) > bytes else { return }
+        throw AWSError(
+            .invalidParameterValue,
+            "\(parameter) exceeds the limit of \(count) names or \(bytes) bytes of names."
+        )
     }
 
     /// A map of strings in the order sent; of a repeated name the last value counts.
@@ -62,6 +73,7 @@ struct QueueInput {
         guard let members = value.object?.members else { throw Self.mistyped(name, "a map of strings") }
         // No map of the service may have more than 50 members.
         guard members.count <= 200 else { throw Self.mistyped(name, "a map of at most 200 members") }
+        try Self.checkSize(of: members.map(\.key), name)
         var last: [[UInt8]: Int] = [:]
         for (index, member) in members.enumerated() { last[Array(member.key.utf8)] = index }
         var result: [(key: String, value: String)] = []

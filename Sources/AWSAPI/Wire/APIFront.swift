@@ -45,6 +45,7 @@ public final class APIFront: HTTPRequestHandler {
     var generator: SeededGenerator
     private(set) var services = ServiceDirectory()
     private let turns: CallTurns
+    let inputs: ParsedInputs = ParsedInputs()
     /// Whether calls wait for those of other accounts, or for the disk.
     public var hasWaitingCalls: Bool { turns.hasWaiting }
 
@@ -294,6 +295,7 @@ public final class APIFront: HTTPRequestHandler {
         _ usage: AccountUsage
     ) throws(AWSError) {
         let (called, input) = try RequestReader(request: exchange.request, service: service).read(exchange.route.wire)
+        let reservation = try inputs.admit(input, of: caller.account, throttling: service.model.throttling)
         // Everything below is kept until the answer.
         var rest = exchange
         rest.request.body = []
@@ -323,7 +325,7 @@ public final class APIFront: HTTPRequestHandler {
         rest.audited = trail.map { _ in AuditedCall(called, call) }
         let pass = Self.shortWrites.contains(called.name) ? goFirst(usage) : nil
         called.operation.run(call) { [self, exchange = rest] result in
-            usage.endCall()
+            withExtendedLifetime(reservation) { usage.endCall() }
             if let pass { usage.precedence.end(pass) }
             switch result {
             case .success(let output):

@@ -15,6 +15,10 @@ public final class Catalog {
     private let store: any StorePort
     private let clock: any ClockPort
     private let changes = SerialChanges()
+    /// The memory of each account's resources, its queues and replays included.
+    let budget: CatalogBudget = CatalogBudget()
+    /// The keys of records that could not be decoded, until they are written again.
+    private var undecodable: Set<String> = []
     /// Called when rules with a schedule have changed (``CatalogSchedules/takeChangedRules()``).
     var onScheduledRules: () -> Void = {}
     /// Whether the store had a list of the hosted accounts.
@@ -60,12 +64,43 @@ public final class Catalog {
                     if !adopt(entry) { unreadable.append(entry.key) }
                 } then: { [self] in
                     isLoaded = true
+                    undecodable = Set(unreadable)
                     state.accounts = declared.subtracting(state.withheld)
                     noteNewAccounts()
+                    restoreRevisions()
                     loadEpoch(unreadable, completion: completion)
                 }
             }
         }
+    }
+
+    /// Recreates missing target revisions from the copies in their rules. A node that cannot decode a rule takes its revisions
+    /// for unused, and deletes them. Does not wait for the write: if it fails, the next start repeats this.
+    private func restoreRevisions() {
+        var missing: [TargetRevision] = []
+        for (address, entry) in state.entries {
+            for rule in entry.rules.values {
+                for target in rule.targets
+                where state.revision(target.key) == nil
+                    && !undecodable.contains("\(CatalogDelta.revisionPrefix)\(target.key)")
+                {
+                    missing.append(TargetRevision(bus: address, rule: rule.name, target: target))
+                }
+            }
+        }
+        guard !missing.isEmpty else { return }
+        let deltas = missing.sorted { $0.target.key < $1.target.key }.map {
+            CatalogDelta.revision(key: $0.target.key, $0)
+        }
+        for delta in deltas { state.apply(delta) }
+        let write = CatalogWrite(deltas)
+        write.count(in: budget)
+        store.configure(write.changes) { _ in }
+    }
+
+    /// The key of a record of an account that could not be decoded; nil if there is none.
+    func undecodableRecord(of account: AccountID) -> String? {
+        undecodable.filter { $0.split(separator: "/").dropFirst(2).first == account.description[...] }.min()
     }
 
     /// Reads all entries except those of schedules, which stay in the store because there can be millions.
@@ -99,6 +134,7 @@ public final class Catalog {
                 || ResourceKey.isResource(entry.key)
         else { return true }
         guard let delta = CatalogDelta(entry: entry) else { return false }
+        budget.set(entry.key, bytes: delta.footprint(record: entry.value), of: delta.owner)
         state.apply(delta)
         return true
     }
@@ -176,8 +212,11 @@ public final class Catalog {
     ) {
         changes.run(for: account?.number ?? .max) { [self] end in
             let outcome: (deltas: [CatalogDelta], value: Value)
+            let write: CatalogWrite
             do throws(CatalogError) {
                 outcome = try mutation(state)
+                write = CatalogWrite(outcome.deltas)
+                if !isMove { try write.check(against: budget) }
             } catch {
                 return end { completion(.failure(error)) }
             }
@@ -185,9 +224,11 @@ public final class Catalog {
             guard isMove || !outcome.deltas.contains(where: { $0.changes(state.paused) }) else {
                 return end { completion(.failure(.store(StoreError(.conflict, "the account is moving")))) }
             }
-            store.configure(outcome.deltas.map(\.change)) { [self] result in
+            store.configure(write.changes) { [self] result in
                 end { [self] in
                     if case .success = result {
+                        write.count(in: budget)
+                        undecodable.subtract(write.changes.lazy.map(\.key))
                         onChange(outcome.deltas, state)
                         for delta in outcome.deltas { state.apply(delta) }
                         if state.schedules.hasChangedRules { onScheduledRules() }

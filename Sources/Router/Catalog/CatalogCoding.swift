@@ -3,6 +3,11 @@ import SansIO
 
 /// The JSON form of catalog entities in the store.
 enum CatalogCoding {
+    /// Parses a record. It wraps JSON of a request, which earlier releases accepted up to the parser's own depth limit.
+    static func object(_ record: [UInt8]) -> JSONObject? {
+        (try? JSONValue(parsing: record, maximumDepth: Quotas.maximumJSONDepth + 8))?.object
+    }
+
     static func encode(_ bus: Bus) -> JSONValue {
         var object: JSONObject = [
             "created": .integer(bus.created.milliseconds),

@@ -82,7 +82,7 @@ public enum CatalogDelta: Sendable, Equatable {
 
     /// Reads an entry; nil for a key of another kind or a value that this version cannot read.
     init?(entry: ConfigurationEntry) {
-        guard let object = (try? JSONValue(parsing: entry.value))?.object else { return nil }
+        guard let object = CatalogCoding.object(entry.value) else { return nil }
         if let path = Self.path(entry.key, behind: Self.busPrefix, parts: 3) {
             guard let address = Self.address(path), let bus = CatalogCoding.bus(object) else { return nil }
             self = .bus(address, bus)

@@ -18,6 +18,8 @@ public enum CatalogError: Error, Equatable, Sendable {
     case managedRule(rule: String, service: String)
     /// A quota is used up.
     case limit
+    /// A limit in bytes is exceeded; the text for the client.
+    case tooLarge(String)
     /// More tags than a resource may have.
     case tooManyTags
     /// There is no statement with that id.

@@ -175,6 +175,7 @@ extension EventRouter {
                 switch result {
                 case .success(let outcome): completion(outcome)
                 case .failure(.store(let error)): completion(.failure(.store(error)))
+                case .failure(.tooLarge(let text)): completion(.failure(.invalid(text)))
                 case .failure(let error): completion(.failure(.invalid("\(error)")))
                 }
             }

@@ -18,7 +18,7 @@ struct RulesThen {
             try? state.existingRule($0, on: address)
         }
         for change in former.values {
-            guard let object = (try? JSONValue(parsing: change.former))?.object,
+            guard let object = CatalogCoding.object(change.former),
                 let rule = CatalogCoding.rule(object, name: change.name)
             else { continue }
             rules.append(rule)

@@ -53,6 +53,11 @@ final class AccountSource {
         self.moves = moves
         let data = AccountData(account, moves)
         let state = moves.context.catalog.state
+        if let key = moves.context.catalog.undecodableRecord(of: account) {
+            fault = MoveFault(
+                "the record \(key) cannot be decoded and would be left behind; create that resource again"
+            )
+        }
         // Archives first, because the revisions of their rules name them. Then revisions, because rules name them.
         let archives = data.archives
         totals.archives = UInt64(archives.count)

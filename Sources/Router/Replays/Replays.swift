@@ -103,6 +103,7 @@ public final class Replays {
     func stop() { isStopped = true }
 
     private func keep(_ replay: Replay, at address: ReplayAddress) {
+        context.catalog.budget.set(address.key, bytes: replay.request.footprint, of: address.account)
         if replays.updateValue(replay, forKey: address) == nil, !replay.request.isDryRun {
             CatalogIndex.insert(address.name, into: &names[address.owner, default: []])
         }
@@ -110,6 +111,7 @@ public final class Replays {
 
     private func forget(_ address: ReplayAddress) {
         guard replays.removeValue(forKey: address) != nil else { return }
+        context.catalog.budget.set(address.key, bytes: 0, of: address.account)
         CatalogIndex.remove(address.name, from: &names[address.owner, default: []])
         if names[address.owner]?.isEmpty == true { names[address.owner] = nil }
     }
@@ -126,6 +128,11 @@ public final class Replays {
         if !changes.isEmpty { context.store.configure(changes) { _ in } }
         _ = context.clock.schedule(after: Self.sweepInterval) { [weak self] in self?.sweep() }
     }
+}
+
+extension ReplayRequest {
+    /// The memory of the list of rules, which is the only part without a small limit.
+    fileprivate var footprint: Int { rules.reduce(0) { $0 + $1.utf8.count + 48 } }
 }
 
 extension ReplayAddress {
@@ -184,6 +191,9 @@ extension Replays {
         guard activeCount(of: address.account) < Self.maximumActive,
             names(of: address.account, region: address.region).count < Self.maximumKept
         else { throw .limit }
+        if let text = context.catalog.budget.refusal(of: [(address.key, request.footprint)], for: address.account) {
+            throw .tooLarge(text)
+        }
         return Replay(
             request: request,
             archive: archive.number,

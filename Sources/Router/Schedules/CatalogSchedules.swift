@@ -87,6 +87,29 @@ struct CatalogSchedules {
 }
 
 extension ScheduledTarget {
+    /// The fields that target kinds read, with those inside them. All have validated lengths.
+    private static let fields: [(name: String, inner: [String])] = [
+        ("Arn", []), ("RoleArn", []), ("DeadLetterConfig", ["Arn"]),
+        ("RetryPolicy", ["MaximumRetryAttempts", "MaximumEventAgeInSeconds"]),
+        ("EventBridgeParameters", ["DetailType", "Source"]), ("SqsParameters", ["MessageGroupId"]),
+        ("KinesisParameters", ["PartitionKey"]),
+    ]
+
+    /// What deliveries need of a schedule's `Target`. Revisions stay in memory, and unknown fields can be large.
+    static func deliveryFields(of target: JSONObject) -> JSONObject {
+        var result = JSONObject()
+        for (name, inner) in fields {
+            guard let object = target[name]?.object else {
+                result[name] = target[name]
+                continue
+            }
+            var kept = JSONObject()
+            for key in inner { kept[key] = object[key]?.integer.map { .integer($0) } ?? object[key] }
+            result[name] = .object(kept)
+        }
+        return result
+    }
+
     fileprivate init(_ revision: TargetRevision) {
         self.init(bus: revision.bus, rule: revision.rule, definition: revision.target.definition)
     }

@@ -142,7 +142,7 @@ final class OccurrenceRun {
                 continue
             }
             found.append((index, definition["Input"]?.string))
-            definition["Input"] = nil
+            definition = ScheduledTarget.deliveryFields(of: definition)
             let rule = TargetRevision.rule(ofGroup: address.group)
             wanted.append((ScheduledTarget(bus: BusAddress(address), rule: rule, definition: definition), definition))
         }

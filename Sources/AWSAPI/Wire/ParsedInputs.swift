@@ -1,0 +1,53 @@
+import EventModel
+
+/// Limits the parsed form of requests. A value can take one byte on the wire and sixty in memory, so the limits for bodies do
+/// not bound it.
+final class ParsedInputs {
+    /// Counts the values of a call for its account for as long as it exists.
+    final class Reservation {
+        private let release: () -> Void
+
+        fileprivate init(release: @escaping () -> Void) { self.release = release }
+
+        deinit { release() }
+    }
+
+    /// Leaves room for the levels that a stored record adds, so that every release can read the record.
+    private static let maximumDepth: Int = 1_024
+    private static let maximumValues: Int = 500_000
+    private static let maximumValuesPerAccount: Int = 1_000_000
+    /// Smaller calls are bounded by their number.
+    private static let uncountedValues: Int = 128
+
+    private var held: [AccountID: Int] = [:]
+
+    /// Checks the input of a call, which must keep the result until it ends.
+    func admit(_ input: JSONObject, of account: AccountID, throttling: AWSErrorKind) throws(AWSError) -> Reservation? {
+        let values = try Self.count(.object(input), depth: 1)
+        guard values > Self.uncountedValues else { return nil }
+        guard values <= Self.maximumValues else {
+            throw .validation("The request exceeds the limit of \(Self.maximumValues) values.")
+        }
+        guard held[account, default: 0] + values <= Self.maximumValuesPerAccount else {
+            let limit = Self.maximumValuesPerAccount
+            throw AWSError(throttling, "The open calls of account \(account) exceed the limit of \(limit) values.")
+        }
+        held[account, default: 0] += values
+        return Reservation { [self] in
+            let rest = held[account, default: 0] - values
+            held[account] = rest > 0 ? rest : nil
+        }
+    }
+
+    private static func count(_ value: JSONValue, depth: Int) throws(AWSError) -> Int {
+        var total = 1
+        switch value {
+        case .null, .bool, .number, .string: break
+        case _ where depth > maximumDepth:
+            throw .validation("The request exceeds the limit of \(maximumDepth) levels of nesting.")
+        case .array(let elements): for element in elements { total += try count(element, depth: depth + 1) }
+        case .object(let object): for member in object.members { total += try count(member.value, depth: depth + 1) }
+        }
+        return total
+    }
+}

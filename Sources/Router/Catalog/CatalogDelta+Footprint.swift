@@ -1,0 +1,56 @@
+import EventModel
+import EventPattern
+
+/// Estimates of the memory that entities take once they are parsed and compiled.
+extension CatalogDelta {
+    private static let valueBytes: Int = 48
+    /// A step of a compiled path, or a placeholder.
+    private static let stepBytes: Int = 192
+
+    /// The account that the entity counts for. The revisions of schedules count for none: the node creates them when a
+    /// schedule is due, which must not fail.
+    var owner: AccountID? {
+        switch self {
+        case .bus(let address, _), .rule(let address, _, _): address.account
+        case .revision(_, let revision): revision?.scheduleGroup == nil ? revision?.bus.account : nil
+        case .resource(let key, _): key.account
+        case .function(let address, _): address.account
+        case .archive(let address, _): address.account
+        case .deletedArchive: nil
+        }
+    }
+
+    /// The footprint of the entity with this record; 0 for a removal.
+    func footprint(record: [UInt8]?) -> Int {
+        guard let record else { return 0 }
+        var (values, steps) = (0, 0)
+        for byte in record {
+            switch byte {
+            case UInt8(ascii: ","), UInt8(ascii: "{"): values += 1
+            case UInt8(ascii: "["): (values, steps) = (values + 1, steps + 1)
+            case UInt8(ascii: "."), UInt8(ascii: "<"): steps += 1
+            default: break
+            }
+        }
+        let parsed = record.count + values * Self.valueBytes
+        switch self {
+        case .rule(_, _, let rule): return parsed + (rule?.pattern.map(Self.footprint(ofPattern:)) ?? 0)
+        case .revision: return parsed + steps * Self.stepBytes
+        // The secrets are also kept unsealed.
+        case .resource: return parsed + record.count
+        case .bus, .function, .archive, .deletedArchive: return parsed
+        }
+    }
+
+    /// Each branch of `$or` has its own list of all operands, and each field its whole path.
+    private static func footprint(ofPattern text: String) -> Int {
+        // A short pattern cannot expand much, and is not worth parsing twice.
+        guard text.utf8.count > 128, let pattern = try? Pattern.parse(text) else { return 8 * text.utf8.count }
+        let conditions = pattern.conditions.map { 24 + 16 * $0.alternatives.count }
+        let branches = pattern.branches.reduce(0) { sum, branch in
+            branch.conditions.reduce(sum + 64) { $0 + conditions[Int($1)] }
+        }
+        let steps = text.utf8.count { $0 == UInt8(ascii: ".") || $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: "{") }
+        return branches + steps * stepBytes + pattern.paths.reduce(0) { $0 + 2 * $1.count }
+    }
+}
