@@ -17,6 +17,9 @@ struct GlobProgram: Sendable {
         middle = pieces.dropFirst().dropLast().filter { !$0.isEmpty }.map { SegmentSearch(Array($0)) }
     }
 
+    /// The most words that a search updates for each byte of the text.
+    var searchWords: Int { middle.reduce(0) { max($0, $1.words) } }
+
     func matches(_ text: Span<UInt8>) -> Bool {
         guard var position = headEnd(text) else { return false }
         guard hasStar else { return position == text.count }

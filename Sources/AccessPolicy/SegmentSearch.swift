@@ -4,7 +4,7 @@
 /// texts with many partial matches take no more time than others.
 struct SegmentSearch: Sendable {
     private let length: Int
-    private let words: Int
+    let words: Int
     /// The row of `masks` for each byte.
     private let rows: [UInt16]
     /// `words` words for each row. Bit p is set when position p accepts a byte of the row.
