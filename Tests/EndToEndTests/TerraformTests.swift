@@ -7,6 +7,10 @@ import Testing
         .enabled(
             if: Tools.onPath("terraform") != nil && Tools.terraformMirror != nil,
             "terraform, or a local mirror of its AWS provider, is not on this machine"
+        ),
+        .disabled(
+            if: ProcessInfo.processInfo.environment["BUSBAR_CLOCK_AHEAD_DAYS"] != nil,
+            "terraform reads the clock without the C library, so it would sign with the real date"
         )
     )
     func appliesPlansAndDestroys() async throws {

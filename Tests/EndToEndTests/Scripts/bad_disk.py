@@ -28,7 +28,8 @@ class BadDisk:
             file.write(ending)
 
     def __enter__(self):
-        os.environ.update(LD_PRELOAD=self._library, DISK_DELAY=self._delay, DISK_FAILURE=self._failure)
+        self._variables = harness.variables(LD_PRELOAD=self._library, DISK_DELAY=self._delay, DISK_FAILURE=self._failure)
+        self._variables.__enter__()
 
-    def __exit__(self, *_):
-        del os.environ["LD_PRELOAD"], os.environ["DISK_DELAY"], os.environ["DISK_FAILURE"]
+    def __exit__(self, *failure):
+        self._variables.__exit__(*failure)

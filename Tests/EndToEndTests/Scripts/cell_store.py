@@ -16,6 +16,8 @@ import random
 import sys
 
 from by_hand import ACCOUNT
+import clock
+import cluster
 import kept_store
 from cell_members import Cell
 from harness import bus_arn, buses, check, entry, equal, make_queue, page, part, put, queue_arn, until
@@ -99,6 +101,8 @@ def make():
 def compare(name):
     noted = kept_store.noted(name)
     member = next(m for m in Cell().members if m.name == noted["member"])
+    clock.set_to(kept_store.written_at(name) + 60)
+    cluster.issue([member])
     kept_store.unpack(name, member.directory)
     member.is_alone = True
     member.start()
@@ -126,5 +130,6 @@ if sys.argv[1:] == ["make"]:
 elif sys.argv[1:]:
     sys.exit(__doc__)
 else:
+    clock.prepare()
     for kept in NAMES:
         compare(kept)

@@ -1,9 +1,10 @@
 // Shifts the clock of a process by CLOCK_SHIFT seconds, or by the number in the file CLOCK_FILE, which may change at any time.
-// clock.py builds this library and loads it with LD_PRELOAD.
+// BUSBAR_CLOCK_AHEAD_DAYS is added to either. clock.py and deploy/test build this library and load it with LD_PRELOAD.
 
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdarg.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -15,6 +16,12 @@
 #include <unistd.h>
 
 static const volatile int64_t *changing;
+static time_t ahead;
+
+__attribute__((constructor)) static void read_days(void) {
+    const char *days = getenv("BUSBAR_CLOCK_AHEAD_DAYS");
+    if (days) ahead = atoll(days) * 86400;
+}
 
 __attribute__((constructor)) static void map_file(void) {
     const char *path = getenv("CLOCK_FILE");
@@ -27,9 +34,9 @@ __attribute__((constructor)) static void map_file(void) {
 }
 
 static time_t shift(void) {
-    if (changing) return *changing;
+    if (changing) return ahead + *changing;
     const char *seconds = getenv("CLOCK_SHIFT");
-    return seconds ? atoll(seconds) : 0;
+    return ahead + (seconds ? atoll(seconds) : 0);
 }
 
 int clock_gettime(clockid_t clock, struct timespec *now) {
@@ -59,6 +66,12 @@ int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex, co
     if (end.tv_sec < 1000000000) return pthread_cond_clockwait(condition, mutex, CLOCK_MONOTONIC, &end);
     end.tv_sec -= shift();
     return pthread_cond_clockwait(condition, mutex, CLOCK_REALTIME, &end);
+}
+
+int sem_timedwait(sem_t *restrict semaphore, const struct timespec *restrict deadline) {
+    struct timespec end = *deadline;
+    end.tv_sec -= shift();
+    return sem_clockwait(semaphore, CLOCK_REALTIME, &end);
 }
 
 // The number of the machine's present start comes from the file CLOCK_BOOT. With another number, a node learns from the clock

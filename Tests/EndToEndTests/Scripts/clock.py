@@ -57,8 +57,5 @@ class Own:
 
     def launch(self, node):
         """Starts a node with this clock."""
-        os.environ.update(LD_PRELOAD=self._library, CLOCK_FILE=self._file)
-        try:
+        with harness.variables(LD_PRELOAD=self._library, CLOCK_FILE=self._file):
             node.launch()
-        finally:
-            del os.environ["LD_PRELOAD"], os.environ["CLOCK_FILE"]

@@ -7,6 +7,7 @@ with the script, however it ends.
 import ctypes
 import json
 import os
+import shutil
 import signal
 import subprocess
 import urllib.request
@@ -211,6 +212,12 @@ def _certificates(tool, *arguments):
 def revoke(node):
     """Puts a node's certificate on the revocation list that all nodes read."""
     _certificates("revoke", node.name)
+
+
+def issue(nodes: list[Node]) -> None:
+    """A new authority and new certificates, valid at the present time of the clock."""
+    shutil.rmtree(CERTS)
+    _certificates("make-cluster-certs", *(f"{n.cell}/{n.name}={','.join(n.accounts)}" for n in nodes))
 
 
 def renew(nodes):

@@ -1,11 +1,13 @@
 """What the scripts of the end-to-end tests share: clients of a running node, and checks."""
 
+import contextlib
 import json
 import os
 import signal
 import sys
 import threading
 import urllib.request
+from collections.abc import Iterator
 
 import boto3
 from botocore.config import Config
@@ -194,6 +196,21 @@ def until(what, condition, seconds=20):
             return value
         pause.wait(0.05)
     raise AssertionError(f"{what}: not within {seconds} s")
+
+
+@contextlib.contextmanager
+def variables(**values: str) -> Iterator[None]:
+    """Sets environment variables for the programs started in a `with` block. Libraries that are already preloaded stay so."""
+    former = {name: os.environ[name] for name in values if name in os.environ}
+    if "LD_PRELOAD" in former:
+        values["LD_PRELOAD"] += " " + former["LD_PRELOAD"]
+    os.environ.update(values)
+    try:
+        yield
+    finally:
+        for name in values:
+            del os.environ[name]
+        os.environ.update(former)
 
 
 def part(name):

@@ -28,6 +28,12 @@ def noted(name):
         return json.load(file)
 
 
+def written_at(name: str) -> float:
+    """When the store was last modified, in seconds since the epoch."""
+    with tarfile.open(f"{STORES}/{name}.tar.xz") as archive:
+        return max(member.mtime for member in archive)
+
+
 def unpack(name, directory):
     """Puts the folder `data` into a directory."""
     with tarfile.open(f"{STORES}/{name}.tar.xz") as archive:

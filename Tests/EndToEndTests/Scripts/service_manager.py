@@ -44,12 +44,8 @@ class Manager:
     def launch(self, node, **variables):
         """Starts a node as systemd does."""
         variables |= {"NOTIFY_SOCKET": self.address, "WATCHDOG_USEC": str(int(WATCHDOG * 1e6))}
-        os.environ.update(variables)
-        try:
+        with harness.variables(**variables):
             node.launch()
-        finally:
-            for name in variables:
-                del os.environ[name]
 
 
 def library():
