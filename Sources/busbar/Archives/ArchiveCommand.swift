@@ -37,7 +37,7 @@ struct ArchiveCommand: AsyncParsableCommand {
                 else {
                     throw AdminClient.Failure(description: "the answer of the node is not complete")
                 }
-                try FileHandle.standardOutput.write(contentsOf: Data(answer[(end + 1)...]))
+                try StandardStreams.export(answer[(end + 1)...])
                 for line in (head.object?["damage"]?.array ?? []).compactMap(\.string) {
                     isDamaged = true
                     StandardStreams.say(line)

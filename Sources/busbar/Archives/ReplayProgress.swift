@@ -12,7 +12,7 @@ struct ReplayProgress {
     mutating func show(_ view: JSONObject) {
         if isTerminal {
             // The rest of the former line is erased.
-            print("\r\(Self.bar(view))\u{1B}[K", terminator: "")
+            Terminal.replaceLine(with: Self.bar(view))
             fflush(nil)
         } else if let line = next(view) {
             print(line)

@@ -52,6 +52,8 @@ final class AuditFile: AuditLog {
     }
 
     func write(_ line: [UInt8], completion: (() -> Void)?) {
+        // JSON escapes only C0 controls by itself, and operators read this file in a terminal.
+        let line = line.contains { $0 >= 0x7F } ? Array(TerminalText.json(line.dropLast()).utf8) + [0x0A] : line
         guard waiting.bytes.count + line.count <= Self.maximumWaitingBytes else {
             lose(1, because: "\(file.path) takes no more lines")
             completion?()

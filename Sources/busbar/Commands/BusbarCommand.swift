@@ -21,6 +21,6 @@ struct BusbarCommand: AsyncParsableCommand {
     static func main() async {
         EarlySignals.remember()
         StandardStreams.secure()
-        await main(nil)
+        await runEscapingErrors()
     }
 }

@@ -50,7 +50,7 @@ struct DevCommand: AsyncParsableCommand {
             ready: { node in
                 do {
                     try ready.writeProfiles(endpoint: "http://127.0.0.1:\(node.listeners.servers[0].port)")
-                    print(ready.instructions(node))
+                    StandardStreams.printLines(ready.instructions(node) + "\n")
                     fflush(nil)
                 } catch {
                     print("The AWS profiles could not be written: \(error)")

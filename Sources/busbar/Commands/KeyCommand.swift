@@ -39,7 +39,8 @@ struct KeyCommand: AsyncParsableCommand {
             )
             let subject = try IdentityFile.Subject(principal)
             let made = try file.edit { try $0.createKey(for: subject, sealing: sealing) }
-            print("aws_access_key_id = \(made.id)\naws_secret_access_key = \(made.secret)")
+            print("aws_access_key_id = \(made.id)")
+            print("aws_secret_access_key = \(made.secret)")
         }
     }
 
@@ -92,14 +93,14 @@ struct KeyCommand: AsyncParsableCommand {
 
         func run() async throws {
             for account in try file.load().accounts {
-                Self.print(account.keys, "arn:aws:iam::\(account.id):root")
-                for principal in account.principals { Self.print(principal.keys, principal.arn(in: account)) }
+                Self.list(account.keys, "arn:aws:iam::\(account.id):root")
+                for principal in account.principals { Self.list(principal.keys, principal.arn(in: account)) }
             }
         }
 
-        private static func print(_ keys: [IdentityFile.Key], _ owner: String) {
+        private static func list(_ keys: [IdentityFile.Key], _ owner: String) {
             for key in keys {
-                Swift.print("\(key.id) \(key.active ? "active" : "inactive") \(key.created) \(owner)")
+                print("\(key.id) \(key.active ? "active" : "inactive") \(key.created) \(owner)")
             }
         }
     }

@@ -23,8 +23,8 @@ struct MetricsCommand: ParsableCommand {
 
     func run() {
         switch file {
-        case .alerts: print(AlertDeclaration.rules, terminator: "")
-        case .dashboard: print(DashboardPanel.dashboard, terminator: "")
+        case .alerts: StandardStreams.printLines(AlertDeclaration.rules)
+        case .dashboard: StandardStreams.printLines(DashboardPanel.dashboard)
         }
     }
 }

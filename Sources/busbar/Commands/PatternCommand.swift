@@ -33,7 +33,7 @@ struct PatternCommand: AsyncParsableCommand {
             do throws(PatternError) {
                 parsed = try Pattern.parse(Array(text.utf8))
             } catch {
-                throw ValidationError(error.message)
+                throw ValidationError(error.message.replacing("\n at ", with: " at "))
             }
             if strict, let fault = EventValidation.check(bytes) { throw ValidationError(fault.message) }
             let matches: Bool

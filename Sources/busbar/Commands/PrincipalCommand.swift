@@ -101,9 +101,13 @@ struct PrincipalCommand: AsyncParsableCommand {
             for account in try file.load().accounts {
                 for principal in account.principals where principal.arn(in: account) == arn {
                     for tag in principal.tags.sorted(by: { $0.key < $1.key }) { print("tag \(tag.key)=\(tag.value)") }
-                    for (index, text) in principal.policies.enumerated() { print("policy \(index + 1):\n\(text)") }
-                    if let boundary = principal.boundary { print("permissions boundary:\n\(boundary)") }
-                    if let trust = principal.trust { print("trust policy:\n\(trust)") }
+                    for (index, text) in principal.policies.enumerated() {
+                        StandardStreams.printDocument("policy \(index + 1):\n\(text)")
+                    }
+                    if let boundary = principal.boundary {
+                        StandardStreams.printDocument("permissions boundary:\n\(boundary)")
+                    }
+                    if let trust = principal.trust { StandardStreams.printDocument("trust policy:\n\(trust)") }
                     return
                 }
             }

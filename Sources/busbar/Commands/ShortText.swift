@@ -31,11 +31,7 @@ enum ShortText {
 
     /// A text without line breaks and control characters, cut to some characters.
     static func cut(_ text: String, to most: Int) -> String {
-        let isText = { (character: Character) in
-            !character.isNewline
-                && !character.unicodeScalars.contains { $0.properties.generalCategory == .control }
-        }
-        let line = String(text.map { isText($0) ? $0 : " " })
+        let line = String(text.map { $0.unicodeScalars.contains(where: TerminalText.isUnsafe) ? " " : $0 })
         return line.count > most ? line.prefix(max(0, most - 1)) + "…" : line
     }
 

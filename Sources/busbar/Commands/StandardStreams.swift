@@ -14,7 +14,23 @@ enum StandardStreams {
 
     /// Writes a line that is not part of the result to standard error, if anybody reads it.
     static func say(_ line: String) {
-        try? FileHandle.standardError.write(contentsOf: Data((line + "\n").utf8))
+        try? FileHandle.standardError.write(contentsOf: Data((TerminalText.escaped(line) + "\n").utf8))
+    }
+
+    /// Prints a text of the program or the operator that has several lines.
+    static func printLines(_ text: String) {
+        for line in TerminalText.lines(text) { print(line) }
+    }
+
+    /// Prints a policy document as it is formatted. JSON has tabs only between tokens.
+    static func printDocument(_ json: String) {
+        for line in TerminalText.lines(json) { print(TerminalText.json(line.utf8)) }
+    }
+
+    /// Writes JSON Lines: escaped for a terminal, and otherwise byte for byte, so that each event keeps its size.
+    static func export(_ lines: ArraySlice<UInt8>) throws {
+        guard isatty(STDOUT_FILENO) == 1 else { return try FileHandle.standardOutput.write(contentsOf: Data(lines)) }
+        for line in lines.split(separator: 0x0A) { print(TerminalText.json(line)) }
     }
 
     /// Hands over what was printed; false when nobody reads it any more.

@@ -68,8 +68,7 @@ struct FunctionCommand: AsyncParsableCommand {
                 handler: handler
             ) { [name] line in
                 // A terminal or a pipe that is gone must not end the worker.
-                let text = "busbar function \(name): \(line)\n"
-                try? FileHandle.standardError.write(contentsOf: Data(text.utf8))
+                StandardStreams.say("busbar function \(name): \(line)")
             }
             let signals = await UnixSignalsSequence(trapping: Self.signals)
             let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)

@@ -41,14 +41,14 @@ struct LogOutput: LogHandler {
         case .json:
             var object: JSONObject = ["time": .string(time), "level": .string(level), "message": .string(message)]
             for (key, value) in fields { object[key] = .string(value) }
-            return JSONValue.object(object).text + "\n"
+            return TerminalText.escaped(JSONValue.object(object).text) + "\n"
         case .text:
             let tail = fields.map { key, value in
                 let plain = value.utf8.allSatisfy { $0 > 0x20 && $0 != 0x22 && $0 != 0x7F } && !value.isEmpty
                 return " \(key)=\(plain ? value : JSONValue.string(value).text)"
             }
             let padded = level + String(repeating: " ", count: max(0, 8 - level.count))
-            return "\(time) \(padded) \(message)\(tail.joined())\n"
+            return TerminalText.escaped("\(time) \(padded) \(message)\(tail.joined())") + "\n"
         }
     }
 }

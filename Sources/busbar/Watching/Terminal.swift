@@ -17,20 +17,25 @@ struct Terminal {
         settings.c_lflag &= ~tcflag_t(ICANON | ECHO | ISIG)
         tcsetattr(STDIN_FILENO, TCSANOW, &settings)
         for number in [SIGTERM, SIGHUP, SIGINT] { signal(number) { _ in hasToEnd = 1 } }
-        print("\u{1B}[?1049h\u{1B}[?25l", terminator: "")
+        Swift.print("\u{1B}[?1049h\u{1B}[?25l", terminator: "")
         fflush(nil)
     }
 
     func restore() {
-        print("\u{1B}[?25h\u{1B}[?1049l", terminator: "")
+        Swift.print("\u{1B}[?25h\u{1B}[?1049l", terminator: "")
         fflush(nil)
         var settings = former
         tcsetattr(STDIN_FILENO, TCSANOW, &settings)
     }
 
-    /// Replaces what is on the screen.
+    /// Replaces the line that the cursor is in.
+    static func replaceLine(with text: String) {
+        Swift.print("\r\(TerminalText.escaped(text))\u{1B}[K", terminator: "")
+    }
+
+    /// Replaces what is on the screen. The lines may have colours, so their text must have passed ``ShortText/cut(_:to:)``.
     func show(_ lines: [String]) {
-        print("\u{1B}[H" + lines.map { "\($0)\u{1B}[K" }.joined(separator: "\r\n") + "\u{1B}[J", terminator: "")
+        Swift.print("\u{1B}[H" + lines.map { "\($0)\u{1B}[K" }.joined(separator: "\r\n") + "\u{1B}[J", terminator: "")
         fflush(nil)
     }
 
