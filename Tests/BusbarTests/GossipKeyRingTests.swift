@@ -1,3 +1,4 @@
+import ArgumentParser
 import Foundation
 import Testing
 
@@ -64,7 +65,7 @@ import Testing
 
     @Test func theSameNodeIsRotatedOnce() throws {
         let addresses = ["http://127.0.0.1:8121", "http://127.0.0.1:8131", "http://127.0.0.1:8121/"]
-        let clients = try ClusterCommand.Rotate.clients(addresses)
+        let clients = try ClusterCommand.Rotate.clients(addresses, AdminCredentials.parse([]))
         #expect(clients.map(\.address) == ["127.0.0.1:8121", "127.0.0.1:8131"])
     }
 }

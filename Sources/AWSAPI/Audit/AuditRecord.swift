@@ -10,7 +10,7 @@ public struct AuditRecord: Sendable {
         case principal(Caller, accessKeyID: String?)
         /// Somebody who has not; the id is that of the access key that was named.
         case unknown(accessKeyID: String?)
-        /// Whoever can reach the admin address or signal the process.
+        /// A caller of the admin API, or whoever can signal the process.
         case `operator`
     }
 
@@ -24,6 +24,8 @@ public struct AuditRecord: Sendable {
 
     /// Who acts.
     public var actor = Actor.operator
+    /// The authenticated user of the admin API, if an operator acts.
+    public var adminUser: String?
     /// When the call came.
     public var time: Timestamp
     /// The service, such as `events.amazonaws.com`.
@@ -102,7 +104,10 @@ public struct AuditRecord: Sendable {
 
     private var identity: JSONObject {
         switch actor {
-        case .operator: return ["type": "Operator"]
+        case .operator:
+            var identity: JSONObject = ["type": "Operator"]
+            identity["userName"] = adminUser.map(JSONValue.string)
+            return identity
         case .unknown(let key):
             var identity: JSONObject = ["type": "Unknown"]
             identity["accessKeyId"] = key.map(JSONValue.string)

@@ -80,6 +80,13 @@ public final class AuditTrail {
         if let record = isKnown ? known.take(kind, record) : unknown.take(kind, record) { keep(record) }
     }
 
+    /// Keeps the record of a request that the admin API has refused, or counts it if its caller has had many.
+    public func keepAdminRefusal(_ record: AuditRecord) {
+        let caller = record.adminUser ?? record.address
+        let kind = RefusalGate.Kind(who: caller, what: record.source, code: record.error?.code ?? "")
+        refuse(kind, isKnown: record.adminUser != nil) { record }
+    }
+
     /// Records how many refusals were only counted.
     public func closeGates() {
         for record in known.close() + unknown.close() { keep(record) }

@@ -13,6 +13,8 @@ struct OperatorChanges {
     private static let archiveImport = "/archives/import"
     /// The members of bodies that records show, by path. A new key of gossip, for example, is secret.
     private static let members: [String: Set<String>] = [
+        "/archives/export": ["archive", "from", "before"],
+        "/tail": ["account", "region", "bus"],
         "/drain": ["drain"],
         letters: ["action", "queue", "reason", "target", "rule", "before"],
         archiveImport: ["archive", "firstLine"],
@@ -26,22 +28,19 @@ struct OperatorChanges {
     /// The most lines of a reload that a record has.
     private static let maximumLines = 100
 
-    /// The reply that records a change before it answers; the same reply for a request that only asks.
+    /// The reply that records a change, or that a user reads events, before it answers; the same reply for other requests.
     func recorded(_ request: HTTPRequest, _ reply: any HTTPReply) -> any HTTPReply {
-        guard !["GET", "HEAD"].contains(request.method), !Self.questions.contains(where: request.target.hasPrefix)
-        else { return reply }
+        let isQuestion =
+            ["GET", "HEAD"].contains(request.method) || Self.questions.contains(where: request.target.hasPrefix)
+        let readsEvents = request.header(AdminGate.userHeader) != nil && Self.beginsToReadEvents(request)
+        guard !isQuestion || readsEvents else { return reply }
         let path = String(request.target.prefix { $0 != "?" })
         // The first line of an import is about the events behind it.
         let text = path == Self.archiveImport ? Array(request.body.prefix { $0 != 0x0A }) : request.body
         let body = (try? JSONValue(parsing: text))?.object
-        if path == Self.letters, !["redrive", "purge"].contains(body?["action"]?.string) { return reply }
-        var record = AuditRecord(
-            time: clock.wall,
-            source: AuditRecord.nodeSource,
-            name: "\(request.method) \(path)"
-        )
-        record.address = request.connection.remoteAddress
-        record.userAgent = request.header("user-agent") ?? ""
+        if path == Self.letters, !readsEvents, !["redrive", "purge"].contains(body?["action"]?.string) { return reply }
+        var record = makeRecord(of: request, by: request.header(AdminGate.userHeader))
+        if readsEvents { (record.isReadOnly, record.category) = (true, .data) }
         if let shown = Self.members[path], let body {
             record.parameters = JSONObject(body.members.filter { shown.contains($0.key) })
         }
@@ -50,11 +49,42 @@ struct OperatorChanges {
             let answer = { (try? JSONValue(parsing: response.body))?.object }
             if response.status >= 400 {
                 record.error = (String(response.status), answer()?["error"]?.string ?? "")
-            } else if path == Self.letters, answer()?["done"]?.integer == 0 {
+            } else if path == Self.letters, !readsEvents, answer()?["done"]?.integer == 0 {
                 // The command waits until there is room, and asks again and again.
                 return send()
             }
             trail.keep(record, completion: send)
+        }
+    }
+
+    /// Records a request that was refused for its credentials, role or origin.
+    func record(_ refusal: AdminGate.Refusal, of request: HTTPRequest) {
+        var record = makeRecord(of: request, by: refusal.user)
+        if refusal.user == nil { record.actor = .unknown(accessKeyID: nil) }
+        record.error = (String(refusal.status), refusal.text)
+        trail.keepAdminRefusal(record)
+    }
+
+    private func makeRecord(of request: HTTPRequest, by user: String?) -> AuditRecord {
+        let name = "\(request.method) \(request.target.prefix { $0 != "?" })"
+        var record = AuditRecord(time: clock.wall, source: AuditRecord.nodeSource, name: name)
+        record.adminUser = user
+        record.address = request.connection.remoteAddress
+        record.userAgent = request.header("user-agent") ?? ""
+        return record
+    }
+
+    /// Only the first page counts: records of all pages would push those of changes out of the files.
+    private static func beginsToReadEvents(_ request: HTTPRequest) -> Bool {
+        let body = { MaintenanceEndpoints.body(of: request) }
+        switch AdminRoutes.entry(for: request) {
+        case "GET /explain/": return true
+        case "POST /tail": return body()?["tail"]?.string.flatMap { UInt64($0) } == nil
+        case "POST /archives/export": return body()?["after"]?.string.flatMap { ArchiveCursor($0) } == nil
+        case "POST /dead-letters":
+            return body()?["action"]?.string == "peek"
+                && body()?["after"]?.string.flatMap { MessageKey(text: $0) } == nil
+        default: return false
         }
     }
 

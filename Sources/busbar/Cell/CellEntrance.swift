@@ -23,7 +23,7 @@ final class CellEntrance {
     private let checkpoints: CheckpointSource
     private let setup: CellSetup
 
-    init(_ setup: CellSetup, _ driver: NIOLoopBound<CellDriver>) throws {
+    init(_ setup: CellSetup, _ driver: NIOLoopBound<CellDriver>, gate: AdminGate, file: String?) throws {
         self.setup = setup
         let clock = EventLoopClock(eventLoop: setup.shard)
         let links = try setup.makeLinks(on: setup.shard, CellRelay.linkSettings)
@@ -46,6 +46,7 @@ final class CellEntrance {
         peers = CellPeerHandler(setup, driver, requests, checkpoints, clock: clock)
         peers.history = history
         requests.handlers = { [api, admin] listener in listener == .api ? api : admin }
+        requests.admitAdmin = { [weak self] in gate.admit($0, $1, isRelayed: true, audit: self?.core?.admin.changes) }
         let mayAnswer = { [board = setup.board] in Uptime.system().milliseconds < board.leaseEnd }
         api.mayAnswer = mayAnswer
         admin.mayAnswer = mayAnswer
@@ -55,7 +56,11 @@ final class CellEntrance {
             page.add(certificates.map(\.status), now: .system)
         }
         admin.pages = { [weak self] request, reply in
-            pages.answer(request, self?.core?.admin.changes?.recorded(request, reply) ?? reply)
+            // The leader gets the request, but a standby authenticates with its own users.
+            if let file, self?.core == nil, AdminRoutes.route(of: request) == "POST /config/reload" {
+                Task { await gate.reload(from: file) }
+            }
+            return pages.answer(request, self?.core?.admin.changes?.recorded(request, reply) ?? reply)
         }
         relay.onFailure = { [log = setup.log] error in
             log.notice("the active member takes no requests at the moment", metadata: ["reason": "\(error)"])

@@ -32,14 +32,18 @@ final class CellNode: Sendable {
             driver.onEvent = { asked.yield($0) }
             return NIOLoopBound(driver, eventLoop: setup.cellLoop)
         }.get()
+        let gate = AdminGate(configuration, log: log)
         let entrance = try await setup.shard.submit {
-            NIOLoopBound(try CellEntrance(setup, driver), eventLoop: setup.shard)
+            NIOLoopBound(try CellEntrance(setup, driver, gate: gate, file: file), eventLoop: setup.shard)
         }.get()
         let listeners = try await NodeListeners.open(
             setup.configuration,
             peerCertificates: setup.certificates,
-            group: group
-        ) { purpose in
+            group: group,
+            gate: gate
+        ) {
+            entrance.value.core?.admin.changes
+        } handler: { purpose in
             switch purpose {
             case .api: entrance.value.api
             case .admin: entrance.value.admin
@@ -161,6 +165,7 @@ final class CellNode: Sendable {
     /// new version already.
     private func filesNow(_ shared: SharedIdentities) async -> TakeoverFiles? {
         guard let file else { return nil }
+        await listeners.gate.reload(from: file)
         let (setup, settings) = (setup, settings)
         let files = try? await NIOThreadPool.singleton.runIfActive {
             let scope = setup.certificates.ownChain.first.map {
@@ -252,13 +257,14 @@ final class CellNode: Sendable {
         var left: Duration { max(.zero, end - .now) }
     }
 
-    /// Reads the files again: all of them on the active member, else only the certificates.
+    /// Reads the files again: all of them on the active member, else only the certificates and the admin users.
     func reload() async {
         let (entrance, log) = (entrance, setup.log)
         let isAsked = try? await setup.shard.submit {
             entrance.value.core?.admin.reloads.start?({ _ in }) ?? false
         }.get()
         guard isAsked != true else { return }
+        if let file { await listeners.gate.reload(from: file) }
         log.notice("reloading the certificates; a standby reads its configuration when it becomes active")
         let (peers, others) = (certificates, listeners.certificates)
         let events = await ServiceManager.own.reloading {

@@ -9,6 +9,8 @@ final class RelayedRequests {
     /// The ``CellFront`` of each listener, so that a hand-over waits for these requests, too; nil while this member is not
     /// active.
     var handlers: ((CellFront.Listener) -> (any HTTPRequestHandler)?)?
+    /// Returns a request of the admin API if it is permitted, and otherwise responds to it.
+    var admitAdmin: (HTTPRequest, any HTTPReply) -> HTTPRequest? = { request, _ in request }
 
     static let path = "/cell/v1/requests"
 
@@ -55,7 +57,9 @@ final class RelayedRequests {
         }
         let reply = RelayedReply(base, connection) { [weak self] in self?.underWay[id] = nil }
         underWay[id] = Waiting(reply: reply)
-        if let front { front.serve(relayed.request, reply) } else { handler.handle(relayed.request, reply) }
+        let admitted = relayed.listener == .admin ? admitAdmin(relayed.request, reply) : relayed.request
+        guard let admitted else { return true }
+        if let front { front.serve(admitted, reply) } else { handler.handle(admitted, reply) }
         return true
     }
 }

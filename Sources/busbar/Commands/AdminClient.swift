@@ -11,11 +11,21 @@ struct AdminClient {
         let description: String
     }
 
+    /// The node does not accept the credentials, or their role.
+    struct Denied: Error, CustomStringConvertible {
+        let description: String
+    }
+
+    var token: String?
+    /// The PEM files of a client certificate.
+    var certificate: (chain: String, key: String)?
+    /// Follows the node's message if it asks for credentials.
+    var advice: String = ""
     private let url: String
-    private let isSecure: Bool
+    let isSecure: Bool
     private let authority: String?
-    private let host: String
-    private let port: String
+    let host: String
+    let port: String
     /// `HOST:PORT`, in the same form for all spellings of an address.
     var address: String { "\(host.lowercased()):\(port)" }
     private static let json = "application/json"
@@ -51,6 +61,21 @@ struct AdminClient {
     /// Gets a JSON object, otherwise like ``post(_:_:)``.
     func get(_ path: String) throws -> JSONObject { try ask("GET", path, nil) }
 
+    /// As ``get(_:)``, but nil if the node is not available. Missing credentials do not look like a stopped node.
+    func getIfAvailable(_ path: String) throws -> JSONObject? {
+        do {
+            return try get(path)
+        } catch is Failure {
+            return nil
+        }
+    }
+
+    /// Whether anything accepts connections at the address.
+    var isListening: Bool { (try? connect()).map { close($0) } != nil }
+
+    /// The host and the port as a URL has them.
+    private var place: String { "\(host.contains(":") ? "[\(host)]" : host):\(port)" }
+
     /// Posts a body of another type than JSON, or gets one: the answer has status 200 and any body.
     ///
     /// - Throws: ``Failure`` with the node's error text when the node refuses.
@@ -67,8 +92,11 @@ struct AdminClient {
         return object
     }
 
-    private func failure(_ status: Int, _ answer: JSONObject?) -> Failure {
+    private func failure(_ status: Int, _ answer: JSONObject?) -> any Error {
         let text = answer?["error"]?.string ?? "it answers with status \(status); is it the node's admin address?"
+        if status == 401 || status == 403 {
+            return Denied(description: "\(url): \(text)\(status == 401 ? advice : "")")
+        }
         return Failure(description: "\(url): \(text)")
     }
 
@@ -82,18 +110,23 @@ struct AdminClient {
         _ payload: [UInt8]?,
         _ type: String
     ) throws -> (Int, [UInt8]) {
-        let place = host.contains(":") ? "[\(host)]" : host
-        let headers = payload == nil ? [] : [HTTPField("content-type", type)]
+        var headers = payload == nil ? [] : [HTTPField("content-type", type)]
+        if let token { headers.append(HTTPField("authorization", "Bearer \(token)")) }
         guard
             let request = HTTPSRequest(
                 method: method,
-                url: "https://\(place):\(port)\(path)",
+                url: "https://\(place)\(path)",
                 headers: headers,
                 body: payload ?? []
             )
         else { throw Failure(description: "\(url) is no address for a request") }
         do {
-            let answer = try SecureRequest.send(request, authority: authority, timeout: .seconds(Self.patience))
+            let answer = try SecureRequest.send(
+                request,
+                authority: authority,
+                certificate: certificate,
+                timeout: .seconds(Self.patience)
+            )
             return (answer.status, answer.body)
         } catch {
             throw Failure(description: "\(url): \(error)")
@@ -106,7 +139,8 @@ struct AdminClient {
         _ payload: [UInt8]?,
         _ type: String
     ) throws -> (Int, [UInt8]) {
-        var head = "\(method) \(path) HTTP/1.1\r\nhost: \(host):\(port)\r\nconnection: close\r\n"
+        var head = "\(method) \(path) HTTP/1.1\r\nhost: \(place)\r\nconnection: close\r\n"
+        if let token { head += "authorization: Bearer \(token)\r\n" }
         if let payload { head += "content-type: \(type)\r\ncontent-length: \(payload.count)\r\n" }
         let answer = try exchange(Data((head + "\r\n").utf8) + Data(payload ?? []))
         guard let end = answer.range(of: Data("\r\n\r\n".utf8)),

@@ -3,28 +3,36 @@ import Foundation
 
 /// The running node that a command asks.
 struct AdminOptions: ParsableArguments {
-    /// The address if a command names none: `BUSBAR_ADMIN`, or the address of a development node.
-    static var defaultAddress: String {
-        ProcessInfo.processInfo.environment["BUSBAR_ADMIN"] ?? "http://127.0.0.1:8080"
-    }
+    private static let developmentPort: Int = 8080
 
-    @Option(help: "The node's admin address; BUSBAR_ADMIN sets another default.")
-    var admin = AdminOptions.defaultAddress
-
-    @OptionGroup var trust: AdminTrust
-
-    func client() throws -> AdminClient { try AdminClient(admin, authority: trust.authority) }
-}
-
-/// The authorities that a command trusts for an admin address with TLS.
-struct AdminTrust: ParsableArguments {
     @Option(
         help: """
-            For an https address: the PEM file of the authority to trust; BUSBAR_ADMIN_CA sets another default than the \
-            system's authorities.
+            The node's admin address; by default the one in --config, BUSBAR_ADMIN, a development node at \
+            http://127.0.0.1:8080, or the node that is configured on this machine.
             """
     )
-    var ca: String?
+    var admin: String?
 
-    var authority: String? { ca ?? ProcessInfo.processInfo.environment["BUSBAR_ADMIN_CA"] }
+    @Option(help: "The node's configuration file, in which the command finds the admin address and a token.")
+    var config: String?
+
+    @OptionGroup var credentials: AdminCredentials
+
+    func client() throws -> AdminClient {
+        let node = try config.map { try LocalNode(file: $0) }
+        if let url = admin ?? node?.url ?? ProcessInfo.processInfo.environment["BUSBAR_ADMIN"] {
+            return try credentials.client(url, node: node)
+        }
+        guard node == nil else { throw ValidationError("admin.port is 0 in this file: name the address with --admin.") }
+        return try credentials.client(try Self.defaultAddress())
+    }
+
+    private static func defaultAddress() throws -> String {
+        let development = "http://127.0.0.1:\(developmentPort)"
+        guard let local = try? LocalNode(file: TenantFiles.path(nil)), !local.tokenFiles.isEmpty, let url = local.url
+        else { return development }
+        // A command that is meant for a running development node must not reach the configured one.
+        if local.apiPorts.contains(developmentPort), try AdminClient(url).isListening { return url }
+        return try AdminClient(development).isListening ? development : url
+    }
 }

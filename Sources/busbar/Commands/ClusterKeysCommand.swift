@@ -33,14 +33,14 @@ extension ClusterCommand {
                 so that gossip never pauses; a step that fails on one node ends the command, and it can be run again, \
                 which also takes away what the attempt left. The key crosses to http addresses unencrypted: run the command \
                 where these are local, or through a tunnel. A node that is away during a rotation needs the new key ring \
-                file before it starts again.
+                file before it starts again. If the nodes have different tokens, give --token-file once for each --admin.
                 """
         )
 
         @Option(parsing: .singleValue, help: "The admin address of a node; repeat it for every node.")
         var admin: [String]
 
-        @OptionGroup var trust: AdminTrust
+        @OptionGroup var credentials: AdminCredentials
 
         @Flag(
             name: [.customLong("incomplete"), .customLong("force")],
@@ -49,7 +49,7 @@ extension ClusterCommand {
         var incomplete = false
 
         func run() async throws {
-            let clients = try Self.clients(admin, authority: trust.authority)
+            let clients = try Self.clients(admin, credentials)
             let plan = try KeyRotationPlan(views: try clients.map { try $0.get("/cluster") })
             if !incomplete, let obstacle = plan.obstacle { throw AdminClient.Failure(description: obstacle) }
             let nodes = plan.nodes.map { (client: clients[$0.place], node: $0) }
@@ -72,9 +72,13 @@ extension ClusterCommand {
         }
 
         /// One client for each different address.
-        static func clients(_ addresses: [String], authority: String? = nil) throws -> [AdminClient] {
+        static func clients(_ addresses: [String], _ credentials: AdminCredentials) throws -> [AdminClient] {
             var seen: Set<String> = []
-            let clients = try addresses.map { try AdminClient($0, authority: authority) }
+            let clients = try addresses.enumerated().map { index, address in
+                var own = credentials
+                if own.tokenFile.count == addresses.count { own.tokenFile = [credentials.tokenFile[index]] }
+                return try own.client(address)
+            }
             return clients.filter { seen.insert($0.address).inserted }
         }
     }

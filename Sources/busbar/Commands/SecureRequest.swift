@@ -17,11 +17,25 @@ enum SecureRequest {
     /// - Parameters:
     ///   - request: the request.
     ///   - authority: PEM file of the authorities to trust; nil for the system's.
+    ///   - certificate: the PEM files of a client certificate.
     ///   - timeout: the limit for the whole exchange.
     /// - Returns: the answer, whatever its status.
     /// - Throws: ``TLSError`` when the file is not usable, else ``HTTPClientFailure``.
-    static func send(_ request: HTTPClientRequest, authority: String?, timeout: Duration) throws -> HTTPResponse {
-        let tls = try TLSContext.forClient(of: ["\(request.scheme.rawValue)://\(request.host)"], authority: authority)
+    static func send(
+        _ request: HTTPClientRequest,
+        authority: String?,
+        certificate: (chain: String, key: String)? = nil,
+        timeout: Duration
+    ) throws -> HTTPResponse {
+        let tls: TLSContext
+        if let certificate {
+            var configuration = TLSConfiguration.web(authorityFile: authority)
+            configuration.certificateChainFile = certificate.chain
+            configuration.privateKeyFile = certificate.key
+            tls = try TLSContext(role: .client, configuration: configuration)
+        } else {
+            tls = try TLSContext.forClient(of: ["\(request.scheme.rawValue)://\(request.host)"], authority: authority)
+        }
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let answer = loop.makePromise(of: HTTPResponse.self)
         loop.execute {

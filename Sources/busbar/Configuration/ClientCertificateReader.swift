@@ -21,14 +21,21 @@ extension String {
 }
 
 extension ConfigurationFile {
-    /// Finds listeners with the same address, and client certificates that have no effect: on the admin address, and without a
+    /// Finds listeners with the same address, and client certificates that have no effect: without a user who has one, or without a
     /// listener that asks for them.
     static func checkListeners(_ configuration: NodeConfiguration, _ reader: ConfigurationReader) {
         ListenerCheck(configuration).note(reader)
-        for (key, listener) in [("admin", configuration.admin), ("monitoring", configuration.monitoring)]
-        where listener?.tls?.asksClients == true {
-            let text = "cannot have tls.clientAuthorities, which only the API uses"
-            reader.note(text, at: reader.value(key), key: key)
+        if configuration.monitoring?.tls?.asksClients == true {
+            let text = "cannot have tls.clientAuthorities, because it authenticates nobody"
+            reader.note(text, at: reader.value("monitoring"), key: "monitoring")
+        }
+        let hasCertificates = configuration.adminAccess.users?.contains { !$0.certificates.isEmpty } == true
+        if hasCertificates != (configuration.admin?.tls?.asksClients == true) {
+            let text =
+                hasCertificates
+                ? "needs tls.clientAuthorities, because a user has certificates"
+                : "cannot have tls.clientAuthorities unless one of its users has certificates"
+            reader.note(text, at: reader.value("admin"), key: "admin", unless: ["admin"])
         }
         let users = configuration.accounts.flatMap(\.principals).filter { !$0.certificates.isEmpty }
         if let user = users.first, !configuration.listeners.contains(where: { $0.tls?.asksClients == true }) {

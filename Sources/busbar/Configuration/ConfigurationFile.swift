@@ -12,7 +12,7 @@ enum ConfigurationFile {
         let file: String
         let problems: [String]
         var description: String {
-            "\(file) cannot be used:\n" + problems.map { "  - \($0)" }.joined(separator: "\n")
+            "\(file) cannot be used:\n" + problems.map { "  - \(TerminalText.escaped($0))" }.joined(separator: "\n")
         }
     }
 
@@ -129,7 +129,10 @@ enum ConfigurationFile {
         if let data = reader.ownPath("data") { configuration.dataDirectory = data } else { reader.miss("data") }
         configuration.listeners = reader.list("listeners").compactMap { ListenerReader.listener($0) }
         if configuration.listeners.isEmpty { reader.miss("listeners", "needs at least one entry") }
-        configuration.admin = reader.nested("admin").flatMap { ListenerReader.listener($0) }
+        if let admin = reader.nested("admin") {
+            configuration.adminAccess = AdminAccess(admin)
+            configuration.admin = ListenerReader.listener(admin)
+        }
         if configuration.admin == nil {
             reader.miss("admin", "is missing: where /livez, /readyz and /metrics are served")
         }

@@ -64,6 +64,7 @@ struct NodeConfiguration: Sendable {
     var admin: Listener?
     /// A listener that serves only these three paths; nil for none.
     var monitoring: Listener?
+    var adminAccess: AdminAccess = AdminAccess()
     var accounts: [Account] = []
     /// The part of ``accounts`` that the configuration file declares, and the part that the identity file declares.
     var fileAccounts: [Account] = []

@@ -62,7 +62,7 @@ struct DeadLetterEndpoints {
 extension MessageKey {
     fileprivate var text: String { "\(major).\(minor)" }
 
-    fileprivate init?(text: String) {
+    init?(text: String) {
         let parts = text.split(separator: ".").compactMap { UInt64($0) }
         guard parts.count == 2 else { return nil }
         self.init(major: parts[0], minor: parts[1])

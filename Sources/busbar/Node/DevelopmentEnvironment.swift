@@ -141,6 +141,7 @@ struct DevelopmentEnvironment: Sendable {
             Busbar is running. Accounts: a = 111122223333, b = 444455556666.
               HTTP   \(http)   (health and metrics: \(http)/readyz, \(http)/metrics)
               HTTPS  \(https)
+            For development only: every process on this machine can use the admin API without credentials.
 
             In another terminal:
               export AWS_CONFIG_FILE=\(profileDirectory.appendingPathComponent("config").path)

@@ -46,7 +46,7 @@ extension NodeConfiguration {
     /// restart. Listeners that differ only in their lists may share a store, so the lists of all of them count.
     func listenerFiles(replacing files: CertificateFiles) -> CertificateFiles {
         var lists: [String]?
-        for candidate in listeners.compactMap({ $0.tls?.certificateFiles }) {
+        for candidate in (listeners + [admin].compactMap { $0 }).compactMap({ $0.tls?.certificateFiles }) {
             var former = files
             former.revocationListFiles = candidate.revocationListFiles
             guard former == candidate else { continue }

@@ -17,6 +17,8 @@ struct NodeListeners: Sendable {
         case peers
     }
 
+    /// Decides who may use the admin API.
+    let gate: AdminGate
     /// The API listeners, in the order of the configuration.
     private(set) var servers: [HTTPServer] = []
     /// The listener of the admin endpoints, if they have their own.
@@ -36,9 +38,11 @@ struct NodeListeners: Sendable {
         _ configuration: NodeConfiguration,
         peerCertificates: CertificateStore?,
         group: MultiThreadedEventLoopGroup,
+        gate: AdminGate,
+        audit: @escaping @Sendable () -> OperatorChanges?,
         handler: @escaping @Sendable (Purpose) -> any HTTPRequestHandler
     ) async throws -> NodeListeners {
-        var opened = NodeListeners()
+        var opened = NodeListeners(gate: gate)
         var shown = ListenerCertificates()
         let kept = KeptSockets.takeOver(for: configuration.allListeners)
         for listener in configuration.listeners {
@@ -47,12 +51,14 @@ struct NodeListeners: Sendable {
         }
         if let admin = configuration.admin {
             let tls = try shown.context(for: admin.tls)
-            opened.admin = try await bind(admin, kept, tls, configuration.http, group) { _ in handler(.admin) }
+            opened.admin = try await bind(admin, kept, tls, configuration.http, group) { _ in
+                gate.protect(handler(.admin), audit: audit)
+            }
         }
         if let monitoring = configuration.monitoring {
             let tls = try shown.context(for: monitoring.tls)
             opened.monitoring = try await bind(monitoring, kept, tls, configuration.http, group) { _ in
-                handler(.monitoring)
+                gate.protect(monitoring: handler(.monitoring), host: monitoring.host)
             }
         }
         if let peers = configuration.cluster?.peers, let listener = peers.listener, let peerCertificates {
@@ -105,6 +111,7 @@ struct NodeListeners: Sendable {
             )
         }
         if let admin { log.info("serving health and metrics", metadata: ["address": "\(admin.host):\(admin.port)"]) }
+        if let warning = configuration.adminWarning { log.warning("\(warning)") }
         if let monitoring {
             log.info(
                 "serving health and metrics alone",

@@ -46,8 +46,11 @@ final class RunningNode: Sendable {
         let listeners = try await NodeListeners.open(
             configuration,
             peerCertificates: certificates,
-            group: group
-        ) { purpose in
+            group: group,
+            gate: AdminGate(configuration, log: log)
+        ) {
+            core.value.admin.changes
+        } handler: { purpose in
             switch purpose {
             case .api: core.value.front
             case .admin: core.value.admin
@@ -126,7 +129,7 @@ final class RunningNode: Sendable {
     ) async throws -> RunningNode {
         try await eventLoop.submit {
             let admin = core.value.admin
-            if listeners.admin == nil { core.value.front.fallback = admin.answerRecorded }
+            if listeners.admin == nil { core.value.front.fallback = listeners.gate.fallback(to: admin) }
             admin.servers = listeners.servers + [listeners.admin, listeners.monitoring].compactMap { $0 }
             admin.certificates = [certificates].compactMap { $0 } + listeners.certificates
             admin.peerServer = listeners.peers

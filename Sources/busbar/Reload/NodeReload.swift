@@ -212,7 +212,9 @@ struct NodeReload: Sendable {
         }
         for store in node.listeners.certificates {
             var files = store.files
-            if let reading, reading.isSound("listeners") {
+            if let reading, reading.isSound("listeners"),
+                !reading.problems.contains(where: { $0.path.isWithin("admin.tls") })
+            {
                 files = reading.configuration.listenerFiles(replacing: files)
             }
             let events = store.reload(from: files)
@@ -230,7 +232,9 @@ struct NodeReload: Sendable {
     /// - Returns: the links to use from now on.
     private mutating func applySettings(of reading: ConfigurationFile.Reading, _ report: inout ReloadReport) -> Links {
         let new = reading.configuration.settings
-        var live = Self.logSettings + ["identities", "quotas", "services", "schedules"]
+        var live =
+            Self.logSettings + ["identities", "quotas", "services", "schedules", "admin.users", "admin.allowedHosts"]
+        report.applied += node.listeners.gate.apply(reading)
         if reading.isSound("log") {
             log.values = LogSettings.values(reading.configuration)
             report.applied += settings.take(Self.logSettings, from: new)
@@ -252,6 +256,11 @@ struct NodeReload: Sendable {
         needsRestart = settingsAtStart.changes(to: new).filter { place in
             !live.contains { place.isWithin($0) } && !place.hasSuffix(".tls.clientRevocationLists")
                 && !reading.problems.contains { $0.path.isWithin(place) }
+        }
+        if node.listeners.gate.requiresCredentials, reading.isSound("admin"),
+            reading.configuration.adminAccess.users == nil
+        {
+            needsRestart.append("admin.users")
         }
         return links
     }

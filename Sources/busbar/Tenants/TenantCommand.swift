@@ -86,8 +86,9 @@ struct TenantCommand: AsyncParsableCommand {
                 }
             }
             if let organization, let missing = files.nameMissing(for: organization, of: account) {
+                TenantCommand.say("")
                 TenantCommand.say(
-                    "\nOther cells ignore that the account is in \(organization), until the certificate of this node has the "
+                    "Other cells ignore that the account is in \(organization), until the certificate of this node has the "
                         + "DNS name \(missing)."
                 )
             }
@@ -112,7 +113,7 @@ struct TenantCommand: AsyncParsableCommand {
             let files = try node.files()
             try node.checkIsActive(files)
             let tenant = try files.removable(account)
-            let view = try? node.client(files)?.get("/accounts/\(account)")
+            let view = try node.client(files)?.getIfAvailable("/accounts/\(account)")
             for line in TenantCommand.warning(tenant, view) { TenantCommand.say(line) }
             guard yes || isConfirmed(account) else {
                 TenantCommand.say("Nothing was changed.")
@@ -166,7 +167,7 @@ struct TenantCommand: AsyncParsableCommand {
 
         func run() async throws {
             let files = try node.files()
-            let answer = try? node.client(files)?.get("/accounts")
+            let answer = try node.client(files)?.getIfAvailable("/accounts")
             let hosted = answer?["accounts"]?.array.map { Set($0.compactMap(\.string)) }
             let tenants = try files.tenants()
             guard !json else {

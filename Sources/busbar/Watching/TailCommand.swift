@@ -62,8 +62,7 @@ struct TailCommand: AsyncParsableCommand {
 
     /// An event in one line. Outside of strings, which have none, the end of a line is only white space.
     static func line(_ event: String) -> String {
-        event.utf8.contains { $0 == 0x0A || $0 == 0x0D }
-            ? String(event.map { $0.isNewline ? " " : $0 }) : event
+        TerminalText.json(event.utf8)
     }
 
     /// An event for a person: time, source, detail type and detail.
@@ -72,7 +71,7 @@ struct TailCommand: AsyncParsableCommand {
         let time = object["time"]?.string.map { String($0.dropFirst(11).prefix(8)) } ?? "--:--:--"
         let source = ShortText.cut(object["source"]?.string ?? "-", to: 60)
         let type = ShortText.cut(object["detail-type"]?.string ?? "-", to: 60)
-        let detail = ShortText.cut((object["detail"] ?? .object([:])).text, to: .max)
+        let detail = TerminalText.escaped((object["detail"] ?? .object([:])).text)
         return "\(time)  \(source)  \(type)  \(detail)"
     }
 }
@@ -125,7 +124,7 @@ private struct SignedTail: TailSource {
             profile: command.profile,
             region: command.region,
             endpoint: command.endpoint,
-            authority: command.node.trust.ca
+            authority: command.node.credentials.ca
         )
         let environment = ProcessInfo.processInfo.environment
         calls = SignedCalls(try AWSSettings(choice, environment: environment, service: "EVENTBRIDGE"))

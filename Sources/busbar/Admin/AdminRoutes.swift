@@ -1,0 +1,48 @@
+import EventModel
+import SansIO
+
+/// The role that each route of the admin API requires. Whatever is not listed requires an operator.
+enum AdminRoutes {
+    /// By method and path. A path that ends with a slash stands for everything below it.
+    private static let roles: [String: AdminRole] = [
+        "GET /metrics": .viewer, "GET /map": .viewer, "POST /overview": .viewer,
+        "GET /accounts": .viewer, "GET /accounts/": .viewer,
+        "POST /policy/explain": .viewer, "POST /policy/simulate": .viewer,
+        "GET /cluster": .viewer, "GET /cluster/events": .viewer, "GET /cluster/accounts/": .viewer,
+        "GET /cell": .viewer, "GET /cell/members": .viewer,
+        "GET /drain": .viewer, "GET /backup": .viewer, "GET /moves/": .viewer, "GET /replays/": .viewer,
+        // These show the contents of events.
+        "GET /explain/": .operator, "POST /tail": .operator, "POST /archives/export": .operator,
+        "POST /dead-letters": .operator,
+        // These change something.
+        "POST /cluster/leave": .operator, "POST /cluster/keys": .operator,
+        "POST /cell/members": .operator, "POST /cell/hand-over": .operator,
+        "POST /drain": .operator, "POST /backup": .operator, "POST /moves": .operator, "POST /replays": .operator,
+        "POST /archives/import": .operator, "POST /config/reload": .operator,
+    ]
+
+    /// The method and the path of a request. HEAD counts as GET.
+    static func route(of request: HTTPRequest) -> String {
+        "\(request.method == "HEAD" ? "GET" : request.method) \(request.target.prefix { $0 != "?" })"
+    }
+
+    /// Whether a request is a health probe, which needs no credentials.
+    static func isProbe(_ request: HTTPRequest) -> Bool { ["GET /livez", "GET /readyz"].contains(route(of: request)) }
+
+    /// The entry of the table that covers a request; nil if there is none.
+    static func entry(for request: HTTPRequest) -> String? {
+        let route = route(of: request)
+        return roles.keys.first { $0.hasSuffix("/") ? route.hasPrefix($0) : route == $0 }
+    }
+
+    static func role(for request: HTTPRequest) -> AdminRole {
+        guard let entry = entry(for: request) else { return .operator }
+        // Listing the queues and counting their letters shows no events.
+        if entry == "POST /dead-letters", let body = MaintenanceEndpoints.body(of: request),
+            body["action"] == nil || body["action"]?.string == "count"
+        {
+            return .viewer
+        }
+        return roles[entry] ?? .operator
+    }
+}
