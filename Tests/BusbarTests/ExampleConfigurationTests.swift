@@ -15,7 +15,7 @@ import Testing
         let configuration = try ConfigurationFile.parse(text, file: name, environment: [:])
         let cluster = try #require(configuration.cluster)
         #expect(configuration.cell == name)
-        #expect(configuration.warnings == [])
+        #expect(configuration.warnings == [] && configuration.adminWarning == nil)
         #expect(cluster.peers.retention == .seconds(14 * 86_400))
         #expect(cluster.role == (name == "edge" ? .edge : .core))
         #expect((cluster.gossip == nil) == (name == "edge"))
@@ -33,12 +33,12 @@ import Testing
         for (name, present) in [
             ("etc/busbar/node.", "central-1."), ("etc/busbar/api.", "central-1."), ("etc/busbar/ca.pem", "ca.pem"),
             ("etc/busbar/account-a.secret", "orders.secret"), ("etc/busbar/orders.secret", "orders.secret"),
-            ("var/lib/busbar/", ""),
+            ("etc/busbar/admin.token", "admin.token"), ("var/lib/busbar/", ""),
         ] {
             text = text.replacing("/\(name)", with: files.path("cluster") + "/\(present)")
         }
         let configuration = try ConfigurationFile.parse(text, file: page, environment: [:])
-        #expect(configuration.warnings == [])
+        #expect(configuration.warnings == [] && configuration.adminWarning == nil)
         #expect((configuration.cluster == nil) == (page == "installation"))
     }
 }

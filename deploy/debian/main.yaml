@@ -9,6 +9,8 @@ listeners:
 admin:
   host: 127.0.0.1
   port: 9090
+  users:
+    - {name: admin, role: operator, tokenFile: /etc/busbar/admin.token}
 identities:
   file: /var/lib/busbar/main/identities.json
   sealingKeyFile: /etc/busbar/identities.key

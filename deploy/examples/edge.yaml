@@ -10,6 +10,8 @@ listeners:
 admin:
   host: 127.0.0.1
   port: 8111
+  users:
+    - {name: admin, role: operator, tokenFile: /etc/busbar/admin.token}
 peers:
   certificate: /etc/busbar/edge-1.pem
   key: /etc/busbar/edge-1.key

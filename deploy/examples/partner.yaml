@@ -9,6 +9,8 @@ listeners:
 admin:
   host: 127.0.0.1
   port: 8131
+  users:
+    - {name: admin, role: operator, tokenFile: /etc/busbar/admin.token}
 peers:
   host: 127.0.0.1
   port: 8132

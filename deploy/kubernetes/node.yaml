@@ -12,7 +12,11 @@ data:
       - host: 0.0.0.0
         port: 8443
         tls: {certificate: /etc/busbar/api.pem, key: /etc/busbar/api.key}
-    admin: {host: 127.0.0.1, port: 9090}
+    admin:
+      host: 127.0.0.1
+      port: 9090
+      users:
+        - {name: admin, role: operator, tokenFile: /etc/busbar/admin.token}
     monitoring: {host: 0.0.0.0, port: 9091}
     accounts:
       - id: "111122223333"

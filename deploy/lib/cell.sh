@@ -45,6 +45,8 @@ prepare_members() {
     done
     "$root/certs/make-cluster-certs" "$cell/etc" "${nodes[@]}"
     (umask 077 && { [ -s "$cell/etc/secret" ] || openssl rand -hex 20 >"$cell/etc/secret"; })
+    export BUSBAR_ADMIN_TOKEN_FILE=$cell/etc/admin.token
+    (umask 077 && { [ -s "$BUSBAR_ADMIN_TOKEN_FILE" ] || openssl rand -hex 32 >"$BUSBAR_ADMIN_TOKEN_FILE"; })
     for name in "${members[@]}"; do
         if [ -d "$cell/$name" ] && ! grep -qsF "members: {$all}" "$cell/etc/$name.yaml"; then
             say "$name has other ports than before, and a cell remembers them: it begins without its former data"
@@ -59,7 +61,11 @@ data: $cell/$name
 trustDomain: busbar.local
 listeners:
   - {host: 127.0.0.1, port: $(member_port "$name" api)}
-admin: {host: 127.0.0.1, port: $(member_port "$name" admin)}
+admin:
+  host: 127.0.0.1
+  port: $(member_port "$name" admin)
+  users:
+    - {name: admin, role: operator, tokenFile: $BUSBAR_ADMIN_TOKEN_FILE}
 peers:
   host: 127.0.0.1
   port: $(member_port "$name" peers)
@@ -120,7 +126,8 @@ await_whole_cell() {
     while [ $((tries += 1)) -lt 600 ]; do
         for name in "${members[@]}"; do
             if "$busbar" cell status --admin "http://127.0.0.1:$(member_port "$name" admin)" >/dev/null 2>&1; then
-                active=$(curl -fs "http://127.0.0.1:$(member_port "$name" admin)/cell" |
+                active=$(sed 's/^/Authorization: Bearer /' "$BUSBAR_ADMIN_TOKEN_FILE" |
+                    curl -fs -H @- "http://127.0.0.1:$(member_port "$name" admin)/cell" |
                     "$BUSBAR_PYTHON" -c 'import json, sys; print(json.load(sys.stdin)["active"] or "")')
                 [ -z "$active" ] || return 0
             fi
@@ -176,6 +183,7 @@ run_cell() {
 
   export AWS_ACCESS_KEY_ID=$access_key AWS_SECRET_ACCESS_KEY=\$(cat $cell/etc/secret) AWS_DEFAULT_REGION=us-east-1
   $(display_aws) --endpoint-url http://127.0.0.1:$(member_port west-2 api) events list-rules     # any of the three addresses
+  export BUSBAR_ADMIN_TOKEN_FILE=$BUSBAR_ADMIN_TOKEN_FILE
   $busbar cell status --admin http://127.0.0.1:$(member_port west-1 admin)
   $busbar cell hand-over --admin http://127.0.0.1:$(member_port west-1 admin)
   kill -9 \$(cat $cell/west-1.pid)     # and start it again:

@@ -54,6 +54,7 @@ prepare_cluster() {
         for name in shop orders billing partner; do
             [ -s "$etc/$name.secret" ] || openssl rand -hex 20 >"$etc/$name.secret"
         done
+        [ -s "$etc/admin.token" ] || openssl rand -hex 32 >"$etc/admin.token"
         mkdir -p "$cluster/central" "$cluster/partner"
         # Both have the same ring, or gossip is silent.
         if [ ! -s "$cluster/central/gossip.keys" ] || [ ! -s "$cluster/partner/gossip.keys" ]; then
@@ -71,6 +72,7 @@ prepare_cluster() {
                   print out $0; out = "" }' >"$etc/$name.yaml"
         "$busbar" config check "$etc/$name.yaml"
     done
+    export BUSBAR_ADMIN_TOKEN_FILE=$etc/admin.token
     write_cluster_profiles
 }
 
@@ -195,7 +197,7 @@ await_order() {
 }
 
 waiting_at_centre() {
-    curl -fs "http://127.0.0.1:$(port_of central-admin)/metrics" |
+    sed 's/^/Authorization: Bearer /' "$etc/admin.token" | curl -fs -H @- "http://127.0.0.1:$(port_of central-admin)/metrics" |
         sed -n 's/^busbar_deliveries_waiting{account="444455556666".*bus="orders"} //p'
 }
 
@@ -288,9 +290,10 @@ run_cluster() {
   export AWS_CONFIG_FILE=$etc/aws-config AWS_SHARED_CREDENTIALS_FILE=$etc/aws-credentials
   $(display_aws) --endpoint-url $(endpoint_of shop) --profile shop events put-events --entries \\
       '[{"Source":"shop","DetailType":"order","Detail":"{\"number\":1}"}]'
+  export BUSBAR_ADMIN_TOKEN_FILE=$etc/admin.token
   $busbar cluster watch --admin http://127.0.0.1:$(port_of central-admin)
   $busbar map --admin http://127.0.0.1:$(port_of central-admin)
-  curl -s http://127.0.0.1:$(port_of central-admin)/metrics
+  sed 's/^/Authorization: Bearer /' $etc/admin.token | curl -s -H @- http://127.0.0.1:$(port_of central-admin)/metrics
 
 INSTRUCTIONS
     wait

@@ -49,6 +49,10 @@ serve() {
     start_node "the node serves" "${as_busbar[@]}" busbar serve --config /etc/busbar/main.yaml
     export AWS_CONFIG_FILE=/root/aws.conf AWS_PROFILE=shop AWS_PAGER=
     aws --endpoint-url http://127.0.0.1:8080 sqs create-queue --queue-name kept
+    busbar map
+    local refusal
+    if refusal=$(setpriv --reuid=nobody --regid=nogroup --clear-groups busbar map 2>&1); then die "anybody can use the admin API"; fi
+    grep -q 'requires a bearer token' <<<"$refusal" || die "the admin API does not ask for a token: $refusal"
     stop_node
 }
 

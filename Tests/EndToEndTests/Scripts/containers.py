@@ -162,7 +162,7 @@ def cell():
     members, ports, etc = pods("cell.yaml", "A cell of three nodes", hosts)
 
     def ask(host, *arguments):
-        environment = dict(os.environ, BUSBAR_ADMIN=f"http://{host}:{ports['admin']}")
+        environment = dict(os.environ, BUSBAR_ADMIN=f"http://{host}:{ports['admin']}", BUSBAR_CONFIG=members[hosts.index(host)].file)
         return subprocess.run([cluster.BUSBAR, *arguments], env=environment, capture_output=True, text=True, timeout=60)
 
     until("the cell can lose a node", lambda: ask(hosts[0], "cell", "status").returncode == 0, 60)
@@ -170,7 +170,8 @@ def cell():
     def find():
         """The active member, with its address."""
         for member, host in zip(members, hosts):
-            if json.loads(harness.page("/cell", f"http://{host}:{ports['admin']}")[1])["role"] == "active":
+            equal(harness.page("/cell", f"http://{host}:{ports['admin']}")[0], 401)
+            if "\nbusbar_cell_active 1" in harness.page("/metrics", f"http://{host}:{ports['monitoring']}")[1]:
                 return member, host
         return None
 

@@ -3,7 +3,11 @@ node: east-1
 data: /var/lib/busbar/east
 trustDomain: busbar.local
 listeners: [{host: 0.0.0.0, port: 8080}]     # compose.yaml gives this port to 127.0.0.1 only
-admin: {host: 127.0.0.1, port: 9090}
+admin:
+  host: 127.0.0.1
+  port: 9090
+  users:
+    - {name: admin, role: operator, tokenFile: /etc/busbar/admin.token}
 peers:
   host: 0.0.0.0
   port: 7401
