@@ -64,6 +64,17 @@ import Testing
         #expect(!told.contains { $0.contains("payroll") || $0.contains("salaries") }, "\(told)")
     }
 
+    @Test func aLineFeedInAPatternForgesNoLineAtAnotherCell() throws {
+        let scene = openScene()
+        scene.forward(a, on: 0, to: b)
+        var rule = Rule(name: "r", createdBy: b)
+        rule.pattern = #"{"detail":{"a\nforged":["x"]}}"#
+        scene.cell(1).router.catalog.putRule(rule, on: scene.bus(b)) { _ in }
+        scene.run(.milliseconds(50))
+        let told = try story(scene).arrivals.flatMap(\.rules).flatMap(\.targets).flatMap(\.toldElsewhere)
+        #expect(told.contains { $0.contains(#"a\nforged"#) } && !told.contains { $0.hasPrefix("forged") }, "\(told)")
+    }
+
     @Test func aCellThatAnswersIsNotAway() throws {
         let scene = openScene()
         scene.forward(a, on: 0, to: b)

@@ -41,7 +41,9 @@ struct StoryForPeer {
         }
         router.story(of: id, by: path) { story in
             var frame = frame
-            frame.message = story.lines.joined(separator: "\n")
+            // A line feed in a tenant's text must not begin a line of its own at the peer.
+            let lines = story.lines.map { $0.unicodeScalars.map { $0 == "\n" ? "\\n" : String($0) }.joined() }
+            frame.message = lines.joined(separator: "\n")
             completion(frame)
         }
     }

@@ -6,10 +6,9 @@ import subprocess
 import urllib.error
 import urllib.request
 
-from by_hand import ACCOUNT
 import cluster
 from cell_members import Cell
-from harness import WORK, check, equal, part, until
+from harness import WORK, A, check, equal, part, until
 
 
 def user(name, role):
@@ -76,16 +75,16 @@ def lone_node():
     part("a client certificate authenticates the user who has its name")
     certs = f"{WORK}/admin-certs"
     make = pathlib.Path(__file__).resolve().parents[3] / "certs/make-dev-certs"
-    subprocess.run([make, certs, f"{ACCOUNT}/eve", f"{ACCOUNT}/joe"], check=True, capture_output=True)
-    eve = {"name": "eve", "role": "operator", "certificates": [f"spiffe://{cluster.DOMAIN}/account/{ACCOUNT}/user/eve"]}
+    subprocess.run([make, certs, f"{A}/eve", f"{A}/joe"], check=True, capture_output=True)
+    eve = {"name": "eve", "role": "operator", "certificates": [f"spiffe://{cluster.DOMAIN}/account/{A}/user/eve"]}
     node.wipe()
-    node = cluster.Node(node.cell, node.name, [ACCOUNT])
+    node = cluster.Node(node.cell, node.name, [A])
     tls = {"certificate": f"{certs}/node.pem", "key": f"{certs}/node.key", "clientAuthorities": f"{certs}/ca.pem"}
     configure(node, users=[ANN, eve], tls=tls)
     node.start()
     drain = ["drain", "--admin", f"https://localhost:{node.ports['admin']}", "--ca", f"{certs}/ca.pem"]
     for name, code, text in (("eve", 0, ""), ("joe", 1, "no admin user")):
-        files = f"{certs}/client-{ACCOUNT}-{name}"
+        files = f"{certs}/client-{A}-{name}"
         busbar(code, text, *drain, "--cert", f"{files}.pem", "--key", f"{files}.key")
     busbar(1, "requires a bearer token", *drain)
     busbar(0, "", *drain, "--token-file", ANN["tokenFile"])

@@ -8,7 +8,20 @@ import pty
 import subprocess
 import sys
 
-from harness import A, B, ENDPOINT, WORK, bus_arn, check, client, entry, equal, part, put, until
+from harness import (
+    ENDPOINT,
+    WORK,
+    A,
+    B,
+    bus_arn,
+    check,
+    client,
+    entry,
+    equal,
+    part,
+    put,
+    until,
+)
 
 TEXT = "x\x1b[2J\x9b\x7f\u202e\u2028\r\nforged"
 BUS = bus_arn(A, "default")
