@@ -97,6 +97,8 @@ def cell():
     cell = Cell()
     cell.members[0].wipe()
     leader = cell.start().await_active()
+    # The elected member still has to open its store and start its services.
+    until("the leader accepts reloads", lambda: leader.ask_to_reload()[0] == 0)
     standby, successor = cell.others(leader)
     busbar(0, "applied: admin.users", "config", "reload", "--config", configure(leader, users=[ANN, VIC]))
     equal([status(standby, "/map", **{"X-Busbar-Admin-User": "ann"}), status(standby, "/map", "vic")], [401, 200])
@@ -104,7 +106,7 @@ def cell():
     part("a standby reloads its users, and the leader's audit log names the caller")
     busbar(0, "", "config", "reload", "--config", configure(standby, users=[ANN, VIC]))
     until("the standby asks for a token", lambda: status(standby, "/cell") == 401)
-    equal(callers(leader, "POST /config/reload"), [None, "ann"])
+    equal(callers(leader, "POST /config/reload")[-2:], [None, "ann"])
     configure(standby, users=[ANN])
     standby.reload()
     until("the user is removed", lambda: status(standby, "/cell", "vic") == 401)
