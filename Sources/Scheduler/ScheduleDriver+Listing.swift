@@ -10,8 +10,13 @@ extension ScheduleDriver {
     /// The bytes of schedules that one read returns, apart from the last one.
     private static let readBytes = 1 << 20
 
-    /// The bytes of schedules after which a page ends. They are all in memory, parsed.
-    private static let pageBytes: Int = 2 << 20
+    /// The JSON values after which a page ends. Its schedules are in memory, where a value takes many times its text.
+    private static let pageValues: Int = 500_000
+
+    /// Parsing has bounded the recursion.
+    private static func values(in value: JSONValue) -> Int {
+        (value.array ?? value.object?.members.map(\.value) ?? []).reduce(1) { $0 + values(in: $1) }
+    }
 
     /// Reads entries of schedules, which can be large.
     ///
@@ -46,7 +51,7 @@ extension ScheduleDriver {
         var after: String?
         var page: Page = ([], nil)
         var seen = 0
-        var bytes: Int = 0
+        var values: Int = 0
     }
 
     /// Lists schedules in the order of group and name.
@@ -119,14 +124,12 @@ extension ScheduleDriver {
             let schedule = ScheduleRow(entry.value)?.schedule
             if schedule == nil { onUndecodable(Self.undecodable(entry.key)) }
             if let schedule, reading.selection.isEnabled ?? schedule.isEnabled == schedule.isEnabled {
-                guard reading.page.schedules.count < reading.limit, reading.bytes < Self.pageBytes else {
+                guard reading.page.schedules.count < reading.limit, reading.values < Self.pageValues else {
                     reading.page.next = reading.page.schedules.last.map { "\($0.address.group)/\($0.address.name)" }
                     return true
                 }
                 reading.page.schedules.append((address, schedule))
-                // A long string takes no more memory when it is parsed.
-                reading.bytes +=
-                    entry.value.count - (schedule.members["Target"]?.object?["Input"]?.string?.utf8.count ?? 0)
+                reading.values += Self.values(in: .object(schedule.members))
             }
             reading.after = address.name
             reading.seen += 1
