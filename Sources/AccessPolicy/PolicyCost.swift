@@ -7,6 +7,7 @@ extension ApplicablePolicies {
     public func exceedWorkLimit(for request: AuthorizationRequest) -> Bool {
         let bytes =
             request.context.pool.count + request.principal.storage.context.pool.count + request.resource.utf8.count
+            + (request.contextAliases?.pool.count ?? 0)
         var exceeds = false
         visit { policy in
             // Nearly all requests are too small to reach the limit with any policy of this size.
@@ -22,7 +23,8 @@ extension ApplicablePolicies {
     public func size(ifUsing key: ConditionKey) -> Int? {
         var (bytes, isUsed) = (0, false)
         visit { policy in
-            bytes += policy.document.text.utf8.count
+            // Texts with variables are compiled anew for each decision.
+            bytes += policy.document.text.utf8.count + PolicyTables.segmentSteps * policy.tables.templates.count
             if policy.tables.templates.contains(where: { $0.variables.contains(key) }) { isUsed = true }
             if policy.document.statements.flatMap(\.conditions).contains(where: { ConditionKey($0.key) == key }) {
                 isUsed = true
@@ -47,14 +49,18 @@ extension PolicyTables {
     /// The steps for each byte that is lower-cased, or copied into a pattern.
     private static let conversionSteps: Int = 16
     /// The steps for compiling the text between two wildcards.
-    private static let segmentSteps: Int = 1_000
+    fileprivate static let segmentSteps: Int = 1_000
 
     /// Estimates the steps of a decision in which every pattern is compared.
     fileprivate func steps(for request: AuthorizationRequest) -> Int {
         var total = 0
+        let names: Extent = (
+            1 + request.resourceAliases.count,
+            request.resourceAliases.reduce(request.resource.utf8.count) { $0 + $1.utf8.count }
+        )
         for statement in statements where actionMatches(statement, request) {
             for index in statement.resources.range {
-                total += steps(patterns[index], (1, request.resource.utf8.count), request)
+                total += steps(patterns[index], names, request)
             }
             for condition in conditions[statement.conditions.range] {
                 let values = Self.extent(code: condition.keyCode, name: pool[condition.keyName.range], in: request)
@@ -102,6 +108,7 @@ extension PolicyTables {
         }
         add(request.principal.storage.context)
         add(request.context)
+        if let aliases = request.contextAliases { add(aliases) }
         return extent
     }
 }

@@ -5,6 +5,15 @@ import SansIO
 struct StatementAdvisor {
     let statement: PolicyStatement
     let version: PolicyDocument.Version
+    private let actions: [GlobProgram]
+
+    init(statement: PolicyStatement, version: PolicyDocument.Version) {
+        self.statement = statement
+        self.version = version
+        actions = statement.actions.values.map { value in
+            GlobProgram(Self.tokens(String(decoding: Bytes.lowercasedASCII(value), as: UTF8.self)))
+        }
+    }
 
     func warnings() -> [PolicyAdvice.Warning] {
         var warnings = principalWarnings()
@@ -60,13 +69,8 @@ struct StatementAdvisor {
     }
 
     private func matchesAction(_ name: String) -> Bool {
-        let program = statement.actions.values.map { value in
-            GlobProgram(
-                PolicyDocument.tokens(String(decoding: Bytes.lowercasedASCII(value), as: UTF8.self), variables: false)
-            )
-        }
         let lowered = Bytes.lowercasedASCII(name)
-        return program.contains { $0.matches(lowered.span) } != statement.actions.isNegated
+        return actions.contains { $0.matches(lowered.span) } != statement.actions.isNegated
     }
 
     /// False only if every action of the statement is known and none of them has a resource that the statement covers.
@@ -159,13 +163,15 @@ struct StatementAdvisor {
     /// Conditions that can never be true, alone or together with another condition on the same key.
     private func contradictions() -> [PolicyAdvice.Warning] {
         var warnings: [PolicyAdvice.Warning] = []
-        for (index, condition) in statement.conditions.enumerated() {
+        var earlier: [ConditionKey: [PolicyStatement.Condition]] = [:]
+        for condition in statement.conditions {
             let comparison = condition.comparison
             let key = ConditionKey(condition.key)
             if needsPresence(comparison), !condition.values.contains(where: { isReadable($0, comparison) }) {
                 warnings.append(.conditionNeverHolds(key: condition.key))
             }
-            for other in statement.conditions[..<index] where ConditionKey(other.key) == key {
+            defer { earlier[key, default: []].append(condition) }
+            for other in earlier[key] ?? [] {
                 if isContradiction(condition, other) || isContradiction(other, condition) {
                     warnings.append(.conditionNeverHolds(key: condition.key))
                 }

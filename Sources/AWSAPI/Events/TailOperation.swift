@@ -25,13 +25,7 @@ extension EventService {
         guard catalog.state.bus(bus) != nil else {
             throw AWSError(.resourceNotFound, "Event bus \(bus.name) does not exist.")
         }
-        let view = MemberView { [unowned self] path in
-            let context = [(key: Self.memberKey, values: [path])]
-            do throws(AWSError) { try authorize(call, Self.action, on: resolved, context: context) } catch {
-                return false
-            }
-            return true
-        }
+        let view = fieldFilter(call, on: resolved)
         let id: UInt64
         if let tail {
             id = try known(tail, on: bus)
@@ -40,13 +34,34 @@ extension EventService {
             try requireVisible(pattern, view)
             id = try begin(on: bus, pattern)
         }
-        router.tails.next(id, wait: .seconds(wait)) { page in
-            let events = page.events.map { JSONValue.string(String(decoding: view.visible($0), as: UTF8.self)) }
-            answer(
-                .success(["Tail": .string(String(id)), "Events": .array(events), "Lost": .integer(page.lost)])
-            )
+        router.tails.next(id, wait: .seconds(wait)) { [self] page in
+            // The policies may have changed while the call waited.
+            let filter = fieldFilter(call, on: resolved)
+            let shown = filter.map { page.events.compactMap($0.visible) } ?? page.events.map { Array($0) }
+            let events = shown.map { JSONValue.string(String(decoding: $0, as: UTF8.self)) }
+            let lost = page.lost + page.events.count - shown.count
+            answer(.success(["Tail": .string(String(id)), "Events": .array(events), "Lost": .integer(lost)]))
         }
         call.onCancel { [router] in router.tails.end(id) }
+    }
+
+    /// Nil if the caller may see every field.
+    private func fieldFilter(_ call: APICall, on bus: Resolved<BusAddress>) -> FieldFilter? {
+        let request = { (context: ConditionValues) in
+            AccessRequest(
+                subject: call.caller.subject,
+                action: Self.action,
+                resource: bus.resource,
+                context: context + call.conditionContext
+            )
+        }
+        let (decider, plain) = (router.decider, request([]))
+        let policyBytes = decider.policyBytes(ifUsing: Self.memberKey, for: plain)
+        if policyBytes == nil, decider.decide(plain).isAllowed { return nil }
+        let requestBytes = plain.context.flatMap(\.values).reduce(0) { $0 + $1.utf8.count }
+        return FieldFilter(policyBytes: policyBytes ?? 0, requestBytes: requestBytes) { path in
+            decider.decide(request([(Self.memberKey, [path])])).isAllowed
+        }
     }
 
     private func known(_ text: String, on bus: BusAddress) throws(AWSError) -> UInt64 {
@@ -57,7 +72,8 @@ extension EventService {
     }
 
     /// Refuses a pattern that would tell what the members contain that the caller may not see.
-    private func requireVisible(_ pattern: String?, _ view: MemberView) throws(AWSError) {
+    private func requireVisible(_ pattern: String?, _ view: FieldFilter?) throws(AWSError) {
+        guard let view else { return }
         let paths = pattern.flatMap { try? Pattern.parse($0) }?.paths ?? []
         guard let hidden = paths.first(where: { !view.allows(path: $0) }) else { return }
         let text = "Your policies hide \(String(decoding: hidden, as: UTF8.self)), so the pattern cannot contain it."
@@ -73,49 +89,5 @@ extension EventService {
             case .tooMany: throw AWSError(.throttling, error.text)
             }
         }
-    }
-}
-
-/// Leaves members out of events that a caller may not see.
-final class MemberView {
-    private let isVisible: (String) -> Bool
-    /// What the policies said of paths.
-    private var known: [String: Bool] = [:]
-
-    init(isVisible: @escaping (String) -> Bool) { self.isVisible = isVisible }
-
-    /// The event without the members whose path is refused. An event that cannot be read is left out as a whole.
-    func visible(_ event: ArraySlice<UInt8>) -> [UInt8] {
-        guard let value = try? JSONValue(parsing: Array(event)) else { return Array("{}".utf8) }
-        return filter(value, under: "").bytes
-    }
-
-    private func filter(_ value: JSONValue, under path: String) -> JSONValue {
-        if let list = value.array { return .array(list.map { filter($0, under: path) }) }
-        guard let object = value.object else { return value }
-        return .object(
-            JSONObject(
-                object.members.compactMap { member in
-                    let place = path.isEmpty ? member.key : "\(path).\(member.key)"
-                    // A key with a dot is the same path as nested keys, which something above them may hide.
-                    let isPath = member.key.utf8.contains(UInt8(ascii: "."))
-                    guard isPath ? allows(path: Array(place.utf8)) : allows(place) else { return nil }
-                    return JSONObject.Member(key: member.key, value: filter(member.value, under: place))
-                }
-            )
-        )
-    }
-
-    /// Whether the caller may see a path and all members that contain it.
-    func allows(path: [UInt8]) -> Bool {
-        let dots = path.indices.filter { path[$0] == UInt8(ascii: ".") }
-        return (dots + [path.count]).allSatisfy { allows(String(decoding: path[..<$0], as: UTF8.self)) }
-    }
-
-    private func allows(_ path: String) -> Bool {
-        if let answer = known[path] { return answer }
-        let answer = isVisible(path)
-        known[path] = answer
-        return answer
     }
 }

@@ -101,9 +101,15 @@ public protocol AccessDecider: AnyObject {
 
     /// What is doubtful about a valid policy, one line each.
     func warnings(aboutPolicy text: String) -> [String]
+
+    /// The bytes of the policies that apply to a request, if the decision may depend on a condition key; otherwise nil.
+    func policyBytes(ifUsing key: String, for request: AccessRequest) -> Int?
 }
 
 extension AccessDecider {
+    /// Every key may matter.
+    public func policyBytes(ifUsing key: String, for request: AccessRequest) -> Int? { request.policy?.utf8.count ?? 0 }
+
     /// No organization.
     public func organization(of account: AccountID) -> OrganizationPlace? { nil }
 }

@@ -45,6 +45,9 @@ public final class PolicyDecider: AccessDecider {
     /// Bytes of policy texts whose compiled form is kept, twice. 10,000 buses with ordinary policies need 3 MB.
     private static let cachedPolicyBytes = 8 << 20
 
+    /// The longest policy that is checked for likely mistakes, which takes more than linear time.
+    private static let maximumAdvisedBytes: Int = 20 << 10
+
     /// Creates a decider.
     public init(clock: any ClockPort, directory: IdentityDirectory = IdentityDirectory()) {
         self.clock = clock
@@ -139,7 +142,19 @@ public final class PolicyDecider: AccessDecider {
         case .unreadable?:
             return .refused(Self.refusal(question, missing: .resource) + " (the policy cannot be read)")
         }
+        guard !policies.exceedWorkLimit(for: question) else {
+            return .refused(
+                "User: \(request.subject.name) is not authorized to perform: \(request.action) because comparing the "
+                    + "values of the request with the policies exceeds the limit of comparisons"
+            )
+        }
         return .ask(question, policies)
+    }
+
+    /// The bytes of the policies that apply to a request, if one of them uses a condition key; otherwise nil.
+    public func policyBytes(ifUsing key: String, for request: AccessRequest) -> Int? {
+        guard case .ask(_, let policies) = question(request) else { return 0 }
+        return policies.size(ifUsing: ConditionKey(key))
     }
 
     /// What the root of an account may do to the account's queues whatever their policies deny, so that no policy locks a queue
@@ -185,7 +200,8 @@ public final class PolicyDecider: AccessDecider {
         if let key = conditionKeys[name] { return key }
         // Only ASCII names are kept, so canonical equivalence cannot confuse two keys.
         let key = ConditionKey(name)
-        guard name.utf8.allSatisfy({ $0 < 0x80 }), conditionKeys.count < Self.cachedPrincipals else { return key }
+        guard name.utf8.count <= 256, name.utf8.allSatisfy({ $0 < 0x80 }), conditionKeys.count < Self.cachedPrincipals
+        else { return key }
         conditionKeys[name] = key
         return key
     }
@@ -208,7 +224,11 @@ public final class PolicyDecider: AccessDecider {
 
     private func compiledEntry(_ policy: String) -> Entry {
         let key = Array(policy.utf8)
-        if let entry = compiled.find(key, cost: key.count) { return entry }
+        // A wildcard compiles to a search table, and a text with variables to a token for each byte.
+        let cost =
+            key.count * (key.contains(UInt8(ascii: "$")) ? 4 : 1) + 128
+            * max(0, key.count { $0 == UInt8(ascii: "*") } - 4)
+        if let entry = compiled.find(key, cost: cost) { return entry }
         let entry: Entry
         do throws(PolicyError) {
             entry = .policy(CompiledPolicy(try PolicyDocument(parsing: policy)))
@@ -216,7 +236,7 @@ public final class PolicyDecider: AccessDecider {
             onUnreadablePolicy(error.description)
             entry = .unreadable
         }
-        compiled.insert(key, entry, cost: key.count)
+        compiled.insert(key, entry, cost: cost)
         return entry
     }
 
@@ -373,7 +393,12 @@ extension PolicyDecider {
 
     /// What is doubtful about a policy, one line each.
     public func warnings(aboutPolicy text: String) -> [String] {
-        (try? PolicyDocument(parsing: text))?.advice.map(\.description) ?? []
+        guard text.utf8.count <= Self.maximumAdvisedBytes else {
+            return [
+                "the policy is longer than \(Self.maximumAdvisedBytes) bytes, and was not checked for likely mistakes"
+            ]
+        }
+        return (try? PolicyDocument(parsing: text))?.advice.map(\.description) ?? []
     }
 }
 

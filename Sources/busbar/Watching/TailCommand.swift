@@ -53,7 +53,8 @@ struct TailCommand: AsyncParsableCommand {
             left -= page.events.count
             if page.lost > 0 {
                 StandardStreams.say(
-                    "\(ShortText.count(page.lost, "event")) left out: this terminal is too slow for the bus."
+                    "\(ShortText.count(page.lost, "event")) left out: this terminal is too slow for the bus, "
+                        + "or filtering exceeds a limit."
                 )
             }
             guard StandardStreams.flush() else { return }

@@ -1,0 +1,76 @@
+import EventModel
+
+/// Removes the fields that a caller may not see from the events of one response.
+///
+/// The policies are asked once for each distinct path. Events choose the number and the length of paths, so both are limited.
+final class FieldFilter {
+    /// A path and its decision.
+    private struct Node {
+        var path: [UInt8]
+        var isVisible: Bool
+        var children: [ArraySlice<UInt8>: Int] = [:]
+    }
+
+    private struct LimitExceeded: Error {}
+
+    private static let maximumPathBytes: Int = 2_048
+    private static let dot: UInt8 = UInt8(ascii: ".")
+
+    private let isVisible: (String) -> Bool
+    private let requestBytes: Int
+    /// The first one is the event itself.
+    private var nodes: [Node] = [Node(path: [], isVisible: true)]
+    /// How many more bytes may be compared with the policies.
+    private var budget: Int
+
+    /// - Parameters:
+    ///   - policyBytes: the size of the policies that decide.
+    ///   - requestBytes: the size of the other condition values that the caller chooses.
+    ///   - isVisible: asks the policies about a path.
+    init(policyBytes: Int, requestBytes: Int, isVisible: @escaping (String) -> Bool) {
+        budget = (1 << 30) / (policyBytes + 1_024)
+        self.requestBytes = requestBytes + 64
+        self.isVisible = isVisible
+    }
+
+    /// The event without hidden fields; nil if it cannot be read or exceeds a limit.
+    func visible(_ event: ArraySlice<UInt8>) -> [UInt8]? {
+        try? filter(JSONValue(parsing: Array(event)), below: 0).bytes
+    }
+
+    /// Whether the caller may see a path and all fields that contain it.
+    func allows(path: [UInt8]) -> Bool { (try? descend(path, from: 0)) != nil }
+
+    /// Parsing has bounded the recursion.
+    private func filter(_ value: JSONValue, below node: Int) throws -> JSONValue {
+        if let list = value.array { return .array(try list.map { try filter($0, below: node) }) }
+        guard let object = value.object else { return value }
+        var kept = JSONObject()
+        for member in object.members {
+            guard let child = try descend(Array(member.key.utf8), from: node) else { continue }
+            kept.members.append(JSONObject.Member(key: member.key, value: try filter(member.value, below: child)))
+        }
+        return .object(kept)
+    }
+
+    /// The node of a key; nil if it is hidden. A key with dots is the same path as nested keys.
+    private func descend(_ key: [UInt8], from start: Int) throws -> Int? {
+        guard nodes[start].path.count + key.count < Self.maximumPathBytes else { throw LimitExceeded() }
+        var node = start
+        for part in key.split(separator: Self.dot, omittingEmptySubsequences: false) {
+            node = try nodes[node].children[part] ?? add(part, to: node)
+            guard nodes[node].isVisible else { return nil }
+        }
+        return node
+    }
+
+    private func add(_ part: ArraySlice<UInt8>, to parent: Int) throws -> Int {
+        let path = parent == 0 ? Array(part) : nodes[parent].path + [Self.dot] + part
+        budget -= path.count + requestBytes
+        guard budget >= 0 else { throw LimitExceeded() }
+        let node = nodes.count
+        nodes.append(Node(path: path, isVisible: isVisible(String(decoding: path, as: UTF8.self))))
+        nodes[parent].children[part] = node
+        return node
+    }
+}
