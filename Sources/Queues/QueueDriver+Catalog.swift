@@ -49,6 +49,9 @@ extension QueueDriver {
                 value: queue.configuration,
                 expectedRevision: 0
             )
+            if let text = refuseRecord(entry.key, entry.value?.count ?? 0, key.account) {
+                return done(.failure(.tooLarge(text)))
+            }
             store.configure([entry]) { [self] result in
                 done(result.map { install(queue, inFlight: 0) }.map { queue }.mapError { .store($0) })
             }
@@ -130,6 +133,7 @@ extension QueueDriver {
     func install(_ queue: Queue, inFlight: Int) {
         let state = QueueState(queue, inFlight: inFlight, usage: accounts[queue.key.account])
         queues[queue.key] = state
+        onRecord(queue.key.configurationKey, queue.configuration.count, queue.key.account)
         if queuesByNumber.updateValue(state, forKey: queue.number) == nil {
             // The catalog is read in the order of the names, and the numbers are sorted once afterwards.
             let isLoading = unclaimedSizes != nil
@@ -152,6 +156,7 @@ extension QueueDriver {
         let key = state.queue.key
         state.isRemoved = true
         queues[key] = nil
+        onRecord(key.configurationKey, 0, key.account)
         if queuesByNumber.removeValue(forKey: state.queue.number) != nil {
             numbers.remove(at: numbers.orderedIndex { $0 < state.queue.number })
         }
@@ -198,10 +203,13 @@ extension QueueDriver {
                 return done(.failure(.tooManyTags(limit: quotas.tagsPerResource)))
             }
             let entry = ConfigurationChange(key: key.configurationKey, value: queue.configuration)
+            let bytes = entry.value?.count ?? 0
+            if let text = refuseRecord(entry.key, bytes, key.account) { return done(.failure(.tooLarge(text))) }
             store.configure([entry]) { [self] result in
                 if case .success = result {
                     noteSource(state.queue, queue)
                     state.queue = queue
+                    onRecord(entry.key, bytes, key.account)
                 }
                 done(result.mapError { .store($0) })
             }

@@ -50,6 +50,10 @@ public final class QueueDriver {
 
     /// Hears what happened to messages after they came to their queue.
     public var onConsumption: ((QueueConsumption) -> Void)?
+    /// Is told the size of each queue's record, with its key in the store; 0 when the queue is deleted.
+    public var onRecord: (_ key: String, _ bytes: Int, AccountID) -> Void = { _, _, _ in }
+    /// Why a queue's record may not have a size; nil if it may.
+    public var refuseRecord: (_ key: String, _ bytes: Int, AccountID) -> String? = { _, _, _ in nil }
 
     /// Counters for metrics.
     public internal(set) var statistics = QueueStatistics()

@@ -109,6 +109,14 @@ final class RouterContext {
         schedules.refuseGrowth = { [ledger] account, bytes in ledger[account].excess(storing: bytes)?.description }
         duplicates = DurableWindow(store: store, clock: clock, settings: settings.peers?.window ?? .init())
         duplicates.onFailure = { [weak self] in self?.notice(.storeFailed($0)) }
+        schedules.onUndecodable = { [weak self] in self?.notice(.storeFailed($0)) }
+        let budget = catalog.budget
+        budget.limit = settings.catalogBytes
+        queues.onRecord = { budget.set($0, bytes: $1, of: $2) }
+        queues.refuseRecord = { key, bytes, account in
+            guard bytes > budget.bytes(of: key) else { return nil }
+            return CatalogBudget.refusal(ofRecord: bytes) ?? budget.refusal(of: [(key, bytes)], for: account)
+        }
         store.payer = { [weak self] in self?.owner(of: $0)?.number }
         clock.onStep = { [weak self] in
             self?.notice(.clockSet(by: $0))

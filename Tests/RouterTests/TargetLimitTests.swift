@@ -1,3 +1,4 @@
+import Accounting
 import Delivery
 import EventModel
 import MemoryPorts
@@ -61,6 +62,23 @@ import Testing
         #expect((1...3).contains(bench.requests.count))
         bench.scene.shard.advance(by: .seconds(120))
         #expect(bench.scene.book(bench.scene.bus()).delivered == 30)
+    }
+
+    @Test func forwardingWaitsBeforeItMultipliesDeliveries() {
+        let scene = RouterScene()
+        let (queue, next, pattern) = (
+            scene.createQueue("q"), scene.bus("next", of: RouterScene.b), #"{"source":["s"]}"#
+        )
+        scene.createBus(next)
+        scene.allow("\(RouterScene.a)", on: next)
+        scene.putRule("r", pattern: pattern, on: scene.bus(), targets: [(next.arn, [:])])
+        scene.putRule("r", pattern: pattern, on: next, targets: [(queue, [:]), (queue, [:])])
+        scene.router.ledger[RouterScene.b].write(129 << 20)
+        scene.put("s")
+        #expect(scene.book(next).accepted == 0)
+        scene.router.ledger[RouterScene.b].write(-129 << 20)
+        scene.shard.advance(by: .seconds(10))
+        #expect(scene.book(next).accepted == 1)
     }
 
     @Test func longSecretsThatResembleTheResponseAreHidden() {

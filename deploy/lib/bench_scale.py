@@ -135,6 +135,7 @@ class Node:
             "accounts": [{"id": a, "keys": [{"id": key_of(a), "secret": SECRET}]} for a in (TENANT, OTHER)],
             "limits": {
                 "eventBusesPerAccount": 100_000, "rulesPerBus": 1_000_000, "targetsPerRule": 100, "queuesPerAccount": 1_000_000,
+                "catalogMegabytes": 100_000,
             },
             "log": {"level": "info", "format": "json"}, **more,
         }

@@ -66,6 +66,12 @@ extension APIFront: OperationPort {
             let text = refusal(of: call.name) ?? ""
             return completion(DeliveryFailure(code: "INVALID_PARAMETER", message: text, isRetryable: false))
         }
+        let reservation: ParsedInputs.Reservation?
+        do throws(AWSError) {
+            reservation = try inputs.admit(call.input, of: call.account, throttling: service.model.throttling)
+        } catch {
+            return completion(Self.failure(error, of: service))
+        }
         let usage = ledger[call.account]
         if let excess = usage.beginCall(bytes: call.bytes) {
             return completion(
@@ -87,18 +93,19 @@ extension APIFront: OperationPort {
             isSecure: true
         )
         operation.run(apiCall) { [self] result in
-            usage.endCall()
+            withExtendedLifetime(reservation) { usage.endCall() }
             record(NamedOperation(name: call.name.key, operation: operation), of: service, apiCall, result)
             switch result {
             case .success(let output): completion(output.flatMap(Self.failure))
-            case .failure(let error):
-                // Throttled calls and failures of the store pass.
-                let isRetryable = error.kind == service.model.throttling || error.kind.fault == .receiver
-                completion(
-                    DeliveryFailure(code: error.kind.shape, message: error.message, isRetryable: isRetryable)
-                )
+            case .failure(let error): completion(Self.failure(error, of: service))
             }
         }
+    }
+
+    private static func failure(_ error: AWSError, of service: ServedService) -> DeliveryFailure {
+        // Throttled calls and failures of the store pass.
+        let isRetryable = error.kind == service.model.throttling || error.kind.fault == .receiver
+        return DeliveryFailure(code: error.kind.shape, message: error.message, isRetryable: isRetryable)
     }
 
     /// Why an operation has not taken every entry of a batch. If that may pass, all entries are tried again.

@@ -18,14 +18,8 @@ struct CompiledRule {
     var branches: [Branch]
 
     init(_ pattern: Pattern) {
-        branches = pattern.branches.map { branch in
-            Branch(
-                conditions: branch.conditions.map { index in
-                    let condition = pattern.conditions[Int(index)]
-                    return Self.compile(condition, path: pattern.paths[condition.path])
-                }
-            )
-        }
+        let conditions = pattern.conditions.map { Self.compile($0, path: pattern.paths[$0.path]) }
+        branches = pattern.branches.map { branch in Branch(conditions: branch.conditions.map { conditions[Int($0)] }) }
     }
 
     private static func compile(_ condition: Pattern.Condition, path: [UInt8]) -> Condition {

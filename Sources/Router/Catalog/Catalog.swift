@@ -216,7 +216,7 @@ public final class Catalog {
             do throws(CatalogError) {
                 outcome = try mutation(state)
                 write = CatalogWrite(outcome.deltas)
-                if !isMove { try write.check(against: budget) }
+                if !isMove { try write.check(against: budget, state) }
             } catch {
                 return end { completion(.failure(error)) }
             }

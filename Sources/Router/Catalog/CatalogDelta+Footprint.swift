@@ -42,15 +42,11 @@ extension CatalogDelta {
         }
     }
 
-    /// Each branch of `$or` has its own list of all operands, and each field its whole path.
+    /// The branches, and the tree of paths and operands that they share.
     private static func footprint(ofPattern text: String) -> Int {
         // A short pattern cannot expand much, and is not worth parsing twice.
         guard text.utf8.count > 128, let pattern = try? Pattern.parse(text) else { return 8 * text.utf8.count }
-        let conditions = pattern.conditions.map { 24 + 16 * $0.alternatives.count }
-        let branches = pattern.branches.reduce(0) { sum, branch in
-            branch.conditions.reduce(sum + 64) { $0 + conditions[Int($1)] }
-        }
         let steps = text.utf8.count { $0 == UInt8(ascii: ".") || $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: "{") }
-        return branches + steps * stepBytes + pattern.paths.reduce(0) { $0 + 2 * $1.count }
+        return PatternExpansion(pattern).bytes + steps * stepBytes + pattern.paths.reduce(0) { $0 + 2 * $1.count }
     }
 }

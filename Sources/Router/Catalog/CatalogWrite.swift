@@ -15,7 +15,7 @@ struct CatalogWrite {
     }
 
     /// Refuses a change that exceeds a limit, or that the next start could not load.
-    func check(against budget: CatalogBudget) throws(CatalogError) {
+    func check(against budget: CatalogBudget, _ state: CatalogState) throws(CatalogError) {
         guard let account = deltas.lazy.compactMap(\.owner).first else { return }
         if let text = budget.refusal(of: footprints, for: account) { throw .tooLarge(text) }
         for (index, change) in changes.enumerated() {
@@ -28,15 +28,23 @@ struct CatalogWrite {
             guard CatalogDelta(entry: ConfigurationEntry(key: change.key, value: record, revision: 0)) != nil else {
                 throw .invalid("The resource cannot be stored, because its record could not be loaded again.")
             }
-            // The rule of an archive has a field more than the pattern that was validated.
-            if case .rule(_, _, let rule?) = deltas[index], rule.managedBy != nil, !rule.targets.isEmpty,
-                let text = rule.pattern
+            if case .rule(let bus, let name, let rule?) = deltas[index],
+                rule.pattern != state.entries[bus]?.rules[name]?.pattern
             {
-                do throws(PatternError) { _ = try Pattern.parse(text) } catch {
-                    throw .invalid("With the field replay-name that an archive adds: \(error.message)")
-                }
+                try Self.checkPattern(of: rule)
             }
         }
+    }
+
+    private static func checkPattern(of rule: Rule) throws(CatalogError) {
+        guard let text = rule.pattern else { return }
+        let pattern: Pattern
+        do throws(PatternError) { pattern = try Pattern.parse(text) } catch {
+            // Callers validate patterns, but the rule of an archive has one more field.
+            guard rule.managedBy != nil else { return }
+            throw .invalid("With the field replay-name that an archive adds: \(error.message)")
+        }
+        if let refusal = PatternExpansion(pattern).refusal { throw .tooLarge(refusal) }
     }
 
     /// Counts the records once they are durable.

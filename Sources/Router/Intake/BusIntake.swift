@@ -145,7 +145,7 @@ final class BusIntake {
         var outcome = match(event, by: path, place)
         if let scheduled = path.scheduledTargets { outcome.trigger(scheduled) }
         context.tracer?.endMatch(outcome)
-        guard outcome.isReadable else { return .refused(.unreadable) }
+        guard outcome.isReadable else { return .refused(IntakeRefusal(unmatchable: event)) }
         let watched = context.tails.isWatching(path.destination) ? WatchedEvent(event, on: path.destination) : nil
         guard !outcome.targets.isEmpty else {
             if batch.isWhole {
@@ -164,6 +164,7 @@ final class BusIntake {
         if let full = targets.fullTarget(among: outcome.targets) {
             return refuse(.queueFull(target: full), event, path)
         }
+        if outcome.targets.count > 1, path.delaysFanOut { return .refused(.later(.seconds(1))) }
         if let excess = path.beginArrival(of: event.bytes.count, targets: outcome.targets.count) {
             batch.note(excess)
             return refuse(.overQuota(excess), event, path)
@@ -364,7 +365,7 @@ final class BusIntake {
             context.books[path.destination, default: BusBook()].denied += 1
             context.notice(.denied(bus: path.bus, reason: failure.message))
         case .queueFull(let target): context.notice(.queueFull(target: target))
-        case .notHosted, .underWay, .later, .overQuota, .unreadable: break
+        case .notHosted, .underWay, .later, .overQuota, .unreadable, .tooComplex: break
         }
         return .refused(refusal)
     }

@@ -49,7 +49,10 @@ public struct BusMatcher: Sendable {
     /// Whether any rule could match an event.
     var hasRules: Bool { matcher.count > 0 }
 
-    private init() { scratch = SharedMatchScratch() }
+    private init() {
+        scratch = SharedMatchScratch()
+        matcher.limitsWork = true
+    }
 
     /// Adds a rule or replaces the one of the same name. A rule without a pattern matches no events.
     mutating func put(_ rule: Rule) {
@@ -84,7 +87,8 @@ public struct BusMatcher: Sendable {
         var marks: [RuleMark] = []
         /// A target of the rule that only its schedule triggers.
         var scheduled: UInt64?
-        /// False if the event cannot be read. No rule matches it then, but it must not count as unmatched.
+        /// False if the event cannot be read or takes too many comparisons. No rule matches it then, but it
+        /// must not count as unmatched.
         var isReadable = true
 
         /// Adds a rule with these targets that its schedule triggers. Its pattern may have matched the event already.
@@ -97,9 +101,11 @@ public struct BusMatcher: Sendable {
         }
     }
 
-    /// A matcher with one rule of an account, which has this pattern and no targets.
-    init(pattern: String, of account: AccountID) {
+    /// A matcher with one rule of an account, which has this pattern and no targets. Only patterns of operators may do
+    /// without the limit of comparisons.
+    init(pattern: String, of account: AccountID, limitsWork: Bool = true) {
         self.init()
+        matcher.limitsWork = limitsWork
         var rule = Rule(name: "", createdBy: account)
         rule.pattern = pattern
         put(rule)

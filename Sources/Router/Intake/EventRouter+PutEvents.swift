@@ -170,6 +170,7 @@ extension EventRouter {
             return .refused(code: "ThrottlingException", message: "Rate exceeded")
         case .refused(.denied(let failure)), .refused(.loop(let failure)):
             return .refused(code: PutEventsResult.denialCode, message: failure.message)
+        case .refused(.tooComplex): return .refused(code: "InvalidArgument", message: IntakeRefusal.complexityReason)
         case .refused(.unreadable): return .internalFailure("The event cannot be read back.")
         }
     }

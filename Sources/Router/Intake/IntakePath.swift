@@ -100,10 +100,19 @@ final class IntakePath {
         if let excess = usage.excess(storing: added) { return excess }
         if forwarder == nil, let excess = usage.excess(writing: bytes) { return excess }
         usage.store(added)
-        usage.write(bytes)
-        arriving = (arriving.stored + added, arriving.unwritten + bytes)
+        // Each further target becomes a delivery in memory, which counts as 1 KB at least.
+        let unwritten = bytes + (targets - 1) << 10
+        usage.write(unwritten)
+        arriving = (arriving.stored + added, arriving.unwritten + unwritten)
         return nil
     }
+
+    /// Whether forwarded events must wait before they become several deliveries each. Buses that forward to each other multiply
+    /// their numbers of targets, and forwarding is exempt from `unwrittenMegabytes`, which it would otherwise never free.
+    var delaysFanOut: Bool { forwarder != nil && (usage?.unwrittenBytes ?? 0) > Self.maximumFanOutBytes }
+
+    /// Twice of what callers can bring in by default.
+    private static let maximumFanOutBytes: Int = 128 << 20
 
     /// Ends the arrival of all events: their deliveries count now, or nothing was written.
     func endArrival() {

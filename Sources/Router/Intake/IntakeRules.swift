@@ -20,6 +20,8 @@ enum IntakeRefusal: Error {
     case overQuota(QuotaExcess)
     /// The envelope is not JSON.
     case unreadable
+    /// Matching the event takes too many comparisons.
+    case tooComplex
 }
 
 extension IntakeRefusal {

@@ -232,6 +232,9 @@ final class PeerBatch {
         case .queueFull:
             giveBack(bytes, entry)
             return .throttled(retryAfter: settings.retryAfterFull)
+        case .tooComplex:
+            giveBack(bytes, entry)
+            return report(.malformed(IntakeRefusal.complexityReason), entry)
         case .unreadable:
             giveBack(bytes, entry)
             return report(.malformed("The event cannot be read."), entry)

@@ -58,7 +58,9 @@ final class ReplayPutter {
             forwarding = nil
         }
         ruleNames = request.ruleNames
-        matcher = request.pattern.map { [request] in BusMatcher(pattern: $0, of: request.archive.account) }
+        matcher = request.pattern.map { [request] in
+            BusMatcher(pattern: $0, of: request.archive.account, limitsWork: false)
+        }
         let now = router.context.clock.now
         // A tenth of a second's worth at a time, because a whole one would come in one piece.
         pacer = request.rate.map { Pacer(rate: Double($0), burst: max(1, Double($0) / 10), now: now) }
@@ -191,6 +193,7 @@ final class ReplayPutter {
                 part.failure = "Event bus \(request.bus.name) does not exist."
             }
         case .refused(.denied(let failure)), .refused(.loop(let failure)): part.counts.refuse(failure.message)
+        case .refused(.tooComplex): part.counts.refuse(IntakeRefusal.complexityReason)
         case .refused(.unreadable): part.counts.refuse("the event cannot be read")
         case .refused(.queueFull(let target)): part.obstacle = "The queue for \(target) is full."
         case .refused(.overQuota(let excess)): part.obstacle = excess.description
@@ -211,7 +214,7 @@ final class ReplayPutter {
         case .failure(let refusal): return .refused(refusal)
         case .success(let place):
             guard let rules = place.matcher.rules(matching: event.bytes, from: event.start, only: ruleNames) else {
-                return .refused(.unreadable)
+                return .refused(IntakeRefusal(unmatchable: event))
             }
             for rule in rules {
                 counts.byRule[rule.name, default: 0] += 1

@@ -122,6 +122,7 @@ final class OccurrenceRun {
     private static func outcome(of refusal: IntakeRefusal) -> OccurrenceOutcome {
         switch refusal {
         case .unknownBus: .refused("the rule is gone, disabled, or has another schedule now")
+        case .tooComplex: .refused(IntakeRefusal.complexityReason)
         case .unreadable: .refused("the event cannot be read back")
         case .denied(let failure), .loop(let failure): .refused(failure.message)
         case .queueFull(let target): .later("the queue for \(target) is full")

@@ -90,7 +90,9 @@ public final class EventTails {
     /// Begins a tail of a bus, which a random number names. A pattern chooses events.
     func begin(_ id: UInt64, on bus: BusAddress, pattern: String?) throws(Fault) {
         if let pattern {
-            do throws(PatternError) { _ = try Pattern.parse(pattern) } catch { throw .pattern(error.message) }
+            let parsed: Pattern
+            do throws(PatternError) { parsed = try Pattern.parse(pattern) } catch { throw .pattern(error.message) }
+            if let refusal = PatternExpansion(parsed).refusal { throw .pattern(refusal) }
         }
         guard tails.count < Self.most else { throw .tooMany(Self.most) }
         let own = tails.values.count { $0.bus.account == bus.account }

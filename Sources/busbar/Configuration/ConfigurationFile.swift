@@ -168,6 +168,7 @@ enum ConfigurationFile {
         set("eventPatternCharacters", 256...65_536, \.quotas.eventPatternCharacters)
         set("busPolicyCharacters", 1_024...131_072, \.quotas.busPolicyCharacters)
         set("queuesPerAccount", 1...1_000_000, \.quotas.queuesPerAccount)
+        set("catalogMegabytes", 1...1_000_000, \.catalogMegabytes)
         set("queueMessageBytes", 1_024...1_048_576, \.quotas.queueMessageBytes)
         set("schedulesPerAccount", 1...100_000_000, \.schedules.schedulesPerAccount)
         set("scheduleGroupsPerAccount", 1...100_000, \.schedules.groupsPerAccount)

@@ -91,6 +91,7 @@ struct NodeConfiguration: Sendable {
     var regions = NodeConfiguration.commonRegions
     var strictCompatibility = false
     var maximumHops = 16
+    var catalogMegabytes: Int = RouterSettings().catalogBytes >> 20
     var store: EmbeddedStoreConfiguration = {
         var store = EmbeddedStoreConfiguration(directory: "")
         store.program = VersionCommand.program

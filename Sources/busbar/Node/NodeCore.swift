@@ -284,6 +284,7 @@ extension NodeConfiguration {
         settings.regions = Set(regions)
         settings.strictCompatibility = strictCompatibility
         settings.maximumHops = maximumHops
+        settings.catalogBytes = catalogMegabytes << 20
         settings.schedules = schedules
         settings.archives.gatheringTime = archiveGatheringTime
         settings.archives.reservedBytes = store.minimumFreeBytes

@@ -38,6 +38,7 @@ final class EndpointTarget: HTTPTarget {
     }
 
     static func check(_ request: TargetRequest) throws(TargetFault) {
+        if let fault = HTTPParameters(request.definition).fault { throw .invalid(fault) }
         guard request.definition["RoleArn"]?.string != nil else {
             throw .invalid("RoleArn is required for target \(request.arn).")
         }
@@ -100,6 +101,16 @@ final class EndpointTarget: HTTPTarget {
             return calls.concurrency
         }
         return min(calls.concurrency, destination.rate)
+    }
+
+    /// Each request also contains the parameters of the target and of the connection.
+    var growth: PayloadGrowth {
+        let destination = place.flatMap { endpoints.destination($0.address.key) }
+        let sealed = destination.flatMap { endpoints.connection(arn: $0.connection) }?.connection.sealed
+        return PayloadGrowth(
+            copies: target.growth.copies + parameters.selections,
+            constant: target.growth.constant + parameters.footprint + (sealed?.utf8.count ?? 0)
+        )
     }
 
     func attempt(_ attempts: [DeliveryAttempt], by way: Way, report: @escaping ([DeliveryResult]) -> Void) {

@@ -163,6 +163,7 @@ final class LocalBusTarget: TargetKind {
         case .unknownBus: return .discarded
         case .notHosted: return .failed(.unknownAccount(arn))
         case .loop(let failure), .denied(let failure): return .failed(failure)
+        case .tooComplex: return .failed(.permanent("INVALID_PARAMETER", IntakeRefusal.complexityReason))
         case .unreadable:
             context.notice(.unreadableEvent(sequence: attempt.ref.event))
             return .failed(.unreadable)

@@ -1,0 +1,22 @@
+import EventModel
+import MemoryPorts
+import Router
+import SansIO
+import Simulation
+import Testing
+
+@Suite struct UndecodableRecordMoveTests {
+    @Test func anAccountDoesNotLeaveARecordBehind() throws {
+        let scene = AccountMoveScene()
+        let key = "rule/us-east-1/\(scene.a)/default/broken"
+        scene.peers.machines[0].store.configure([ConfigurationChange(key: key, value: Array("{".utf8))]) { _ in }
+        scene.peers.run(.seconds(1))
+        scene.peers.crash(0)
+        scene.peers.restart(0)
+        scene.peers.run(.seconds(1))
+        try scene.begin()
+        scene.peers.run(.seconds(60))
+        #expect(scene.status?.text.contains(key) == true)
+        #expect(scene.hosts == [0])
+    }
+}
