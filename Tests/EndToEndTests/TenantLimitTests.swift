@@ -1,0 +1,12 @@
+import Testing
+
+/// The limits for the input of one tenant, with real nodes.
+@Suite(.serialized) struct TenantLimitTests {
+    @Test func aNodeWithOneGigabyteServesOthersAtEveryLimit() async throws {
+        expectSuccess(try await runWithOwnNodes("tenant_limits.py", within: 300))
+    }
+
+    @Test func whatIsAcknowledgedLoadsAgainAndMoves() async throws {
+        expectSuccess(try await runWithCluster("round_trip.py", ["west/west-1=*", "east/east-1=*"], with: ["1"]))
+    }
+}
