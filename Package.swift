@@ -31,7 +31,7 @@ let fast =
     Context.environment["BUSBAR_UNOPTIMIZED"] == "1"
     ? strict : strict + [.unsafeFlags(optimised, .when(configuration: .debug))]
 
-/// Where `deploy/setup` installs RocksDB if the system's version is too old. Without this folder, the system's is used.
+/// Where `deploy/setup` installs RocksDB if the system has another version. Without this folder, the system's is used.
 let rocksDB: String = Context.packageDirectory + "/.build-tools/rocksdb"
 
 /// A library of the project; which may depend on which is held by a repository test.

@@ -145,11 +145,40 @@ install_raft() {
         "Install libraft-dev $raft_version (Debian 13, or the backports of Debian 12)."
 }
 
+# The RocksDB that Busbar is built with. Debian 12's version drops read errors, so that corruption looks like missing data.
+rocksdb_version=9.10.0
+
+# RocksDB's development files: the system's if they have this version, as on Debian 13, and otherwise conda-forge's build in a folder
+# where Package.swift finds it.
+install_rocksdb() {
+    local place=$tools/rocksdb offered
+    install_packages libgflags2.2 libsnappy1v5 liblz4-1 ca-certificates
+    if [ -f "$place/lib/librocksdb.so.${rocksdb_version%.*}" ]; then
+        say "RocksDB: version $rocksdb_version in ${place#"$root"/}"
+        return
+    fi
+    rm -rf "$place" "$place.new"
+    offered=$(LC_ALL=C apt-cache policy librocksdb-dev | sed -n 's/^ *Candidate: //p')
+    if [[ $offered == "${rocksdb_version%.*}".* ]]; then
+        install_packages librocksdb-dev
+        return
+    fi
+    say "RocksDB: unpacking version $rocksdb_version of conda-forge into ${place#"$root"/}"
+    python3 -m venv "$place.new/python"
+    "$place.new/python/bin/pip" install --quiet --disable-pip-version-check py-rattler==0.22.0
+    "$place.new/python/bin/python3" "$root/deploy/lib/fetch_rocksdb.py" "$rocksdb_version" "$place.new" ||
+        die "RocksDB cannot be fetched. Put include/ and lib/ of version $rocksdb_version into $place, or build on Debian 13."
+    rm -rf "$place.new/python"
+    ln -sf "librocksdb.so.$rocksdb_version" "$place.new/lib/librocksdb.so.${rocksdb_version%.*}"
+    mv "$place.new" "$place"
+}
+
 # What building, running and testing needs. Swift itself is not a Debian package.
 install_system() {
-    install_packages libnghttp2-dev libssl-dev librocksdb-dev libjemalloc-dev zlib1g-dev libzstd-dev pkg-config openssl curl \
+    install_packages libnghttp2-dev libssl-dev libjemalloc-dev zlib1g-dev libzstd-dev pkg-config openssl curl \
         python3 python3-venv tzdata
     install_raft
+    install_rocksdb
     if ! command -v swift >/dev/null; then
         die "Swift is not on the PATH. Install Swift 6.2 or later from https://www.swift.org/install/linux/ and try again."
     fi

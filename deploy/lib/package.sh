@@ -138,7 +138,7 @@ debian_version() {
 write_versions() {
     echo "busbar $1"
     echo "swift $("$(swift_of "$2")/bin/swiftc" --version 2>/dev/null | sed -n 's/.*Swift version \([^ ]*\).*/\1/p' | head -n 1)"
-    debian_version "$(libraries "$2" | grep '/librocksdb\.so')"
+    echo "librocksdb $(readlink -f "$(libraries "$2" | grep '/librocksdb\.so')" | sed 's/.*\.so\.//')"
     echo "libraft $(pkg-config --modversion raft 2>/dev/null || echo "$raft_version")"
 }
 
