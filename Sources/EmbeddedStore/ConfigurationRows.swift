@@ -97,7 +97,7 @@ extension RocksDatabase {
         return entries
     }
 
-    fileprivate static func entry(
+    static func entry(
         _ key: String,
         _ row: UnsafeRawBufferPointer
     ) throws(StoreError) -> ConfigurationEntry {

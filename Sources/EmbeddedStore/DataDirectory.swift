@@ -18,7 +18,7 @@ final class DataDirectory {
     ///
     /// - Throws: `failed` when another process uses the directory or it cannot be created; `corrupt` when its format is
     ///   unknown.
-    init(_ given: String, files: FileOperations) throws(StoreError) {
+    init(_ given: String, files: FileOperations, checksFormat: Bool = true) throws(StoreError) {
         // With a slash at the end, the name to synchronise would be empty.
         let slashes = given.utf8.reversed().prefix { $0 == UInt8(ascii: "/") }.count
         let path = String(given.dropLast(min(slashes, max(0, given.utf8.count - 1))))
@@ -33,7 +33,7 @@ final class DataDirectory {
         }
         lock = try DirectoryLock(path)
         try CheckpointInstallation(of: path, files: files).finish()
-        try Self.checkFormat(path, files)
+        if checksFormat { try Self.checkFormat(path, files) }
     }
 
     /// Notes which version of the program opens the store, for ``StoreDescription``. Nothing depends on it.

@@ -179,7 +179,8 @@ extension EmbeddedStore {
         isSpilling = true
         let records = oldest.records
         // Otherwise, a damaged record would block all deliveries behind it for good.
-        let givesUp = damage.segment == oldest.segment && damage.tries >= Self.spillAttempts
+        let acceptsLoss = journal.changes == nil || integrity.acceptsLoss
+        let givesUp = acceptsLoss && damage.segment == oldest.segment && damage.tries >= Self.spillAttempts
         if let last = records.last { latestSpilled = max(latestSpilled, last.sequence) }
         submit(
             .whenWritten,
@@ -203,6 +204,7 @@ extension EmbeddedStore {
     private func noteUnread(_ failure: StoreError, in segment: UInt64) {
         nextSpill = monotonicNanoseconds() + Journal.retryNanoseconds
         guard failure.code == .corrupt else { return }
+        integrity.add(Corruption(segment: segment, failure.message))
         damage = (segment, damage.segment == segment ? damage.tries + 1 : 1)
     }
 }

@@ -8,6 +8,7 @@ struct StoreParts {
     var journal: Journal
     var queue: RocksQueue
     var janitor: Janitor
+    var scrubber: Scrubber
     var gate: ShardGate
     var space: SpaceGuard
     var precedence: DiskPrecedence
@@ -31,6 +32,7 @@ extension EmbeddedStore {
     ///     duplicates.
     ///   - changes: where changes become durable for a cell of several nodes; nil for a lone node. End it before the store is
     ///     released, because the store's threads may wait in it.
+    ///   - integrity: records the corruption of this directory; nil if nobody else needs it.
     ///   - executor: runs closures on the shard, on a later turn and in order. Other threads call it too.
     /// - Returns: the store, which belongs to the shard. Call ``recover(visit:completion:)`` first.
     /// - Throws: `failed` when another process uses the directory or the disk fails, `corrupt` when the format of the data
@@ -39,15 +41,24 @@ extension EmbeddedStore {
         configuration: EmbeddedStoreConfiguration,
         leavingOut gap: UInt64 = .random(in: 0..<1 << 40),
         changes: (any ChangeLog)? = nil,
+        integrity: StoreIntegrity? = nil,
         executor: @escaping @Sendable (@escaping @Sendable () -> Void) -> Void
     ) throws(StoreError) -> EmbeddedStore {
-        try open(configuration: configuration, leavingOut: gap, changes: changes, files: .system, executor: executor)
+        try open(
+            configuration: configuration,
+            leavingOut: gap,
+            changes: changes,
+            integrity: integrity,
+            files: .system,
+            executor: executor
+        )
     }
 
     static func open(
         configuration: EmbeddedStoreConfiguration,
         leavingOut gap: UInt64 = 0,
         changes log: (any ChangeLog)? = nil,
+        integrity: StoreIntegrity? = nil,
         files: FileOperations,
         executor: @escaping @Sendable (@escaping @Sendable () -> Void) -> Void
     ) throws(StoreError) -> EmbeddedStore {
@@ -66,6 +77,9 @@ extension EmbeddedStore {
         let scan = try JournalScan(directory: directory.journal)
         let wasUsed = scan.hasFiles || access(directory.rocks + "/CURRENT", F_OK) == 0
         let sequences = try SequenceFile(path: directory.sequences, files: files, isExpected: wasUsed)
+        let floor = try RocksFloor(path: directory.floor, files: files, isExpected: scan.hasFiles)
+        let integrity = integrity ?? StoreIntegrity(directory: directory.path)
+        let (watermark, reports) = try check(scan, in: directory, integrity, isMember: changes != nil)
         let start = try makeStart(scan, sequences, changes, gap: gap)
         let journal = Journal(
             configuration: configuration,
@@ -74,8 +88,29 @@ extension EmbeddedStore {
             files: files,
             space: space,
             sequences: sequences,
+            watermark: watermark,
             changes: changes
         )
+        do throws(StoreError) {
+            return try open(journal, start, (scan.table, reports), directory, floor, gate, integrity)
+        } catch {
+            if TableFile.corruptTable(in: error) != nil { integrity.note(error) }
+            throw error
+        }
+    }
+
+    /// Opens RocksDB behind a recovered journal, and starts the threads.
+    private static func open(
+        _ journal: Journal,
+        _ start: Journal.Start,
+        _ scan: (table: IntakeTable, reports: [String]),
+        _ directory: DataDirectory,
+        _ floor: RocksFloor,
+        _ gate: ShardGate,
+        _ integrity: StoreIntegrity
+    ) throws(StoreError) -> EmbeddedStore {
+        let (configuration, files, space) = (journal.configuration, journal.files, journal.space)
+        let scrubber = Scrubber(configuration, integrity, journal.watermark)
         let queue = RocksQueue()
         let janitor = Janitor(configuration: configuration, queue: queue, journal: journal, space: space)
         let engine = try RocksEngine(
@@ -85,8 +120,9 @@ extension EmbeddedStore {
             journal: journal,
             gate: gate,
             space: space,
-            floor: try RocksFloor(path: directory.floor, files: files, isExpected: scan.hasFiles),
-            janitor: janitor
+            floor: floor,
+            janitor: janitor,
+            scrubber: scrubber
         )
         var table = scan.table
         try removeMoved(from: &table, engine)
@@ -96,6 +132,7 @@ extension EmbeddedStore {
             journal: journal,
             queue: queue,
             janitor: janitor,
+            scrubber: scrubber,
             gate: gate,
             space: space,
             precedence: engine.precedence,
@@ -109,6 +146,26 @@ extension EmbeddedStore {
         let store = EmbeddedStore(parts)
         store.start(try startThreads(parts, engine))
         return store
+    }
+
+    /// Compares the journal with its watermark. A single node goes on with the readable events, and records the loss.
+    ///
+    /// - Throws: `corrupt` for a member of a cell, which would make the loss permanent on all members.
+    private static func check(
+        _ scan: JournalScan,
+        in directory: DataDirectory,
+        _ integrity: StoreIntegrity,
+        isMember: Bool
+    ) throws(StoreError) -> (watermark: JournalWatermark, reports: [String]) {
+        let (findings, extent) = try scan.compare(withRecordIn: directory.path)
+        if isMember, let first = findings.first, !integrity.acceptsLoss {
+            for finding in findings { integrity.add(finding) }
+            throw StoreError(.corrupt, "\(first.file): \(first.detail)")
+        }
+        let losses = scan.losses(findings)
+        for loss in losses { integrity.add(Corruption(file: Corruption.lostEvents, detail: loss)) }
+        integrity.clear(Set(findings.map(\.file)))
+        return (try JournalWatermark(extent, in: directory.floor), losses.isEmpty ? scan.reports : losses)
     }
 
     /// Sequences start above all that may have been used. The first block is reserved before anything takes a sequence.
@@ -167,11 +224,12 @@ extension EmbeddedStore {
         )
         let owned = ThreadOwned(engine)
         let queue = parts.queue
-        let janitor = parts.janitor
+        let (janitor, scrubber) = (parts.janitor, parts.scrubber)
         var threads: [WorkerThread] = []
         do {
             threads.append(try WorkerThread(name: "busbar-journal") { writer.value.run() })
             threads.append(try WorkerThread(name: "busbar-janitor") { janitor.run() })
+            threads.append(try WorkerThread(name: "busbar-scrub") { scrubber.run() })
             threads.append(
                 try WorkerThread(name: "busbar-rocksdb") {
                     owned.value.run(queue)
@@ -182,6 +240,7 @@ extension EmbeddedStore {
         } catch {
             parts.journal.end(.abandon)
             janitor.end()
+            scrubber.end()
             for thread in threads { thread.join() }
             throw error
         }

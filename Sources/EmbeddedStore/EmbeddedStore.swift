@@ -31,6 +31,8 @@ public final class EmbeddedStore: StorePort {
     let journal: Journal
     let queue: RocksQueue
     let janitor: Janitor
+    /// The known corruption, and the progress of the scrub.
+    public let integrity: StoreIntegrity
     let gate: ShardGate
     let space: SpaceGuard
     let precedence: DiskPrecedence
@@ -141,6 +143,7 @@ public final class EmbeddedStore: StorePort {
         journal = parts.journal
         queue = parts.queue
         janitor = parts.janitor
+        integrity = parts.scrubber.integrity
         gate = parts.gate
         space = parts.space
         precedence = parts.precedence

@@ -26,6 +26,10 @@ public struct EmbeddedStoreConfiguration: Sendable, Equatable {
     public var spaceDelayMilliseconds: UInt64
     /// The most bytes that the history of events may occupy, beside the store: 12 GB. Without any, there is none.
     public var historyBytes = 12 << 30
+    /// The rate at which the scrub reads: 8 MB a second.
+    public var scrubBytesPerSecond: Int = 8 << 20
+    /// The time from the start of one scrub to the next: 24 hours. With zero, a scrub runs only on request.
+    public var scrubIntervalHours: Int = 24
     /// The version of the program, which the store notes for ``StoreDescription``.
     public var program = ""
 

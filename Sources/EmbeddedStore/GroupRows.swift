@@ -53,6 +53,20 @@ struct GroupRow: Equatable {
         }
     }
 
+    /// Counts a message. Only an ordered group counts delayed ones.
+    mutating func add(_ key: MessageKey, _ message: MessageRow, of group: MessageGroup) {
+        isOrdered = group.isOrdered
+        if message.visibleAt == .ready {
+            waiting += 1
+            first = min(first, key)
+        } else if message.firstReceivedAt != nil {
+            inFlight += 1
+        } else if isOrdered {
+            delayedUntil = delayed > 0 ? max(delayedUntil, message.visibleAt) : message.visibleAt
+            delayed += 1
+        }
+    }
+
     /// Whether no message is visible or in flight. Such a group has no turn.
     var isEmpty: Bool { waiting == 0 && inFlight == 0 }
 

@@ -97,6 +97,7 @@ final class Journal: Sendable {
     let files: FileOperations
     let space: SpaceGuard
     let sequences: SequenceFile
+    let watermark: JournalWatermark
     /// The way into the log of a cell; nil for a lone node.
     let changes: CommittedChanges?
 
@@ -118,6 +119,7 @@ final class Journal: Sendable {
         files: FileOperations,
         space: SpaceGuard,
         sequences: SequenceFile,
+        watermark: JournalWatermark,
         changes: CommittedChanges?
     ) {
         self.configuration = configuration
@@ -125,6 +127,7 @@ final class Journal: Sendable {
         self.files = files
         self.space = space
         self.sequences = sequences
+        self.watermark = watermark
         self.changes = changes
         segmentBytes = Self.segmentBytes(configuration)
         fileLimit = max(4, configuration.journalLimitBytes / segmentBytes)
@@ -251,7 +254,13 @@ final class Journal: Sendable {
     /// No header records yet that these segments are free, so the next opening reads those again that still exist. The
     /// notes about a segment's deliveries are in the same segment or in later ones. The oldest files are always removed or
     /// reused first, so a segment is never read again without its notes.
-    func release(before oldest: UInt64) {
+    func release(before oldest: UInt64) throws(StoreError) {
+        // If the watermark cannot be written, the next start may report these segments as missing. A full journal would be worse.
+        defer { free(before: oldest) }
+        try watermark.release(before: oldest)
+    }
+
+    private func free(before oldest: UInt64) {
         var surplus: [JournalFile] = []
         shared.withLock { state in
             while state.live.count > 1, let first = state.live.first, first.number < oldest {

@@ -24,8 +24,8 @@ final class JournalFile: Sendable {
     }
 
     /// Opens a segment file that exists.
-    static func open(path: String) throws(StoreError) -> JournalFile {
-        let descriptor = Glibc.open(path, O_RDWR | O_CLOEXEC)
+    static func open(path: String, isReadOnly: Bool = false) throws(StoreError) -> JournalFile {
+        let descriptor = Glibc.open(path, (isReadOnly ? O_RDONLY : O_RDWR) | O_CLOEXEC)
         guard descriptor >= 0 else { throw fileError(errno, "cannot open \(path)") }
         var status = stat()
         guard fstat(descriptor, &status) == 0 else {

@@ -180,6 +180,7 @@ final class JournalWriter {
             state.bytesWritten += UInt64(byteCount)
             state.end = end
         }
+        if let current { journal.watermark.advance(segment: current.number, end: end) }
     }
 
     /// Ends the current segment after a failed write or synchronisation, because the kernel may have dropped the pages. The
@@ -244,6 +245,7 @@ final class JournalWriter {
             state.end = JournalFormat.pageBytes
             state.bytesWritten += UInt64(JournalFormat.pageBytes)
         }
+        journal.watermark.advance(segment: live.number, end: JournalFormat.pageBytes)
     }
 
     /// Takes a file for the next segment. The last segment below the limit is for notes, so that they have room when

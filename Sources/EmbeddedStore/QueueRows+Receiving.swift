@@ -51,7 +51,13 @@ extension RocksEngine {
         } else {
             while receiving.isOpen, walk.head != nil { try takeNext(&receiving, &walk) }
         }
-        try walk.check()
+        do throws(StoreError) { try walk.check() } catch {
+            guard error.code == .corrupt, !receiving.receipt.messages.isEmpty else { throw error }
+            // The messages before a corrupt block are delivered. The next receive gets the error.
+            noteCorruption(error)
+            receiving.receipt.nextVisibleAt = now
+            return receiving.receipt
+        }
         // All rows before the position of the walk were received or moved.
         queues.advance(queue, firstReady: walk.firstReady)
         if receiving.receipt.messages.count < limit {

@@ -21,6 +21,18 @@ extension RocksEngine {
         return MessageRow(unreadSentAt: sentAt, contentBytes: rows.value.count)
     }
 
+    /// The state of a message that a send may replace. One in a corrupt block is lost, so it counts as absent.
+    private func readableRow(_ message: QueuedKey) throws(StoreError) -> MessageRow? {
+        do throws(StoreError) { return try messageRow(message) } catch { try tolerate(error) }
+        return nil
+    }
+
+    /// Lets a send go on after a lookup met a corrupt block, which may belong to another queue.
+    private func tolerate(_ error: StoreError) throws(StoreError) {
+        guard acceptsLoss, let table = TableFile.corruptTable(in: error), try database.isQuarantined(table: table)
+        else { throw error }
+    }
+
     /// The size of a message's content. Rows of earlier releases do not contain it, so it is read from the content.
     private func contentBytes(_ message: QueuedKey, _ row: MessageRow) throws(StoreError) -> UInt64 {
         if let bytes = row.contentBytes { return UInt64(bytes) }
@@ -86,7 +98,7 @@ extension RocksEngine {
         row.contentBytes = UInt32(clamping: content.count)
         // Most new keys are higher than all others, and need no lookup.
         let isNewest = queues[message.queue].newest.map { $0 < message.key } ?? false
-        let old = isNewest ? nil : try messageRow(message)
+        let old = isNewest ? nil : try readableRow(message)
         if let old {
             queues.replace(message.queue, bytes: try contentBytes(message, old), by: content.count)
             try unfile(message, old)
@@ -129,7 +141,7 @@ extension RocksEngine {
     func send(_ send: QueueSend) throws(StoreError) -> [RepeatedMessage] {
         if send.durable { try requireSpace() }
         let messages = try readable(send.messages)
-        try findNewest(of: send.queue)
+        do throws(StoreError) { try findNewest(of: send.queue) } catch { try tolerate(error) }
         var repeated: [RepeatedMessage] = []
         var index = 0
         while index < messages.count {
@@ -158,7 +170,7 @@ extension RocksEngine {
 
     private func add(_ message: QueueMessage, to queue: UInt64, mayRepeat: Bool) throws(StoreError) {
         let place = QueuedKey(queue: queue, key: message.key)
-        if mayRepeat, try messageRow(place) != nil { return }
+        if mayRepeat, try readableRow(place) != nil { return }
         var row = MessageRow(
             visibleAt: try visibleAt(message, in: queue),
             receiveCount: message.receiveCount,

@@ -61,7 +61,7 @@ final class RocksBatch {
         remove(.configuration, key)
     }
 
-    private func remove(_ family: RowFamily, _ key: UnsafeRawBufferPointer) {
+    func remove(_ family: RowFamily, _ key: UnsafeRawBufferPointer) {
         rocksdb_writebatch_delete_cf(
             batch,
             handles[family.rawValue],

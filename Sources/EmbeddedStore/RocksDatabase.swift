@@ -1,4 +1,5 @@
 import CRocksDB
+import CStore
 import Glibc
 import SansIO
 
@@ -46,6 +47,11 @@ enum RowFamily: Int, CaseIterable {
         }
     }
 
+    init?(name: String) {
+        guard let family = Self.allCases.first(where: { $0.name == name }) else { return nil }
+        self = family
+    }
+
     /// Families of big values. They need no filter, because only existing rows are read.
     var holdsBodies: Bool { self == .payload || self == .content || self == .line || self == .archive }
 
@@ -75,15 +81,16 @@ final class RocksDatabase {
     let space: RocksSpace
     private let writeOptions: OpaquePointer
     private let readOptions: OpaquePointer
-    private let files: RocksFiles?
+    private let files: RocksFiles
+    /// The corrupt tables, which scans of other key ranges must not read.
+    private var quarantined: [RowFile] = []
 
     private init(
         database: OpaquePointer,
         handles: [OpaquePointer],
         path: String,
-        compactsArchives: Bool,
         hasLog: Bool,
-        files: RocksFiles?
+        files: RocksFiles
     ) {
         self.files = files
         self.database = database
@@ -91,7 +98,6 @@ final class RocksDatabase {
             database: database,
             handles: handles,
             path: path,
-            compactsArchives: compactsArchives,
             hasLog: hasLog
         )
         self.handles = handles
@@ -114,10 +120,11 @@ final class RocksDatabase {
     ///   - memtableBytes: bytes of its memory tables.
     ///   - cacheBytes: bytes of its block cache.
     ///   - mayCreate: whether it may be missing.
-    ///   - compactsArchives: false after a damaged place was found. Archives are kept for years, so most damage is in them. RocksDB
-    ///     would take no changes any more whenever a compaction reads the place, though only the events there are lost.
+    ///   - families: all families. A new database numbers them in this order.
+    ///   - isSalvage: true to open despite corrupt tables and log records, without automatic compactions.
     ///   - hasLog: false for a member of a cell, whose log has every change. The latest rows are then only in memory, and are lost
     ///     unless ``completeFiles()`` comes before the database closes.
+    ///   - observer: detects corruption.
     ///   - beforeDiskWork: runs before RocksDB keeps the disk busy.
     /// - Returns: the open database.
     /// - Throws: `corrupt` when its log or its other files are damaged or missing, `full` or `failed` for the disk.
@@ -126,8 +133,10 @@ final class RocksDatabase {
         memtableBytes: Int,
         cacheBytes: Int,
         mayCreate: Bool,
-        compactsArchives: Bool = true,
+        families: [RowFamily] = RowFamily.allCases,
+        isSalvage: Bool = false,
         hasLog: Bool = true,
+        observer: RocksFiles.Observer = RocksFiles.Observer(),
         beforeDiskWork: RocksFiles.Listener? = nil
     ) throws(StoreError) -> RocksDatabase {
         let tuning = RocksTuning(
@@ -136,10 +145,9 @@ final class RocksDatabase {
             mayCreate: mayCreate,
             hasLog: hasLog
         )
-        let files = beforeDiskWork.map(RocksFiles.init)
+        let files = RocksFiles(beforeDiskWork, observer)
         defer { withExtendedLifetime(files) {} }
-        files?.use(in: tuning)
-        let families = RowFamily.allCases
+        files.use(in: tuning)
         if !mayCreate, isOfEarlierRelease(path, tuning) {
             rocksdb_options_set_create_missing_column_families(tuning.database, 1)
         }
@@ -147,9 +155,7 @@ final class RocksDatabase {
         defer { for name in names { free(name) } }
         var namePointers = names.map { name in name.map { UnsafePointer($0) } }
         var options = families.map { OpaquePointer?(tuning.family($0)) }
-        if !compactsArchives {
-            rocksdb_options_set_disable_auto_compactions(options[RowFamily.archive.rawValue], 1)
-        }
+        if isSalvage { tuning.tolerateCorruption() }
         var handles = [OpaquePointer?](repeating: nil, count: families.count)
         var message: UnsafeMutablePointer<CChar>?
         let opened = rocksdb_open_column_families(
@@ -165,9 +171,8 @@ final class RocksDatabase {
         guard let opened else { throw StoreError(.failed, "cannot open \(path)") }
         return RocksDatabase(
             database: opened,
-            handles: handles.compactMap { $0 },
+            handles: zip(families, handles).sorted { $0.0.rawValue < $1.0.rawValue }.compactMap(\.1),
             path: path,
-            compactsArchives: compactsArchives,
             hasLog: hasLog,
             files: files
         )
@@ -227,18 +232,44 @@ final class RocksDatabase {
 
     /// An iterator over the rows of `family` from `lower` to before `upper`.
     func rows(_ family: RowFamily, from lower: RowKey, before upper: RowKey?) -> RocksRows {
-        RocksRows(
-            database: database,
-            handle: handles[family.rawValue],
-            from: lower.withBytes { [UInt8]($0) },
-            before: upper?.withBytes { [UInt8]($0) }
-        )
+        RocksRows(from: lower.bytes, before: upper?.bytes) { options in
+            skipQuarantined(family, outside: lower, upper, options)
+            return rocksdb_create_iterator_cf(database, options, handles[family.rawValue])
+        }
     }
 
     /// The same for keys of any length.
     func rows(_ family: RowFamily, from lower: [UInt8], before upper: [UInt8]?) -> RocksRows {
-        RocksRows(database: database, handle: handles[family.rawValue], from: lower, before: upper)
+        RocksRows(from: lower, before: upper) { rocksdb_create_iterator_cf(database, $0, handles[family.rawValue]) }
     }
+
+    /// Confines the errors of a corrupt table to scans that overlap its keys. Returns false if that was done before.
+    func quarantine(table number: UInt64) -> Bool {
+        guard !isQuarantined(table: number), let file = space.files().first(where: { $0.number == number }) else {
+            return false
+        }
+        quarantined.append(file)
+        return true
+    }
+
+    func isQuarantined(table number: UInt64) -> Bool { quarantined.contains { $0.number == number } }
+
+    /// A seek reads the nearest block of a table even if the whole table is outside the bounds.
+    private func skipQuarantined(
+        _ family: RowFamily,
+        outside lower: RowKey,
+        _ upper: RowKey?,
+        _ options: OpaquePointer?
+    ) {
+        guard !quarantined.isEmpty else { return }
+        let skipped = quarantined.filter { file in
+            file.family == family && (file.last < lower || upper.map { $0 < file.first } ?? false)
+        }
+        busbar_rocksdb_skip_tables(options, skipped.map(\.number), skipped.count)
+    }
+
+    /// The number by which the MANIFEST names a family.
+    func identifier(of family: RowFamily) -> UInt32 { rocksdb_column_family_handle_get_id(handles[family.rawValue]) }
 
     /// The last key of `family` from `lower` to `upper`; nil when there is none.
     func lastKey(_ family: RowFamily, from lower: RowKey, before upper: RowKey) throws(StoreError) -> [UInt8]? {
@@ -264,6 +295,7 @@ final class RocksDatabase {
             let options = rocksdb_readoptions_create()
             defer { rocksdb_readoptions_destroy(options) }
             rocksdb_readoptions_set_iterate_lower_bound(options, bytes.baseAddress, boundBytes)
+            skipQuarantined(family, outside: lower, upper, options)
             try eachKeyBackwards(family, options, before: upper, body)
         }
     }
@@ -315,11 +347,17 @@ final class RocksDatabase {
     static func takeError(_ message: UnsafeMutablePointer<CChar>?, _ what: String) -> StoreError? {
         guard let message else { return nil }
         defer { rocksdb_free(message) }
-        let text = String(cString: message)
+        return error(String(cString: message), what)
+    }
+
+    static func error(_ text: String, _ what: String) -> StoreError {
+        let isBadSector = text.contains("While pread") && text.contains("Input/output error")
+        let isMissing = text.contains("No such file") && text.contains("for random read")
+        let isLostTable = text.contains(".sst") && (isBadSector || isMissing)
         let code: StoreError.Code =
             if text.contains("No space left") || text.contains("NoSpace") {
                 .full
-            } else if text.utf8.starts(with: "Corruption".utf8) {
+            } else if text.utf8.starts(with: "Corruption".utf8) || isLostTable {
                 .corrupt
             } else {
                 .failed

@@ -40,18 +40,7 @@ extension RocksEngine {
         let isDelayed = !isVisible && row.firstReceivedAt == nil
         guard !isDelayed || group.isOrdered else { return }
         _ = try self.group(group.number, of: message.queue)
-        groups.change(group.number, of: message.queue) { state in
-            state.isOrdered = group.isOrdered
-            if isVisible {
-                state.waiting += 1
-                state.first = min(state.first, message.key)
-            } else if isDelayed {
-                state.delayedUntil = state.delayed > 0 ? max(state.delayedUntil, row.visibleAt) : row.visibleAt
-                state.delayed += 1
-            } else {
-                state.inFlight += 1
-            }
-        }
+        groups.change(group.number, of: message.queue) { $0.add(message.key, row, of: group) }
         guard isVisible else { return }
         let nothing = UnsafeRawBufferPointer(start: nil, count: 0)
         batch.put(.visible, GroupKeys.message(message.queue, group.number, message.key), nothing)

@@ -26,6 +26,8 @@ final class RocksEngine {
     private let space: SpaceGuard
     let floor: RocksFloor
     private let janitor: Janitor
+    private let scrubber: Scrubber
+    var integrity: StoreIntegrity { scrubber.integrity }
     let precedence = DiskPrecedence()
 
     /// Nil only between a failed reopening and the next try. No operation runs during this time.
@@ -45,8 +47,6 @@ final class RocksEngine {
     private var reopenDelay = RocksEngine.reopenDelays.lowerBound
     /// How many bytes must be free before RocksDB is opened again; nil if there was room when it failed.
     private var neededRoom: UInt64?
-    /// Whether a damaged place was found, after which archives are not compacted any more.
-    private var isDamaged = false
     /// The number of written changes. Callers know that they are written, but they may not be on disk yet.
     private var written: UInt64 = 0
     private var uncommitted: [RocksOperation] = []
@@ -84,7 +84,8 @@ final class RocksEngine {
         gate: ShardGate,
         space: SpaceGuard,
         floor: RocksFloor,
-        janitor: Janitor
+        janitor: Janitor,
+        scrubber: Scrubber
     ) throws(StoreError) {
         self.path = path
         self.configuration = configuration
@@ -95,7 +96,14 @@ final class RocksEngine {
         self.space = space
         self.floor = floor
         self.janitor = janitor
-        let database = try floor.open(path, configuration, hasLog: changes == nil, precedence: precedence)
+        self.scrubber = scrubber
+        let database = try floor.open(
+            path,
+            configuration,
+            integrity: scrubber.integrity,
+            hasLog: changes == nil,
+            precedence: precedence
+        )
         opened = database
         batch = database.makeBatch(isRecorded: changes != nil)
         backlogs = try Backlogs(database)
@@ -105,6 +113,7 @@ final class RocksEngine {
         archived = try ArchivedDeliveries(database)
         posted = (backlogs.total, UInt64(spilled.count))
         janitor.attach(database.space)
+        scrubber.attach(database.space)
     }
 
     /// Runs operations until the last, which closes the store.
@@ -147,11 +156,14 @@ final class RocksEngine {
             if let breakage { throw breakage }
             try operation.work(self)
         } catch {
-            operation.fail(error)
+            let isQuarantined = noteCorruption(error)
             // Half of an operation must not be written with the rest of the batch. The earlier part of the batch may have
             // been written.
             let earlier = flushes == before.flushes ? before.byteCount : 0
-            if breakage == nil, batch.byteCount > earlier { breakDown(error) }
+            if batch.byteCount > earlier { abandonBatch(error) }
+            // The operation may only have touched the table on its way to other keys.
+            if isQuarantined, breakage == nil { return perform(operation) }
+            operation.fail(error)
             end(operation, with: error)
             return
         }
@@ -162,6 +174,25 @@ final class RocksEngine {
             if batch.byteCount >= Self.batchBytes { try? flush() }
         }
         if finished.count >= 64 { postFinished() }
+    }
+
+    /// Whether operations go on without unreadable rows. A cell fails over instead, as long as another member has them.
+    var acceptsLoss: Bool { changes == nil || integrity.acceptsLoss }
+
+    /// Records an error if it means corruption. Returns true if it names a table that was not quarantined before.
+    @discardableResult
+    func noteCorruption(_ error: StoreError) -> Bool {
+        integrity.note(error)
+        return TableFile.corruptTable(in: error).flatMap { opened?.quarantine(table: $0) } ?? false
+    }
+
+    /// Discards the batch after an operation met a corrupt row halfway, and runs the other operations of the batch again. RocksDB
+    /// itself is in order, so they need not fail.
+    private func rollBack() {
+        do throws(StoreError) { try loadState(from: try database) } catch { return breakDown(error) }
+        let others = uncommitted
+        discardBatch()
+        for operation in others { perform(operation) }
     }
 
     /// Tries postponed operations a last time.
@@ -331,7 +362,9 @@ final class RocksEngine {
 
     private func tell(_ news: JournalNews) {
         if !news.settled.isEmpty { archived.noted(journal.note(deliveries: news.settled, events: [])) }
-        if let oldest = news.releaseBefore, changes?.failure == nil { journal.release(before: oldest) }
+        if let oldest = news.releaseBefore, changes?.failure == nil {
+            do throws(StoreError) { try journal.release(before: oldest) } catch { integrity.reportFailure(error) }
+        }
     }
 
     /// Discards the changes of the batch, also in memory, and has RocksDB reopened. After a failed write, RocksDB may
@@ -344,6 +377,10 @@ final class RocksEngine {
             operation.fail(error)
             end(operation, with: error)
         }
+        discardBatch()
+    }
+
+    private func discardBatch() {
         uncommitted.removeAll(keepingCapacity: true)
         settledInBatch.removeAll(keepingCapacity: true)
         batch.clear()
@@ -354,7 +391,8 @@ final class RocksEngine {
     /// Discards what an operation wrote since its last ``flush()``. For operations that stop early and return a partial
     /// result.
     func abandonBatch(_ error: StoreError) {
-        if breakage == nil, !batch.isEmpty { breakDown(error) }
+        guard breakage == nil, !batch.isEmpty else { return }
+        if error.code == .corrupt { rollBack() } else { breakDown(error) }
     }
 
     /// The free bytes that opening RocksDB needs, if there are fewer.
@@ -382,12 +420,12 @@ final class RocksEngine {
         nextReopen = monotonicNanoseconds() + reopenDelay
         if let fault = files.engineFault() { throw fault }
         janitor.detach()
+        scrubber.detach()
         opened = nil
-        if breakage.code == .corrupt { isDamaged = true }
         let database = try floor.open(
             path,
             configuration,
-            compactsArchives: !isDamaged,
+            integrity: integrity,
             hasLog: changes == nil,
             precedence: precedence
         )
@@ -401,6 +439,16 @@ final class RocksEngine {
             throw loss
         }
         batch = database.makeBatch(isRecorded: changes != nil)
+        try loadState(from: database)
+        opened = database
+        janitor.attach(database.space)
+        scrubber.attach(database.space)
+        self.breakage = nil
+        repeatPostponed()
+    }
+
+    /// Replaces the state in memory by what the database has.
+    private func loadState(from database: RocksDatabase) throws(StoreError) {
         backlogs = try Backlogs(database)
         queues = try QueueStates(database, former: queues)
         groups = try QueueGroups(database)
@@ -408,10 +456,6 @@ final class RocksEngine {
         archived = try ArchivedDeliveries(database)
         // A write that has failed may have taken effect.
         noteFromStart(archived.deliveries)
-        opened = database
-        janitor.attach(database.space)
-        self.breakage = nil
-        repeatPostponed()
     }
 
     /// Writes the rows that the active member of a cell has only in memory, before the database closes. If that fails, the store ends,
@@ -464,6 +508,7 @@ final class RocksEngine {
         try? persistence?.finish()
         try? opened?.completeFiles()
         janitor.end()
+        scrubber.end()
         // After a crash, the journal would hear nothing more.
         try? background?.work.finish()
         background = nil

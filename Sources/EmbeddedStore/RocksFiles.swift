@@ -1,28 +1,52 @@
 import CStore
+import SansIO
 
-/// The system's files for RocksDB, with a listener that runs before RocksDB keeps the disk busy. A database needs this object until the
-/// database is closed.
+/// The system's files for RocksDB, with callbacks that run on RocksDB's threads. A database needs this object until the database is
+/// closed.
 final class RocksFiles {
     typealias Listener = @Sendable (DiskPrecedence.Work) -> Void
 
-    private final class Context: Sendable {
-        let listener: Listener
+    /// What the store observes to detect corruption.
+    struct Observer: Sendable {
+        /// Gets the number and the size of a MANIFEST after each fsync.
+        var manifestSynced: @Sendable (RocksLog) -> Void = { _ in }
+        /// Gets the error of a compaction that could not read a table. The database stays writable.
+        var compactionFailed: @Sendable (RowFamily, StoreError) -> Void = { _, _ in }
+    }
 
-        init(_ listener: @escaping Listener) { self.listener = listener }
+    private final class Context: Sendable {
+        let listener: Listener?
+        let observer: Observer
+
+        init(_ listener: Listener?, _ observer: Observer) { (self.listener, self.observer) = (listener, observer) }
+
+        static func at(_ pointer: UnsafeMutableRawPointer?) -> Context? {
+            pointer.map { Unmanaged<Context>.fromOpaque($0).takeUnretainedValue() }
+        }
     }
 
     private let context: Context
     private let files: OpaquePointer
 
-    init(_ listener: @escaping Listener) {
-        context = Context(listener)
-        files = busbar_rocksdb_files_create(
-            { context, isLog in
-                guard let context else { return }
-                Unmanaged<Context>.fromOpaque(context).takeUnretainedValue().listener(isLog ? .log : .tables)
+    /// Creates the files. `listener` runs before RocksDB keeps the disk busy.
+    init(_ listener: Listener?, _ observer: Observer) {
+        context = Context(listener, observer)
+        let callbacks = busbar_rocksdb_callbacks(
+            context: Unmanaged.passUnretained(context).toOpaque(),
+            before_disk_work: { context, isLog in Context.at(context)?.listener?(isLog ? .log : .tables) },
+            manifest_synced: { context, number, byteCount in
+                Context.at(context)?.observer.manifestSynced(RocksLog(number: number, byteCount: byteCount))
             },
-            Unmanaged.passUnretained(context).toOpaque()
+            is_corrupt_table: { text in
+                text.flatMap { TableFile.corruptTable(in: RocksDatabase.error(String(cString: $0), "")) } != nil
+            },
+            compaction_failed: { context, name, text in
+                guard let name, let text, let family = RowFamily(name: String(cString: name)) else { return }
+                let error = RocksDatabase.error(String(cString: text), "cannot compact \(family.name)")
+                Context.at(context)?.observer.compactionFailed(family, error)
+            }
         )
+        files = busbar_rocksdb_files_create(callbacks)
     }
 
     deinit {

@@ -9,7 +9,7 @@ import SansIO
 /// file shows the difference. The logs are examined before RocksDB opens them, because it removes them afterwards.
 ///
 /// RocksDB has an option that notes the sizes of its logs (`track_and_verify_wals_in_manifest`). It is not used, because
-/// version 7.8 of Debian 12 may refuse an intact database with it.
+/// version 7.8, which earlier releases use, may refuse an intact database with it.
 ///
 /// Confined to one thread at a time.
 final class RocksFloor {
@@ -24,8 +24,6 @@ final class RocksFloor {
     private let files: FileOperations
     private var turn: UInt64
     private var sequence: UInt64
-    /// The logs with what of them was on disk.
-    private var logs: [RocksLog]
     /// Nil until the database is opened.
     private var sizes: RocksLogSizes?
     private var nextSynchronisation: UInt64 = 0
@@ -43,10 +41,6 @@ final class RocksFloor {
         self.files = files
         turn = file.foundTurn
         sequence = file.found
-        let numbers = file.foundDetails
-        logs = stride(from: 0, to: numbers.count - 1, by: 2).map { index in
-            RocksLog(number: numbers[index], byteCount: numbers[index + 1])
-        }
     }
 
     /// Opens the database. Creates it only if it never existed.
@@ -54,7 +48,7 @@ final class RocksFloor {
     /// - Parameters:
     ///   - rocks: its directory.
     ///   - configuration: the store's.
-    ///   - compactsArchives: see ``RocksDatabase``.
+    ///   - integrity: records the corruption that compactions find.
     ///   - hasLog: see ``RocksDatabase``.
     ///   - precedence: the writes for which RocksDB waits.
     /// - Returns: the open database.
@@ -62,15 +56,17 @@ final class RocksFloor {
     func open(
         _ rocks: String,
         _ configuration: EmbeddedStoreConfiguration,
-        compactsArchives: Bool = true,
+        integrity: StoreIntegrity? = nil,
         hasLog: Bool = true,
         precedence: DiskPrecedence? = nil
     ) throws(StoreError) -> RocksDatabase {
         let isNew = turn == 0
-        if !isNew, access(rocks + "/CURRENT", F_OK) != 0, errno == ENOENT {
-            throw damage(rocks, "\(rocks)/CURRENT is missing")
+        if !isNew {
+            let check = RocksLogCheck(rocks: rocks, changes: path)
+            if let problem = try check.manifestProblem() { throw StoreError(.corrupt, problem.detail) }
+            if let problem = try check.logProblems().first { throw StoreError(.corrupt, problem.detail) }
         }
-        if !isNew { try checkLogs(rocks) }
+        let observer = try makeObserver(integrity)
         let formerLog = RocksLog.all(in: rocks).last?.number ?? 0
         let database: RocksDatabase
         do throws(StoreError) {
@@ -79,19 +75,19 @@ final class RocksFloor {
                 memtableBytes: configuration.rocksMemtableBytes,
                 cacheBytes: configuration.rocksCacheBytes,
                 mayCreate: isNew,
-                compactsArchives: compactsArchives,
                 hasLog: hasLog,
+                observer: observer,
                 beforeDiskWork: precedence.map { precedence in { @Sendable in precedence.giveWay(before: $0) } }
             )
         } catch {
             if error.code == .corrupt || (!isNew && Self.speaksOfLoss(error.message)) {
-                throw damage(rocks, error.message)
+                throw StoreError(.corrupt, error.message)
             }
             throw error
         }
         let found = database.latestSequence
         guard found >= sequence else {
-            throw damage(rocks, "\(rocks) ends at change \(found), but \(sequence) were on disk")
+            throw StoreError(.corrupt, "\(rocks) ends at change \(found), but \(sequence) were on disk")
         }
         if isNew {
             turn = 1
@@ -106,21 +102,21 @@ final class RocksFloor {
         return database
     }
 
-    /// Throws when a log lacks something that was on disk.
-    private func checkLogs(_ rocks: String) throws(StoreError) {
-        let present = RocksLog.all(in: rocks)
-        for log in logs {
-            let path = log.path(in: rocks)
-            guard let found = present.first(where: { $0.number == log.number }) else {
-                // RocksDB removes a log that it needs no more, but never the newest one.
-                if let newest = present.last, newest.number > log.number { continue }
-                throw damage(rocks, "\(path) is missing")
-            }
-            guard found.byteCount >= log.byteCount else {
-                throw damage(rocks, "\(path) has \(found.byteCount) bytes, but \(log.byteCount) were on disk")
-            }
-            if let place = try log.firstDamage(in: rocks) { throw damage(rocks, "\(path) is damaged at byte \(place)") }
-        }
+    private func makeObserver(_ integrity: StoreIntegrity?) throws(StoreError) -> RocksFiles.Observer {
+        let watermark = try Watermark(.manifest, in: path)
+        return RocksFiles.Observer(
+            manifestSynced: { manifest in
+                let numbers = [manifest.number, manifest.byteCount]
+                guard numbers.lexicographicallyPrecedes(watermark.numbers) else {
+                    return watermark.raise { $0 = numbers }
+                }
+                // RocksDB may reuse the number of a MANIFEST that a crash kept from becoming the current one.
+                do throws(StoreError) { try watermark.replace { $0 = numbers } } catch {
+                    integrity?.reportFailure(error)
+                }
+            },
+            compactionFailed: { family, error in integrity?.noteFailedCompaction(of: family, error) }
+        )
     }
 
     /// Waits until everything written is on disk, and records it.
@@ -148,7 +144,6 @@ final class RocksFloor {
         let details = newest.flatMap { [$0.number, $0.byteCount] }
         guard file.write(sequence, turn: turn, details: details) == 0 else { return }
         self.sequence = sequence
-        self.logs = Array(newest)
         let now = monotonicNanoseconds()
         guard now >= nextSynchronisation else { return }
         nextSynchronisation = now + Self.synchronisationPeriod
@@ -156,18 +151,8 @@ final class RocksFloor {
     }
 
     /// Whether an error message of RocksDB means that files or column families are missing.
-    private static func speaksOfLoss(_ message: String) -> Bool {
+    static func speaksOfLoss(_ message: String) -> Bool {
         ["No such file", "Column family", "does not exist", "Invalid argument"].contains { message.contains($0) }
-    }
-
-    private func damage(_ rocks: String, _ what: String) -> StoreError {
-        let logs = RocksLog.all(in: rocks).map { $0.path(in: "").dropFirst() }
-        let present = logs.isEmpty ? "no log" : "the logs " + logs.joined(separator: ", ")
-        return StoreError(
-            .corrupt,
-            "\(what). Its log or its MANIFEST is damaged or missing; \(rocks) has \(present). Restore the whole data "
-                + "directory from a backup with 'busbar restore'"
-        )
     }
 
     /// Checks that there is room to start, because opening RocksDB writes the contents of its logs to new files.

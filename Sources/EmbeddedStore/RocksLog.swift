@@ -7,9 +7,12 @@ struct RocksLog: Equatable {
     var number: UInt64
     var byteCount: UInt64
 
-    func path(in directory: String) -> String {
+    func path(in directory: String) -> String { "\(directory)/\(Self.digits(number)).log" }
+
+    /// A number as RocksDB writes it in the name of a file.
+    static func digits(_ number: UInt64) -> String {
         let digits = String(number)
-        return "\(directory)/\(String(repeating: "0", count: max(0, 6 - digits.utf8.count)))\(digits).log"
+        return String(repeating: "0", count: max(0, 6 - digits.utf8.count)) + digits
     }
 
     /// The logs in RocksDB's directory, in order.
@@ -39,11 +42,10 @@ extension RocksLog {
     /// Whole records, and the parts of those that cross blocks. RocksDB has further kinds for options that the store does not use.
     private static let kinds: ClosedRange<UInt8> = 1...4
 
-    /// Reads the bytes that were on disk.
+    /// Reads the bytes that were on disk. With `mayBeTorn`, they may end within a record.
     ///
     /// - Returns: where the first damaged record begins, or nil.
-    func firstDamage(in directory: String) throws(StoreError) -> Int? {
-        let path = path(in: directory)
+    func firstDamage(at path: String, mayBeTorn: Bool = false) throws(StoreError) -> Int? {
         let file = Glibc.open(path, O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { throw fileError(errno, "cannot open \(path)") }
         defer { Glibc.close(file) }
@@ -57,7 +59,7 @@ extension RocksLog {
             for start in stride(from: 0, to: count, by: Self.blockBytes) {
                 let end = min(start + Self.blockBytes, count)
                 let damage = buffer.withUnsafeBytes { bytes in
-                    Self.firstDamage(UnsafeRawBufferPointer(rebasing: bytes[start..<end]))
+                    Self.firstDamage(UnsafeRawBufferPointer(rebasing: bytes[start..<end]), mayBeTorn: mayBeTorn)
                 }
                 if let damage { return offset + start + damage }
             }
@@ -66,7 +68,54 @@ extension RocksLog {
         return nil
     }
 
-    private static func firstDamage(_ block: UnsafeRawBufferPointer) -> Int? {
+    private static func checksum(_ bytes: UnsafeRawBufferPointer) -> UInt32 {
+        let sum = Checksum.crc32c(bytes)
+        return (sum >> 15 | sum << 17) &+ 0xA282_EAD8
+    }
+
+    /// A log with the intact records of a corrupt one. RocksDB would skip the rest of each block with a corrupt record.
+    static func intactRecords(of log: [UInt8]) -> [UInt8] {
+        var intact: [UInt8] = []
+        var record: [UInt8]?
+        for start in stride(from: 0, to: log.count, by: blockBytes) {
+            var block = log[start..<min(start + blockBytes, log.count)]
+            while block.count >= headerBytes {
+                let header = Array(block.prefix(headerBytes))
+                let fragment = block.prefix(headerBytes + Int(header[4]) + Int(header[5]) << 8)
+                block = block.dropFirst(fragment.count)
+                guard fragment.withUnsafeBytes({ firstDamage($0, mayBeTorn: false) }) == nil else {
+                    record = nil
+                    continue
+                }
+                let (isFirst, isLast) = (header[6] <= 2, header[6] == 1 || header[6] == 4)
+                if isFirst { record = [] }
+                record?.append(contentsOf: fragment.dropFirst(headerBytes))
+                guard isLast, let whole = record else { continue }
+                append(whole, to: &intact)
+                record = nil
+            }
+        }
+        return intact
+    }
+
+    /// Appends a record to the bytes of a log or a MANIFEST.
+    static func append(_ record: [UInt8], to log: inout [UInt8]) {
+        var rest = record[...]
+        var isFirst = true
+        while !rest.isEmpty {
+            while blockBytes - log.count % blockBytes < headerBytes { log.append(0) }
+            let fragment = rest.prefix(blockBytes - log.count % blockBytes - headerBytes)
+            rest = rest.dropFirst(fragment.count)
+            let kind: UInt8 = isFirst ? (rest.isEmpty ? 1 : 2) : (rest.isEmpty ? 4 : 3)
+            let covered: [UInt8] = [kind] + fragment
+            withUnsafeBytes(of: covered.withUnsafeBytes(checksum).littleEndian) { log += $0 }
+            withUnsafeBytes(of: UInt16(fragment.count).littleEndian) { log += $0 }
+            log += covered
+            isFirst = false
+        }
+    }
+
+    private static func firstDamage(_ block: UnsafeRawBufferPointer, mayBeTorn: Bool) -> Int? {
         var offset = 0
         // Less than a header at the end of a block is empty.
         while block.count - offset >= headerBytes {
@@ -74,12 +123,12 @@ extension RocksLog {
             guard let sum = reader.take(UInt32.self), let length = reader.take(UInt16.self),
                 let kind = reader.take(UInt8.self)
             else { return offset }
-            guard kind <= kinds.upperBound else { return nil }
             let end = offset + headerBytes + Int(length)
+            if mayBeTorn, end > block.count, end <= blockBytes { return nil }
             guard kinds.contains(kind), end <= block.count else { return offset }
             // The checksum covers the kind and the content.
-            let own = Checksum.crc32c(UnsafeRawBufferPointer(rebasing: block[offset + headerBytes - 1..<end]))
-            guard sum == (own >> 15 | own << 17) &+ 0xA282_EAD8 else { return offset }
+            let covered = UnsafeRawBufferPointer(rebasing: block[offset + headerBytes - 1..<end])
+            guard sum == checksum(covered) else { return offset }
             offset = end
         }
         return nil

@@ -8,7 +8,8 @@ final class RocksRows {
     /// RocksDB reads the bound through this pointer for the iterator's whole life.
     private let bound: UnsafeMutableRawBufferPointer?
 
-    init(database: OpaquePointer, handle: OpaquePointer, from lower: [UInt8], before upper: [UInt8]?) {
+    /// Seeks to `lower`. `makeIterator` gets the read options.
+    init(from lower: [UInt8], before upper: [UInt8]?, makeIterator: (OpaquePointer) -> OpaquePointer) {
         options = rocksdb_readoptions_create()
         if let upper {
             let copy = UnsafeMutableRawBufferPointer.allocate(byteCount: max(upper.count, 1), alignment: 1)
@@ -22,7 +23,7 @@ final class RocksRows {
         } else {
             bound = nil
         }
-        iterator = rocksdb_create_iterator_cf(database, options, handle)
+        iterator = makeIterator(options)
         lower.withUnsafeBytes { bytes in
             rocksdb_iter_seek(iterator, bytes.baseAddress?.assumingMemoryBound(to: CChar.self), bytes.count)
         }

@@ -10,15 +10,15 @@ struct RocksSpace {
     private let database: OpaquePointer
     private let handles: [OpaquePointer]
     private let path: String
-    private let compactsArchives: Bool
+    /// The families that are not compacted, because a compaction would meet a corrupt table.
+    private let suspended: Monitor<Set<RowFamily>> = Monitor([])
     /// Whether RocksDB writes each change to a log of its own.
     let hasLog: Bool
 
-    init(database: OpaquePointer, handles: [OpaquePointer], path: String, compactsArchives: Bool, hasLog: Bool) {
+    init(database: OpaquePointer, handles: [OpaquePointer], path: String, hasLog: Bool) {
         self.database = database
         self.handles = handles
         self.path = path
-        self.compactsArchives = compactsArchives
         self.hasLog = hasLog
     }
 
@@ -44,7 +44,9 @@ struct RocksSpace {
                 last: RowKey(UnsafeRawBufferPointer(start: last, count: lastCount)),
                 byteCount: UInt64(rocksdb_livefiles_size(list, index)),
                 rows: entries - min(entries, marks),
-                marks: marks
+                marks: marks,
+                number: TableFile.number(of: String(cString: rocksdb_livefiles_name(list, index))) ?? 0,
+                lastKey: Array(UnsafeRawBufferPointer(start: last, count: lastCount))
             )
         }
         RowFile.estimateRows(&files)
@@ -65,9 +67,9 @@ struct RocksSpace {
         }
     }
 
-    /// Writes the rows in memory to files on disk, so that the log becomes free.
-    func flush() throws(StoreError) {
-        let message = busbar_rocksdb_flush(database, handles.map { $0 }, handles.count, !hasLog)
+    /// Writes the rows in memory to files on disk, so that the log becomes free. An urgent flush waits for no compaction.
+    func flush(isUrgent: Bool = false) throws(StoreError) {
+        let message = busbar_rocksdb_flush(database, handles.map { $0 }, handles.count, isUrgent || !hasLog)
         if let error = RocksDatabase.takeError(message, "cannot write rows to a file") { throw error }
     }
 
@@ -82,7 +84,7 @@ struct RocksSpace {
     /// Rewrites the files with the keys of a part without removed rows. RocksDB's own thread does the work, a few
     /// files at a time, and other compactions get their turn in between. Only ``failures`` shows whether it failed.
     func compact(_ part: SpacePlan.Part) {
-        guard part.family != .archive || compactsArchives else { return }
+        guard !suspended.withLock({ $0.contains(part.family) }) else { return }
         let options = rocksdb_compactoptions_create()
         defer { rocksdb_compactoptions_destroy(options) }
         rocksdb_compactoptions_set_exclusive_manual_compaction(options, 0)
@@ -110,7 +112,43 @@ struct RocksSpace {
 
     /// Whether RocksDB compacts a family by itself.
     func setCompaction(of family: RowFamily, isAutomatic: Bool) throws(StoreError) {
-        guard family != .archive || compactsArchives else { return }
+        try suspended.withLock { suspended throws(StoreError) in
+            if !suspended.contains(family) { try setOption(of: family, isAutomatic: isAutomatic) }
+        }
+    }
+
+    /// Stops the compactions of a family until the database is opened again.
+    func suspendCompaction(of family: RowFamily) throws(StoreError) {
+        try suspended.withLock { suspended throws(StoreError) in
+            guard !suspended.contains(family) else { return }
+            try setOption(of: family, isAutomatic: false)
+            suspended.insert(family)
+        }
+    }
+
+    /// Merges the newest small tables of a suspended family once there are several, so that reads stay fast and deleted rows still
+    /// leave the disk.
+    func mergeNewTables(of family: RowFamily, avoiding corrupt: Set<UInt64>) throws(StoreError) {
+        // RocksDB lists the newest table first.
+        let tables = files().filter { $0.family == family && $0.level == 0 }
+            .prefix { !corrupt.contains($0.number) && $0.byteCount < 64 << 20 }.suffix(16).map(\.number)
+        guard tables.count >= 8 else { return }
+        let message = busbar_rocksdb_merge_tables(database, handles[family.rawValue], tables, tables.count)
+        if let error = RocksDatabase.takeError(message, "cannot merge tables of \(family.name)") { throw error }
+    }
+
+    /// Runs `body` while RocksDB deletes no files.
+    func keepingFiles<Value>(_ body: () throws(StoreError) -> Value) throws(StoreError) -> Value {
+        var message: UnsafeMutablePointer<CChar>?
+        rocksdb_disable_file_deletions(database, &message)
+        if let error = RocksDatabase.takeError(message, "cannot pause file deletions") { throw error }
+        let result = Result(catching: body)
+        rocksdb_enable_file_deletions(database, &message)
+        if let error = RocksDatabase.takeError(message, "cannot resume file deletions") { throw error }
+        return try result.get()
+    }
+
+    private func setOption(of family: RowFamily, isAutomatic: Bool) throws(StoreError) {
         let name = "disable_auto_compactions"
         let value = isAutomatic ? "false" : "true"
         var message: UnsafeMutablePointer<CChar>?

@@ -47,6 +47,13 @@ final class RocksTuning {
         rocksdb_options_set_avoid_unnecessary_blocking_io(database, 1)
     }
 
+    /// Lets a repair open a corrupt database. Call it after the options of all families were made.
+    func tolerateCorruption() {
+        rocksdb_options_set_paranoid_checks(database, 0)
+        rocksdb_options_set_wal_recovery_mode(database, Int32(rocksdb_skip_any_corrupted_records_recovery))
+        for options in families { rocksdb_options_set_disable_auto_compactions(options, 1) }
+    }
+
     /// Lowers the priority of flushes and compactions. They can wait; the shard and the journal cannot.
     private static func lowerBackgroundPriority(hasLog: Bool) {
         let environment = rocksdb_create_default_env()
@@ -96,6 +103,7 @@ final class RocksTuning {
         let table = rocksdb_block_based_options_create()
         rocksdb_block_based_options_set_block_cache(table, cache)
         rocksdb_block_based_options_set_block_size(table, family.isCompressed ? 16 << 10 : 4 << 10)
+        // Earlier releases read these tables with RocksDB 7.8, in a rolling upgrade and after a downgrade.
         rocksdb_block_based_options_set_format_version(table, 5)
         if family.holdsBodies {
             // Each open file has its index in memory, which would grow with the messages that wait. An index with two levels has only

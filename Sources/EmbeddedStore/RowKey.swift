@@ -48,6 +48,8 @@ struct RowKey: Comparable {
         left.words == right.words && left.byteCount == right.byteCount
     }
 
+    var bytes: [UInt8] { withBytes { [UInt8]($0) } }
+
     func withBytes<Value>(_ body: (UnsafeRawBufferPointer) -> Value) -> Value {
         withUnsafeBytes(of: words) { body(UnsafeRawBufferPointer(rebasing: $0[0..<byteCount])) }
     }

@@ -11,6 +11,7 @@ final class SequenceFile: Sendable {
     private let descriptor: Int32
     private let path: String
     private let files: FileOperations
+    private let offset: Int
     /// The value found when the file was opened.
     let found: UInt64
     /// The number of the slot that contained the value. The next write uses the next number.
@@ -18,7 +19,7 @@ final class SequenceFile: Sendable {
     /// The further numbers of that slot.
     let foundDetails: [UInt64]
 
-    private struct Slot {
+    struct Slot {
         var turn: UInt64 = 0
         var value: UInt64 = 0
         var details: [UInt64] = []
@@ -32,16 +33,18 @@ final class SequenceFile: Sendable {
     ///
     /// - Parameters:
     ///   - path: where it is.
+    ///   - offset: where the two slots begin.
     ///   - files: how it is written.
     ///   - isExpected: true when other files show that the store was used before.
     /// - Throws: `failed` when the file cannot be read or written, `corrupt` when it is expected but has no intact slot.
-    init(path: String, files: FileOperations, isExpected: Bool) throws(StoreError) {
+    init(path: String, offset: Int = 0, files: FileOperations, isExpected: Bool) throws(StoreError) {
         self.path = path
         self.files = files
+        self.offset = offset
         let opened = Glibc.open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard opened >= 0 else { throw fileError(errno, "cannot open \(path)") }
         do {
-            let best = try Self.prepare(opened, path, files, isExpected: isExpected)
+            let best = try Self.prepare(opened, path, offset, files, isExpected: isExpected)
             found = best.value
             foundTurn = best.turn
             foundDetails = best.details
@@ -52,26 +55,33 @@ final class SequenceFile: Sendable {
         descriptor = opened
     }
 
+    /// The newest intact slot, read without changing the file; nil if there is none.
+    static func read(_ path: String, offset: Int = 0) -> Slot? {
+        guard let bytes = try? SmallFile.bytes(at: path) else { return nil }
+        let slot = newest(of: bytes.dropFirst(offset) + [UInt8](repeating: 0, count: slotBytes * 2))
+        return slot.turn > 0 ? slot : nil
+    }
+
     /// Reads the file. Fills a new one to its full length.
     private static func prepare(
         _ file: Int32,
         _ path: String,
+        _ offset: Int,
         _ files: FileOperations,
         isExpected: Bool
     ) throws(StoreError) -> Slot {
         var bytes = [UInt8](repeating: 0, count: slotBytes * 2)
-        let count = bytes.withUnsafeMutableBytes { pread(file, $0.baseAddress, $0.count, 0) }
+        let count = bytes.withUnsafeMutableBytes { pread(file, $0.baseAddress, $0.count, off_t(offset)) }
         guard count >= 0 else { throw fileError(errno, "cannot read \(path)") }
         let best = newest(of: bytes)
         guard best.turn > 0 || !isExpected else {
             throw StoreError(
                 .corrupt,
-                "\(path) is missing or damaged, though the store was open before. Restore the whole data directory from a "
-                    + "copy"
+                "\(path) is missing or damaged, though the store was open before"
             )
         }
         if count < slotBytes * 2 {
-            var code = bytes.withUnsafeBytes { files.write(file, $0, 0) }
+            var code = bytes.withUnsafeBytes { files.write(file, $0, offset) }
             if code == 0 { code = files.synchroniseName(of: path) }
             guard code == 0 else { throw fileError(code, "cannot write \(path)") }
         }
@@ -130,7 +140,7 @@ final class SequenceFile: Sendable {
             for number in kept { writer.put(number) }
             writer.put(Checksum.crc32c(UnsafeRawBufferPointer(start: start, count: writer.position - start)))
         }
-        return bytes.withUnsafeBytes { files.write(descriptor, $0, Int(turn & 1) * Self.slotBytes) }
+        return bytes.withUnsafeBytes { files.write(descriptor, $0, offset + Int(turn & 1) * Self.slotBytes) }
     }
 
     /// Records it through the log of a cell if there is one. `note` runs when the record is written,

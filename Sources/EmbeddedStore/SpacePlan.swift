@@ -12,6 +12,10 @@ struct RowFile: Equatable {
     var rows: UInt64
     /// The marks of removed rows, which take space too.
     var marks: UInt64
+    /// The number in the name of the file.
+    var number: UInt64 = 0
+    /// All bytes of ``last``, which has only the start of a configuration key.
+    var lastKey: [UInt8] = []
 }
 
 extension RowFile {

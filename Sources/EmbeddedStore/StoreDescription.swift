@@ -33,6 +33,9 @@ public struct StoreDescription: Sendable, Equatable {
     /// Whether this version can open the store.
     public var canBeOpened: Bool { formatText == DataDirectory.format && unknownTables.isEmpty }
 
+    /// Whether a later version wrote the store. Any other store that cannot be opened is corrupt.
+    public var isFromLaterVersion: Bool { format ?? 0 > 1 || !unknownTables.isEmpty }
+
     /// Reads the files.
     ///
     /// - Throws: `failed` when the directory has no store or cannot be read, `corrupt` when its tables cannot be listed.

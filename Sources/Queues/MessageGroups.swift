@@ -1,13 +1,17 @@
 import SansIO
 
-/// What the driver tells the store of groups and repetitions.
-extension QueueState {
+extension Queue {
     /// The group of a message; nil for a message of a standard queue without one.
     func group(_ id: String?) -> MessageGroup? {
-        let isOrdered = queue.attributes.isFIFO
+        let isOrdered = attributes.isFIFO
         guard let text = id ?? (isOrdered ? "" : nil) else { return nil }
         return MessageGroup(number: StableHash.of(text.utf8), isOrdered: isOrdered)
     }
+}
+
+/// What the driver tells the store of groups and repetitions.
+extension QueueState {
+    func group(_ id: String?) -> MessageGroup? { queue.group(id) }
 
     /// The deduplication of an event delivery to a FIFO queue, so that a retry adds no second message. Other targets of the same event
     /// have deduplications of their own.

@@ -94,8 +94,7 @@ struct ArchiveStorageTests {
         #expect(try test.archived(.all(7)) == ArchivePage(events: [.sample(1, minute: 100)]))
     }
 
-    /// RocksDB takes no changes once a compaction has met the damage. It must not meet it again after the store has opened it anew.
-    @Test func aCompactionOfADamagedPlaceStopsTheStoreOnlyOnce() throws {
+    @Test func aCompactionOfADamagedPlaceFailsNoWrite() throws {
         let test = try StoreUnderTest { $0.spaceDelayMilliseconds = 3_600_000 }
         for _ in 0..<2 {
             try Self.fill(test, count: 60)
@@ -109,9 +108,8 @@ struct ArchiveStorageTests {
         }
         #expect(compact() != nil)
         let change = [ConfigurationChange(key: "k", value: [1])]
-        #expect(try errorCode { try test.configure(change) } == .corrupt)
-        let deadline = monotonicNanoseconds() + 60_000_000_000
-        while try errorCode({ try test.configure(change) }) != nil { try #require(monotonicNanoseconds() < deadline) }
+        try test.configure(change)
+        #expect(test.embedded?.integrity.isCorrupt == true)
         #expect(compact() != nil)
         for _ in 0..<10 { try test.configure(change) }
         let page = try test.archived(.all(7))

@@ -53,8 +53,11 @@ struct JournalRecoveryTests {
     @Test func aTornTailIsCut() throws {
         let test = try StoreUnderTest()
         let kept = try test.append([.sample(1, targets: [1])])
+        let watermark = try TestFile.read(test.directory.path + "/changes")
         _ = try test.append([.sample(2, targets: [1], byteCount: 3000)])
         let torn = try test.directory.copy()
+        // The watermark rises only after the write is complete.
+        try TestFile.write(torn.path + "/changes", watermark)
         let path = segments(torn)[0]
         let last = try #require(try frames(path).last)
         try TestFile.damage(path, at: last.offset + 1000, count: 2500)

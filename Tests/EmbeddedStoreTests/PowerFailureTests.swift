@@ -167,6 +167,7 @@ private struct PowerLoad {
         damaged.formUnion(recovered.reports.map(Self.place(of:)))
         let damage = recovered.reports.filter { !$0.contains("unacknowledged if the machine stopped") }
         #expect(damage.isEmpty, "seed \(seed)")
+        #expect(test.embedded?.integrity.status.findings == [], "an interrupted write is no corruption, seed \(seed)")
         var found: [DeliveryRef: [UInt8]] = [:]
         for record in recovered.records {
             for target in record.targets { found[DeliveryRef(event: record.sequence, target: target)] = record.event }

@@ -20,14 +20,24 @@ int busbar_write_back(int file, size_t count);
    has something to do. Threads that it starts have the usual slice. Returns zero, or an error number. */
 int busbar_set_thread_turn(uint64_t nanoseconds);
 
-/* Runs before RocksDB keeps the disk busy, on the thread that does so. `is_log` tells whether a write of rows may need that work. */
-typedef void (*busbar_disk_listener)(void *context, bool is_log);
+/* Functions that run on RocksDB's threads. */
+typedef struct {
+    void *context;
+    /* Runs before RocksDB keeps the disk busy. `is_log` tells whether a write of rows may need that work. */
+    void (*before_disk_work)(void *context, bool is_log);
+    /* Runs after each fsync of a MANIFEST. */
+    void (*manifest_synced)(void *context, uint64_t number, uint64_t byte_count);
+    /* Whether an error names a corrupt table. A compaction that fails with such an error leaves the database writable. */
+    bool (*is_corrupt_table)(const char *error);
+    /* Runs after such a compaction. */
+    void (*compaction_failed)(void *context, const char *family, const char *error);
+} busbar_rocksdb_callbacks;
 
 /* The system's files for RocksDB, with a listener. Destroy them after the databases that use them are closed. */
 typedef struct busbar_rocksdb_files busbar_rocksdb_files;
 struct rocksdb_options_t;
 
-busbar_rocksdb_files *busbar_rocksdb_files_create(busbar_disk_listener listener, void *context);
+busbar_rocksdb_files *busbar_rocksdb_files_create(busbar_rocksdb_callbacks callbacks);
 void busbar_rocksdb_files_use(busbar_rocksdb_files *files, struct rocksdb_options_t *options);
 void busbar_rocksdb_files_destroy(busbar_rocksdb_files *files);
 
@@ -45,6 +55,32 @@ void busbar_rocksdb_avoid_flush_at_close(struct rocksdb_options_t *options);
 
 /* Gives RocksDB's one thread for flushes a tenth of the processor time of a usual thread. RocksDB's own function gives it a seventieth. */
 void busbar_rocksdb_lower_flush_priority(void);
+
+/* Runs before each read of `count` bytes. Returns false to cancel. */
+typedef bool (*busbar_read_pacer)(void *context, size_t count);
+
+/* Verifies the checksum of every block of a table file. Returns null, or an error text that the caller frees. */
+char *busbar_table_verify(const char *path, busbar_read_pacer pacer, void *context);
+
+/* One table file, read without its database. Opening returns null if its metadata is unreadable. Destroy iterators before closing. */
+typedef struct busbar_table busbar_table;
+struct rocksdb_iterator_t;
+struct rocksdb_readoptions_t;
+busbar_table *busbar_table_open(const char *path);
+void busbar_table_close(busbar_table *table);
+const char *busbar_table_family(busbar_table *table);
+struct rocksdb_iterator_t *busbar_table_iterator(busbar_table *table, struct rocksdb_readoptions_t *options);
+
+/* Whether a block of a table, with its compression type as the last byte, has this checksum. */
+bool busbar_table_block_matches(const void *bytes, size_t count, uint32_t checksum);
+
+/* Makes iterators ignore the rows of these tables. */
+void busbar_rocksdb_skip_tables(struct rocksdb_readoptions_t *options, const uint64_t *numbers, size_t count);
+
+/* Merges consecutive tables of level 0 into one of that level. Returns null, or an error text that the caller frees. */
+char *busbar_rocksdb_merge_tables(
+    struct rocksdb_t *database, struct rocksdb_column_family_handle_t *family, const uint64_t *numbers, size_t count
+);
 
 #ifdef __cplusplus
 }

@@ -26,6 +26,8 @@ struct ArchiveWalk {
     private let archive: UInt64
     private let database: RocksDatabase
     private var heads: [Head]
+    /// Whether the walk reports corrupt blocks as lost and goes on, instead of failing.
+    var skipsCorruption: Bool = true
     /// The rows of the day that was read last.
     private var open: (day: Int64, rows: RocksRows)?
     /// A line for each damaged place.
@@ -87,7 +89,9 @@ struct ArchiveWalk {
             try rows.check()
             heads.remove(at: index)
         } catch {
-            guard error.code == .corrupt else { throw error }
+            guard error.code == .corrupt, skipsCorruption else { throw error }
+            // The table may be of another archive. The operation runs again once the table is quarantined.
+            if let table = TableFile.corruptTable(in: error), !database.isQuarantined(table: table) { throw error }
             let head = heads[index]
             let damage = damage(from: head)
             reports.append(Self.report(archive, from: head.place.minute, to: damage.lastMinute, error))
@@ -166,6 +170,7 @@ extension RocksEngine {
         var page = PackedPage()
         guard reading.from < reading.before else { return page }
         var walk = ArchiveWalk(reading, try archiveDays(reading.archive), try database)
+        walk.skipsCorruption = acceptsLoss
         var bytes = 0
         while let block = try walk.next() {
             guard bytes < max(reading.bytes, 1) else {

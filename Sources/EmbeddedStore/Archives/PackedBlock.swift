@@ -43,6 +43,14 @@ struct PackedBlock: Sendable {
         if row.isEmpty { throw StoreError(.failed, "there is no memory to compress events") }
     }
 
+    /// A block as it is in its row.
+    init(stored: UnsafeRawBufferPointer, at place: ArchiveCursor) {
+        var reader = RawReader(stored)
+        _ = reader.take(UInt8.self)
+        eventCount = Int(reader.take(UInt32.self) ?? 0)
+        (minute, sequence, row) = (place.minute, place.sequence, Array(stored))
+    }
+
     private static func plain(_ events: [ArchivedEvent], bytes: Int) -> [UInt8] {
         let size = events.count * eventBytes + bytes
         return [UInt8](unsafeUninitializedCapacity: size) { buffer, count in

@@ -30,27 +30,21 @@ public struct Backup: Sendable {
     }
 
     private static func text(of path: String) throws(StoreError) -> [UInt8] {
-        let file = open(path, O_RDONLY | O_CLOEXEC)
-        guard file >= 0 else {
-            let reason = errno == ENOENT ? "it has no \(BackupManifest.name)" : describe(errno)
+        do throws(StoreError) { return try SmallFile.bytes(at: path) } catch {
+            let isMissing = access(path, F_OK) != 0 && errno == ENOENT
+            let reason = isMissing ? "it has no \(BackupManifest.name)" : error.message
             throw StoreError(.failed, "is no backup that can be read: \(reason)")
-        }
-        defer { close(file) }
-        var bytes: [UInt8] = []
-        var piece = [UInt8](repeating: 0, count: 1 << 16)
-        while true {
-            let count = read(file, &piece, piece.count)
-            guard count >= 0 else { throw StoreError(.failed, "cannot be read: \(describe(errno))") }
-            guard count > 0 else { return bytes }
-            bytes += piece[..<count]
         }
     }
 
-    /// Reads every file and compares it with the manifest.
+    /// Reads every file, and compares it with the manifest and with the checksums in it.
     ///
     /// - Throws: `corrupt` when a file is damaged, `failed` when one cannot be read.
     public func verify() throws(StoreError) {
         for file in manifest.files { try verify(file) }
+        if let finding = try JournalExtent.recorded(in: path)?.verify(in: path + "/journal").first?.finding {
+            throw StoreError(.corrupt, "\(finding.file): \(finding.detail)")
+        }
     }
 
     /// Reads one file and compares it with the manifest.
@@ -58,6 +52,7 @@ public struct Backup: Sendable {
     /// - Throws: as ``verify()`` does.
     public func verify(_ file: BackupManifest.File) throws(StoreError) {
         try compare(try copier.examine(file.path, in: path), with: file)
+        if file.path.hasPrefix("rocksdb/") { try copier.verifyChecksums("\(path)/\(file.path)") }
     }
 
     /// Removes the backup.
@@ -130,6 +125,7 @@ public struct Backup: Sendable {
                 throw fileError(errno, "cannot rename \(incoming)/\(name)")
             }
         }
+        unlink(StoreIntegrity.path(in: directory))
         let code = copier.files.synchroniseDirectory(directory)
         guard code == 0 else { throw fileError(code, "cannot synchronise \(directory)") }
     }

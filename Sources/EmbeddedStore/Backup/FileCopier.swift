@@ -63,6 +63,16 @@ struct FileCopier: Sendable {
         return try read(file.descriptor, path, byteCount: file.byteCount, size: file.byteCount) { _, _ in }
     }
 
+    /// Compares a file of RocksDB with the checksums in it. The sum of a copy only shows that it equals its source.
+    func verifyChecksums(_ path: String) throws(StoreError) {
+        if TableFile.number(of: path) != nil { return try TableFile.verify(path) { _ in !isCancelled() } }
+        guard path.hasSuffix(".log") || path.split(separator: "/").last?.hasPrefix("MANIFEST-") == true else { return }
+        let log = RocksLog(number: 0, byteCount: UInt64(try OpenFile(path).byteCount))
+        // RocksDB may keep a log whose only record a crash left incomplete.
+        guard let offset = try log.firstDamage(at: path, mayBeTorn: path.hasSuffix(".log")) else { return }
+        throw StoreError(.corrupt, "\(path) is corrupt at byte \(offset)")
+    }
+
     private func read(
         _ source: Int32,
         _ path: String,
@@ -130,6 +140,10 @@ struct FileCopier: Sendable {
     func requireRoom(for byteCount: Int, beside reserve: UInt64 = 0, in directory: String) throws(StoreError) {
         guard let free = files.freeBytes(directory), free < UInt64(byteCount) + reserve else { return }
         throw StoreError(.full, "\(directory) needs \(UInt64(byteCount) + reserve) free bytes; \(free) are free")
+    }
+
+    static func makeDirectory(_ path: String) throws(StoreError) {
+        guard mkdir(path, 0o700) == 0 else { throw fileError(errno, "cannot create \(path)") }
     }
 
     /// Removes a file, or a directory with everything in it. Links are removed and not followed.

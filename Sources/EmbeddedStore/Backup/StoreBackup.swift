@@ -35,6 +35,7 @@ final class StoreBackup: Sendable {
     private let minimumFreeBytes: UInt64
     private let journal: Journal
     private let queue: RocksQueue
+    private let integrity: StoreIntegrity
     private let copier: FileCopier
     private let staging: BackupStaging
     private let shared: Monitor<Shared>
@@ -45,6 +46,7 @@ final class StoreBackup: Sendable {
         minimumFreeBytes = store.configuration.minimumFreeBytes
         journal = store.journal
         queue = store.queue
+        integrity = store.integrity
         staging = BackupStaging(of: data)
         let shared = Monitor(Shared())
         self.shared = shared
@@ -76,6 +78,7 @@ final class StoreBackup: Sendable {
     private func write(to place: BackupPlace) throws(StoreError) -> BackupManifest {
         let moment = try takeMoment()
         var copied = try copyJournal(moment.journal, to: place)
+        try moment.verify(journal: place.partial + "/journal", rocks: staging.rocks, copier, integrity)
         try moment.writeNumbers(to: staging.path, copier.files)
         for name in try JournalDirectory.entries(staging.rocks).sorted() {
             copied.append(try copier.copy("rocksdb/\(name)", from: staging.path, to: place.partial))

@@ -27,10 +27,39 @@ struct StoreMoment: Sendable {
 
     /// Writes the numbers that the store keeps outside of its two parts, as they were at the moment.
     func writeNumbers(to directory: String, _ files: FileOperations) throws(StoreError) {
-        for (name, number) in [("sequence", journal.sequenceLimit), ("changes", changes)] {
+        try Self.writeNumbers(sequence: journal.sequenceLimit, changes: changes, journal.extent, to: directory, files)
+    }
+
+    static func writeNumbers(
+        sequence: UInt64,
+        changes: UInt64,
+        _ extent: JournalExtent,
+        to directory: String,
+        _ files: FileOperations
+    ) throws(StoreError) {
+        for (name, number) in [("sequence", sequence), ("changes", changes)] {
             let path = "\(directory)/\(name)"
             let code = try SequenceFile(path: path, files: files, isExpected: false).reserve(below: number, turn: 1)
             guard code == 0 else { throw fileError(code, "cannot write \(path)") }
+        }
+        _ = try JournalWatermark(extent, in: directory + "/changes")
+    }
+
+    /// Verifies the copied journal and RocksDB's checkpoint, whose files RocksDB copies and links unread.
+    ///
+    /// - Throws: `corrupt`, after the corruption was recorded; `closed` when the copy is cancelled.
+    func verify(journal copy: String, rocks: String, _ copier: FileCopier, _ integrity: StoreIntegrity)
+        throws(StoreError)
+    {
+        if let finding = try journal.extent.verify(in: copy, pacer: { _ in !copier.isCancelled() }).first?.finding {
+            integrity.add(finding)
+            throw StoreError(.corrupt, "\(finding.file): \(finding.detail)")
+        }
+        for name in try JournalDirectory.entries(rocks) {
+            do throws(StoreError) { try copier.verifyChecksums("\(rocks)/\(name)") } catch {
+                if error.code == .corrupt { integrity.add(Corruption(file: "rocksdb/" + name, detail: error.message)) }
+                throw error
+            }
         }
     }
 }
@@ -62,13 +91,16 @@ struct JournalCopy: Sendable {
     var segments: [Segment]
     /// No sequence from here on was used.
     var sequenceLimit: UInt64
+    /// What must be intact in the copy.
+    var extent: JournalExtent
 }
 
 extension Journal {
     /// Determines what the journal consists of. Its segments can be read until ``endCopy()``. Called on the RocksDB thread, which
     /// also releases segments.
     func beginCopy() -> JournalCopy {
-        shared.withLock { state in
+        let firstIntact = watermark.extent.firstSegment
+        return shared.withLock { state in
             state.isCopied = true
             var segments = state.live.map {
                 JournalCopy.Segment(file: $0.file, end: $0.file.byteCount, size: $0.file.byteCount)
@@ -80,7 +112,12 @@ extension Journal {
                 segments[last].end = state.end
                 segments[last].size = min(size, segments[last].size)
             }
-            return JournalCopy(segments: segments, sequenceLimit: state.sequenceLimit)
+            let extent = JournalExtent(
+                firstSegment: firstIntact,
+                lastSegment: state.live.last?.number ?? 0,
+                end: state.end
+            )
+            return JournalCopy(segments: segments, sequenceLimit: state.sequenceLimit, extent: extent)
         }
     }
 

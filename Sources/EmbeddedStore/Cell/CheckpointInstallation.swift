@@ -28,7 +28,7 @@ extension StandbyStore {
         files: FileOperations
     ) throws(StoreError) {
         let checkpoint = try Backup(at: path, files: files)
-        let directory = try DataDirectory(configuration.directory, files: files)
+        let directory = try DataDirectory(configuration.directory, files: files, checksFormat: !keepsFormer)
         defer { directory.unlock() }
         let installation = CheckpointInstallation(of: directory.path, files: files)
         try installation.prepare(checkpoint)
@@ -44,7 +44,7 @@ struct CheckpointInstallation {
     private let data: String
     private let files: FileOperations
     private var ready: String { data + "/checkpoint.ready" }
-    private var partial: String { data + "/checkpoint.partial" }
+    var partial: String { data + "/checkpoint.partial" }
 
     /// What a store consists of. Each is replaced whole.
     private static let parts = ["rocksdb", "journal", "changes", "sequence", "format"]
@@ -64,11 +64,16 @@ struct CheckpointInstallation {
             }
             for file in checkpoint.manifest.files { try checkpoint.compare(try take(file, checkpoint), with: file) }
             try checkpoint.copier.synchroniseNames(of: checkpoint.manifest.files, in: partial)
-            guard rename(partial, ready) == 0 else { throw fileError(errno, "cannot rename \(partial)") }
+            try commit()
         } catch {
             FileCopier.remove(partial)
             throw error
         }
+    }
+
+    /// Declares the files in ``partial`` ready.
+    func commit() throws(StoreError) {
+        guard rename(partial, ready) == 0 else { throw fileError(errno, "cannot rename \(partial)") }
         try synchronise()
     }
 
@@ -108,6 +113,7 @@ struct CheckpointInstallation {
                 throw fileError(errno, "cannot rename \(ready)/\(part)")
             }
         }
+        unlink(StoreIntegrity.path(in: data))
         try synchronise()
         FileCopier.remove(ready)
     }

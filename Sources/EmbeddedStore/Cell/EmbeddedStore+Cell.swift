@@ -41,6 +41,9 @@ extension EmbeddedStore {
         guard !isCopying else {
             return later { completion(.failure(StoreError(.conflict, "another copy of the store is being made"))) }
         }
+        guard !integrity.isCorrupt else {
+            return later { completion(.failure(StoreError(.corrupt, "the store of the leader is corrupt"))) }
+        }
         let work = StoreCheckpoint(at: directory, data: self.directory.path, journal)
         isCopying = true
         let finish: StoreCompletion<UInt64> = { [unowned self] result in
@@ -56,8 +59,8 @@ extension EmbeddedStore {
                 runAside(
                     name: "busbar-backup",
                     cancel: work.cancel,
-                    { () throws(StoreError) in
-                        try work.complete(moment.store)
+                    { [integrity] () throws(StoreError) in
+                        try work.complete(moment.store, integrity)
                         return moment.index
                     },
                     completion: finish

@@ -16,6 +16,12 @@ struct StandbyJournal {
     /// Whether there is a segment.
     var isUsed: Bool { !segments.isEmpty }
 
+    /// The segments that are there. Where the last one ends is not known.
+    var extent: JournalExtent {
+        guard let first = segments.keys.min(), let last = segments.keys.max() else { return .empty }
+        return JournalExtent(firstSegment: first, lastSegment: last, end: JournalFormat.pageBytes)
+    }
+
     /// Opens the files of a journal, and removes those that recovery needs no more.
     init(directory: String, segmentBytes: Int, files: FileOperations) throws(StoreError) {
         self.directory = directory

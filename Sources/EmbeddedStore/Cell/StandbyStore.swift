@@ -13,7 +13,9 @@ public final class StandbyStore {
     private var sequenceLimit: UInt64
     private var journal: StandbyJournal
     private let janitor: Janitor
-    private let janitorThread: WorkerThread
+    private let watermark: JournalWatermark
+    private let scrubber: Scrubber
+    private var threads: [WorkerThread] = []
     /// Nil once the store is closed.
     private var database: RocksDatabase?
     private let batch: RocksBatch
@@ -29,13 +31,16 @@ public final class StandbyStore {
     ///
     /// - Throws: `failed` when another process uses the directory or the disk fails, `corrupt` when the files are damaged, `full` when
     ///   the disk has too little room to start.
-    public static func open(configuration: EmbeddedStoreConfiguration) throws(StoreError) -> StandbyStore {
-        try StandbyStore(configuration, files: .system)
+    public static func open(configuration: EmbeddedStoreConfiguration, integrity: StoreIntegrity? = nil)
+        throws(StoreError) -> StandbyStore
+    {
+        try StandbyStore(configuration, files: .system, integrity: integrity)
     }
 
     init(
         _ configuration: EmbeddedStoreConfiguration,
         files: FileOperations,
+        integrity: StoreIntegrity? = nil,
         newestFormat: UInt8 = StoreMark.newestFormat
     ) throws(StoreError) {
         self.files = files
@@ -58,14 +63,19 @@ public final class StandbyStore {
         turn = max(sequences.foundTurn, 1)
         sequenceLimit = sequences.found
         floor = try RocksFloor(path: directory.floor, files: files, isExpected: journal.isUsed)
-        let database = try floor.open(directory.rocks, configuration, hasLog: false)
+        let extent = try JournalExtent.recorded(in: directory.path) ?? journal.extent
+        watermark = try JournalWatermark(extent, in: directory.floor)
+        let integrity = integrity ?? StoreIntegrity(directory: directory.path)
+        let database = try floor.open(directory.rocks, configuration, integrity: integrity, hasLog: false)
         batch = database.makeBatch()
         let space = SpaceGuard(path: directory.path, minimum: configuration.minimumFreeBytes, files: files)
-        let janitor = Janitor(configuration: configuration, space: space)
-        janitorThread = try WorkerThread(name: "busbar-janitor") { janitor.run() }
-        janitor.attach(database.space)
-        self.janitor = janitor
+        janitor = Janitor(configuration: configuration, space: space)
+        scrubber = Scrubber(configuration, integrity, watermark)
         self.database = database
+        janitor.attach(database.space)
+        scrubber.attach(database.space)
+        threads.append(try WorkerThread(name: "busbar-janitor") { [janitor] in janitor.run() })
+        threads.append(try WorkerThread(name: "busbar-scrub") { [scrubber] in scrubber.run() })
     }
 
     deinit {
@@ -97,8 +107,13 @@ public final class StandbyStore {
 
     private func apply(_ change: StoreChange, to database: RocksDatabase) throws(StoreError) {
         switch change {
-        case .segment(let header): try journal.begin(header)
-        case .frames(let segment, let offset, let bytes): try journal.write(bytes, segment: segment, at: offset)
+        case .segment(let header):
+            try watermark.release(before: header.oldestLive)
+            try journal.begin(header)
+            watermark.advance(segment: header.number, end: JournalFormat.pageBytes)
+        case .frames(let segment, let offset, let bytes):
+            try journal.write(bytes, segment: segment, at: offset)
+            watermark.advance(segment: segment, end: offset + bytes.count)
         case .sequences(let limit):
             // Repeated reservations are lower.
             guard limit > sequenceLimit else { return }
@@ -170,7 +185,8 @@ public final class StandbyStore {
         guard database != nil else { return }
         try? database?.completeFiles()
         janitor.end()
-        janitorThread.join()
+        scrubber.end()
+        for thread in threads { thread.join() }
         database = nil
         directory.unlock()
     }

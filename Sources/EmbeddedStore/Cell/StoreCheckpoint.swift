@@ -50,9 +50,10 @@ final class StoreCheckpoint: Sendable {
     }
 
     /// Copies the files that will change, and computes all sums.
-    func complete(_ moment: StoreMoment) throws(StoreError) {
+    func complete(_ moment: StoreMoment, _ integrity: StoreIntegrity) throws(StoreError) {
         do throws(StoreError) {
             var files = try copyJournal(moment.journal)
+            try moment.verify(journal: partial + "/journal", rocks: partial + "/rocksdb", copier, integrity)
             try moment.writeNumbers(to: partial, copier.files)
             for name in try JournalDirectory.entries(partial + "/rocksdb").sorted() {
                 files.append(try copier.examine("rocksdb/\(name)", in: partial))

@@ -171,8 +171,12 @@ final class ArchiveWriter {
         switch error.code {
         case .closed: return end(batch, .failed(DeliveryFailure(error)))
         case .full: return lose(batch)
-        case .tooLarge, .corrupt:
-            // The cause may be another write, or damage elsewhere.
+        case .corrupt:
+            // The events wait for a failover or a repair.
+            batch.damages += 1
+            failures[batch.archive] = error
+        case .tooLarge:
+            // The cause may be another write.
             guard batch.damages <= Self.trialsAfterDamage else { return lose(batch) }
             batch.damages += 1
         case .failed, .conflict: failures[batch.archive] = error

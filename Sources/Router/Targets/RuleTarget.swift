@@ -125,8 +125,7 @@ extension DeliveryFailure {
             code: "INTERNAL_ERROR",
             message: error.reason,
             isRetryable: error.code != .tooLarge,
-            // Damage is permanent, and every further attempt costs time.
-            isOwn: error.code != .tooLarge && error.code != .corrupt,
+            isOwn: error.code != .tooLarge,
             retryAfter: .seconds(1)
         )
     }
