@@ -25,6 +25,7 @@ extension Replica {
         case .appended(var appended):
             appended.format = settings.format
             appended.isFull = isFull
+            appended.isCorrupt = isCorrupt
             appended.roomBytes = Int64(roomBytes)
             appended.sentAt = heard.member == outgoing.member ? heard.sentAt : 0
             // The algorithm leaves the index open when it refuses an earlier term.
@@ -206,6 +207,7 @@ extension Replica {
             answers[member] = max(answers[member] ?? 0, min(appended.sentAt, clock.uptime.milliseconds))
             formats[member] = appended.format
             if appended.isFull { fullMembers.insert(member) } else { fullMembers.remove(member) }
+            if appended.isCorrupt { corruptMembers.insert(member) } else { corruptMembers.remove(member) }
             rooms[member] = Int(appended.roomBytes)
             if appended.rejected > 0 { underWay[member] = nil }
             if appended.rejected > 0, let match = engine.match(of: member), appended.lastIndex < match {

@@ -20,7 +20,9 @@ extension Replica {
     /// room, or if no other one has room and nearly all entries.
     public var heirWithRoom: CellMember? {
         guard isFull, case .active = role else { return nil }
-        let heirs = members.filter { $0.votes && $0.id != id && !isFull($0.id) && hasAnswered($0.id) }
+        let heirs = members.filter {
+            $0.votes && $0.id != id && !isFull($0.id) && !isCorrupt($0.id) && hasAnswered($0.id)
+        }
         let heir = heirs.max { lastIndex(of: $0.id) ?? 0 < lastIndex(of: $1.id) ?? 0 }
         return heir.flatMap { (lastIndex(of: $0.id) ?? 0) + Self.nearlyAll >= commitIndex ? $0 : nil }
     }

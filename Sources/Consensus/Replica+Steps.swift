@@ -31,6 +31,7 @@ extension Replica {
             answers = [:]
             formats = [:]
             fullMembers = []
+            corruptMembers = []
             rooms = [:]
             catchUp = [:]
             underWay = [:]

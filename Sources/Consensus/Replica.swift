@@ -75,6 +75,10 @@ public final class Replica {
     var formats: [UInt64: UInt8] = [:]
     /// Whether this member's disk has too little room. The owner keeps this and ``roomBytes`` up to date.
     public var isFull = false
+    /// Whether this member's store is corrupt. The owner keeps this up to date.
+    public var isCorrupt: Bool = false
+    /// On the leader: the others whose stores are corrupt.
+    var corruptMembers: Set<UInt64> = []
     /// The bytes that the disk still takes.
     public var roomBytes = Int.max
     /// On the active member: the others whose disks have too little room.

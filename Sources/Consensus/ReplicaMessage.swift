@@ -30,6 +30,8 @@ enum ReplicaMessage: Equatable {
         var isFull = false
         /// The bytes that the sender's disk still takes. Earlier versions do not tell.
         var roomBytes = Int64.max
+        /// Whether the sender's store is corrupt. Earlier versions do not tell.
+        var isCorrupt: Bool = false
     }
 
     struct VoteRequest: Equatable {
@@ -105,6 +107,7 @@ enum ReplicaMessage: Equatable {
             bytes.append(appended.format)
             bytes.append(appended.isFull ? 1 : 0)
             bytes.appendInteger(appended.roomBytes)
+            bytes.append(appended.isCorrupt ? 1 : 0)
         case .voteRequest(let request):
             bytes.append(3)
             for value in [request.term, request.lastIndex, request.lastTerm] { bytes.appendInteger(value) }
@@ -173,7 +176,8 @@ enum ReplicaMessage: Equatable {
                     sentAt: sentAt,
                     format: format,
                     isFull: isFull,
-                    roomBytes: reader.integer(Int64.self) ?? .max
+                    roomBytes: reader.integer(Int64.self) ?? .max,
+                    isCorrupt: reader.byte() == 1
                 )
             )
         case 3, 5:

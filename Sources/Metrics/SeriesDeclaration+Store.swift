@@ -45,6 +45,10 @@ extension SeriesDeclaration {
             .counter,
             "Events given up because the journal could not be read where they were."
         ),
+        .init("busbar_store_corrupt_files", .gauge, "Files of the store that are known to be corrupt or missing."),
+        .init("busbar_store_scrubbed_bytes_total", .counter, unit: .bytes, "Bytes that the scrub has verified."),
+        .init("busbar_store_scrubs_total", .counter, "Scrubs that have read the whole store."),
+        .init("busbar_store_scrub_failing", .gauge, "1 if the last scrub could not read the whole store."),
         .init("busbar_store_dead_bytes", .gauge, unit: .bytes, "Disk bytes of deleted data, estimated."),
         .init("busbar_store_reclaimed_bytes_total", .counter, unit: .bytes, "Disk bytes given back."),
         .init("busbar_store_full", .gauge, "1 while the disk is full."),

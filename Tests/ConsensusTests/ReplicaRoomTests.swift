@@ -41,6 +41,16 @@ struct ReplicaRoomTests {
         #expect(net.run { active.cellRoomBytes == 3_000 })
     }
 
+    @Test func onlyAMemberWithAnIntactStoreTakesOver() {
+        others[0].replica.isCorrupt = true
+        #expect(net.run { active.isCorrupt(others[0].id) && active.intactHeir?.id == others[1].id })
+        #expect(!active.areOthersCorrupt)
+        others[1].replica.isCorrupt = true
+        #expect(net.run { active.areOthersCorrupt })
+        active.isFull = true
+        #expect(active.intactHeir == nil && active.heirWithRoom == nil)
+    }
+
     @Test func aMemberWithRoomCanTakeOver() {
         others[0].replica.isFull = true
         #expect(net.run { active.isFull(others[0].id) })

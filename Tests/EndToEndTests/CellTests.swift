@@ -23,6 +23,11 @@ extension NodeTests {
             try await Self.run("cell_disks.py", within: 240)
         }
 
+        /// `BUSBAR_FAULTS=56` applies every fault to every kind of file.
+        @Test func aCorruptMemberHealsFromTheOthers() async throws {
+            try await Self.run("cell_corruption.py", within: 1_200)
+        }
+
         @Test func accountsAndKeysFollowTheCell() async throws {
             try await Self.run("cell_tenants.py", within: 240)
         }

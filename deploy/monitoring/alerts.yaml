@@ -18,6 +18,22 @@ groups:
           summary: 'The disk is full, and the node refuses new data.'
           description: 'Make room on the disk, or empty queues that nobody needs. Messages can still be received and deleted.'
           page: docs/configuration.md#disk-space
+      - alert: BusbarStoreCorrupt
+        expr: 'busbar_store_corrupt_files > 0'
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'A file of the store is corrupt or missing.'
+          description: 'Check the disk. A member of a cell heals itself. Stop a single node, and run busbar store repair.'
+          page: docs/corruption.md
+      - alert: BusbarScrubFailing
+        expr: 'busbar_store_scrub_failing == 1'
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The scrub cannot read the store, so corruption may go unnoticed.'
+          description: 'The node''s log names the file and the error. Check the disk and the permissions.'
+          page: docs/corruption.md#the-scrub
       - alert: BusbarDraining
         expr: 'busbar_draining == 1'
         for: 2h

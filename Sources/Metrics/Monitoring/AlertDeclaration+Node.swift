@@ -20,6 +20,24 @@ extension AlertDeclaration {
             page: "configuration.md#disk-space"
         ),
         .init(
+            "BusbarStoreCorrupt",
+            .critical,
+            when: "busbar_store_corrupt_files > 0",
+            for: "1m",
+            "A file of the store is corrupt or missing.",
+            "Check the disk. A member of a cell heals itself. Stop a single node, and run busbar store repair.",
+            page: "corruption.md"
+        ),
+        .init(
+            "BusbarScrubFailing",
+            .warning,
+            when: "busbar_store_scrub_failing == 1",
+            for: "15m",
+            "The scrub cannot read the store, so corruption may go unnoticed.",
+            "The node's log names the file and the error. Check the disk and the permissions.",
+            page: "corruption.md#the-scrub"
+        ),
+        .init(
             "BusbarDraining",
             .warning,
             when: "busbar_draining == 1",

@@ -9,7 +9,7 @@ enum AdminRoutes {
         "GET /accounts": .viewer, "GET /accounts/": .viewer,
         "POST /policy/explain": .viewer, "POST /policy/simulate": .viewer,
         "GET /cluster": .viewer, "GET /cluster/events": .viewer, "GET /cluster/accounts/": .viewer,
-        "GET /cell": .viewer, "GET /cell/members": .viewer,
+        "GET /cell": .viewer, "GET /cell/members": .viewer, "GET /store": .viewer,
         "GET /drain": .viewer, "GET /backup": .viewer, "GET /moves/": .viewer, "GET /replays/": .viewer,
         // These show the contents of events.
         "GET /explain/": .operator, "POST /tail": .operator, "POST /archives/export": .operator,
@@ -18,7 +18,7 @@ enum AdminRoutes {
         "POST /cluster/leave": .operator, "POST /cluster/keys": .operator,
         "POST /cell/members": .operator, "POST /cell/hand-over": .operator,
         "POST /drain": .operator, "POST /backup": .operator, "POST /moves": .operator, "POST /replays": .operator,
-        "POST /archives/import": .operator, "POST /config/reload": .operator,
+        "POST /archives/import": .operator, "POST /config/reload": .operator, "POST /store/scrub": .operator,
     ]
 
     /// The method and the path of a request. HEAD counts as GET.

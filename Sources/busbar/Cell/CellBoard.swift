@@ -47,7 +47,8 @@ final class CellBoard: Sendable {
                 lastIndex: member.id == own ? lastIndex : known,
                 silence: silence,
                 format: replica.format(of: member.id),
-                isFull: replica.isFull(member.id)
+                isFull: replica.isFull(member.id),
+                isCorrupt: replica.isCorrupt(member.id)
             )
         }
         update { status in

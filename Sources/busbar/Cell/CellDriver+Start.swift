@@ -161,7 +161,7 @@ extension CellDriver {
         guard let cellLog, isStandingBy else { return }
         replica?.stop()
         let (checkpoint, store) = (setup.directory.fetchedCheckpoint, setup.configuration.store)
-        let isDamaged = isStoreDamaged
+        let isDamaged = isStoreCorrupt
         guard isDamaged || base.index > cellLog.base.index && cellLog.term(at: base.index) != base.term else {
             // Another active member had the missing entries meanwhile. What this member has acknowledged since then must stay.
             let remove = { @Sendable () throws(StoreError) in

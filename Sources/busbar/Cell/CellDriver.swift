@@ -57,6 +57,8 @@ final class CellDriver {
     var isStandingBy: Bool { phase == .standby }
     /// Whether the store of this standby waits to be replaced, because it is damaged.
     private(set) var isStoreDamaged = false
+    /// Whether the store needs a replacement. Unless it is also damaged, it stays in use until then.
+    var isStoreCorrupt: Bool { isStoreDamaged || setup.integrity.isCorrupt }
     /// Whether other members fetch a checkpoint. Meanwhile the base of the log stays, so that this member can tell them who the members
     /// were at its end.
     private var isGivingCheckpoint = false
@@ -96,7 +98,7 @@ final class CellDriver {
         )
         invitations = CellInvitations(setup, links: links)
         gathering = CellGathering(setup, links: links, clock: clock)
-        standby = StandbyThread(setup.configuration.store, eventLoop: setup.cellLoop)
+        standby = StandbyThread(setup.configuration.store, integrity: setup.integrity, eventLoop: setup.cellLoop)
     }
 
     /// Begins to take part.
@@ -131,6 +133,7 @@ final class CellDriver {
         (self.replica, self.cellLog, self.applier) = (replica, cellLog, applier)
         let record = CommitRecord(path: setup.directory.commitRecord, log: cellLog, boot: clock.uptime.boot)
         (commitRecord, replica.committedBefore) = (record, record.index)
+        replica.isCorrupt = isStoreCorrupt
         try replica.start()
         applier.commit(upTo: record.index)
         tick()
@@ -167,10 +170,11 @@ final class CellDriver {
         switch (role, phase) {
         case (.active, .standby) where isStopping: try? replica?.handOver(to: nil)
         // The next look at the store hands over. If all stores are damaged, the members do not do so without a pause.
-        case (.active, .standby) where isStoreDamaged: break
+        case (.active, .standby) where !mayServe: break
         case (.active, .left): try? replica?.handOver(to: nil)
         case (.active(let term), .standby):
             phase = .active
+            setup.integrity.acceptsLoss = replica?.areOthersCorrupt ?? false
             setup.board.update { status in
                 status.takeovers += 1
                 status.activeSince = Uptime.system().milliseconds
@@ -236,18 +240,35 @@ final class CellDriver {
         replaceStore()
     }
 
-    /// Asks for a checkpoint if the store is damaged. Called about once in a second.
+    /// Whether this member serves if it is elected. A corrupt table only fails some reads, which is better than an outage. A corrupt
+    /// journal loses events for good, so the cell waits for any member that may have them.
+    private var mayServe: Bool {
+        guard !isStoreDamaged, let replica else { return false }
+        guard isStoreCorrupt else { return true }
+        return setup.integrity.hasCorruptJournal ? replica.areOthersCorrupt : replica.intactHeir == nil
+    }
+
+    /// Hands over and asks for a checkpoint if the store is corrupt. Called about once in a second.
     ///
     /// The log is sound, and has everything that this member has confirmed since the store was last on disk. Others have what came
     /// before, and the log keeps those from being elected that do not. So the member still votes and confirms entries, but it cannot
     /// be active.
     private func replaceStore() {
-        guard isStoreDamaged, let replica, let cellLog else { return }
-        switch replica.role {
-        case .active: try? replica.handOver(to: nil)
-        case .standby(let active?):
+        guard let replica, let cellLog else { return }
+        replica.isCorrupt = isStoreCorrupt
+        setup.integrity.acceptsLoss = phase == .active && replica.areOthersCorrupt
+        switch (replica.role, phase) {
+        case (.active, .standby) where mayServe: if !replica.isHandingOver { take(replica.role) }
+        case (.active, .standby): try? replica.handOver(to: nil)
+        case (.active, .active) where isStoreCorrupt:
+            guard let heir = replica.intactHeir, beginHandOver(to: heir.name) == nil else { return }
+            setup.log.warning(
+                "the store is corrupt, so another member takes over",
+                metadata: ["member": "\(heir.name)"]
+            )
+        case (.standby(let active?), .standby) where isStoreCorrupt:
             onEvent?(.fetch(from: active, notBefore: min(cellLog.firstIndex, cellLog.base.index)))
-        case .standby: break
+        default: break
         }
     }
 
@@ -360,7 +381,8 @@ final class CellDriver {
     }
 
     private func persisted(upTo index: UInt64) {
-        if isGivingCheckpoint, replica?.hasRoomForLog ?? true {
+        // The log must also reach back to the checkpoint that this member fetches.
+        if isGivingCheckpoint || (isStandingBy && isStoreCorrupt), replica?.hasRoomForLog ?? true {
             latePersistedIndex = index
         } else {
             replica?.persisted(upTo: index)
@@ -406,7 +428,8 @@ final class CellDriver {
             lastIndex: cellLog?.lastIndex ?? 0,
             appliedIndex: queue?.appliedIndex ?? applier?.appliedIndex ?? 0,
             logSince: reach.since,
-            obstacle: isStoreDamaged ? "its store is damaged and waits for a copy of the active node's" : nil
+            obstacle: isStandingBy && isStoreCorrupt
+                ? "its store is damaged and waits for a copy of the active node's" : nil
         )
         ticks += 1
         guard ticks % Self.ticksPerSecond == 1 else { return }

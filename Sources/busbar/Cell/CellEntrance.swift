@@ -51,7 +51,9 @@ final class CellEntrance {
         api.mayAnswer = mayAnswer
         admin.mayAnswer = mayAnswer
         let pages = CellPages(control, clock: clock) { [weak admin] in admin?.isServing ?? false }
+        pages.store = StoreEndpoints(integrity: setup.integrity)
         pages.addMetrics = { [weak self] page in
+            page.add(setup.integrity.status)
             guard let certificates = self?.certificates, !certificates.isEmpty else { return }
             page.add(certificates.map(\.status), now: .system)
         }

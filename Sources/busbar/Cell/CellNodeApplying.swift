@@ -9,11 +9,13 @@ final class StandbyThread: @unchecked Sendable {
     // Unchecked because only work on the one thread of the pool uses the store.
     private var store: StandbyStore?
     private let configuration: EmbeddedStoreConfiguration
+    private let integrity: StoreIntegrity?
     private let threads = NIOThreadPool(numberOfThreads: 1)
     private let eventLoop: any EventLoop
 
     /// Completions run on the event loop.
-    init(_ configuration: EmbeddedStoreConfiguration, eventLoop: any EventLoop) {
+    init(_ configuration: EmbeddedStoreConfiguration, integrity: StoreIntegrity? = nil, eventLoop: any EventLoop) {
+        self.integrity = integrity
         self.configuration = configuration
         self.eventLoop = eventLoop
         threads.start()
@@ -40,10 +42,11 @@ final class StandbyThread: @unchecked Sendable {
     }
 
     private func open() throws(StoreError) -> StandbyStore {
-        do throws(StoreError) { return try StandbyStore.open(configuration: configuration) } catch {
+        do throws(StoreError) { return try StandbyStore.open(configuration: configuration, integrity: integrity) } catch
+        {
             // A later version may have written the store.
-            let canBeOpened = (try? StoreDescription(of: configuration.directory))?.canBeOpened ?? true
-            throw Self.told(error, isDamage: canBeOpened)
+            let isLater = (try? StoreDescription(of: configuration.directory))?.isFromLaterVersion ?? false
+            throw Self.told(error, isDamage: !isLater)
         }
     }
 

@@ -142,6 +142,7 @@ final class CellNode: Sendable {
                 listeners: listeners,
                 certificates: setup.certificates,
                 changes: changes,
+                integrity: setup.integrity,
                 history: history,
                 onStoreFailure: { error in setup.cellLoop.execute { driver.value.storeFailed(error) } },
                 on: setup.shard,

@@ -27,7 +27,7 @@ extension CellStatus {
 
     /// Why the cell cannot count on a member at the moment, in words that follow its name; nil if it can.
     func trouble(of member: MemberStatus) -> String? {
-        let lack = member.isFull ? "has too little room on its disk" : nil
+        let lack = member.isCorrupt ? "has a corrupt store" : member.isFull ? "has too little room on its disk" : nil
         guard !member.isActive else { return lack }
         if let silence = member.silence, silence > Self.longestSilence {
             return "has not answered for \(silence.components.seconds) s"
@@ -53,6 +53,10 @@ extension CellStatus {
         var others = members.filter { $0.member.name != name }
         // They still store what makes room.
         for place in others.indices { others[place].isFull = false }
+        // A member with a corrupt store still votes, but the last intact store must stay.
+        if others.contains(where: { $0.member.votes && !$0.isCorrupt }) || members.allSatisfy(\.isCorrupt) {
+            for place in others.indices { others[place].isCorrupt = false }
+        }
         guard spare(among: others) < 0 else { return nil }
         return "without \(name), the cell would stop: \(troubles(of: others).joined(separator: ", and "))"
     }

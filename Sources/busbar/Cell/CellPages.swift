@@ -11,6 +11,8 @@ import SansIO
 final class CellPages {
     /// Adds what else a standby knows to its metrics, such as its certificates.
     var addMetrics: ((inout MetricsPage) -> Void)?
+    /// Answers for this member's own store.
+    var store: StoreEndpoints?
 
     private let control: any CellControl
     private let clock: any ClockPort
@@ -37,6 +39,7 @@ final class CellPages {
 
     /// Answers a request; false if the node itself or the active member has to.
     func answer(_ request: HTTPRequest, _ reply: any HTTPReply) -> Bool {
+        if store?.answer(request, reply) == true { return true }
         let status = control.status
         let path = request.target.prefix { $0 != "?" }
         switch (request.method, path) {

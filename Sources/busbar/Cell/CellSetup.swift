@@ -20,6 +20,8 @@ struct CellSetup: Sendable {
     let directory: CellDirectory
     let certificates: CertificateStore
     let board: CellBoard
+    /// The known corruption of this member's store, in every role.
+    let integrity: StoreIntegrity
     /// The event loop of the listeners and, on the active member, of the router.
     let shard: any EventLoop
     /// The event loop of the log and of what this member asks others. A busy shard does not delay it.
@@ -45,6 +47,7 @@ struct CellSetup: Sendable {
             throw StartFailure(description: text)
         }
         directory = try CellDirectory(in: configuration.dataDirectory)
+        integrity = .logging(configuration, to: log)
         own = CellMember(id: directory.id, name: place.name, endpoint: place.endpoint)
         var greeting = CellGreeting(name: own.name, id: own.id)
         greeting.configured = members.configured

@@ -14,6 +14,8 @@ struct CellStatus: Sendable {
         var format: UInt8?
         /// Whether the member's disk has too little room, as far as the active member knows.
         var isFull = false
+        /// Whether its store is corrupt.
+        var isCorrupt: Bool = false
     }
 
     /// The name of the asked member.

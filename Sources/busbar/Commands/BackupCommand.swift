@@ -64,7 +64,7 @@ struct BackupCommand: AsyncParsableCommand {
     struct Verify: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "verify",
-            abstract: "Read a backup and compare it with the sums in its manifest."
+            abstract: "Read a backup and verify the checksums of its files and blocks."
         )
 
         @Argument(help: "The directory of the backup.")

@@ -209,6 +209,10 @@ enum ConfigurationFile {
             store.minimumFreeBytes = UInt64(value) << 20
         }
         if let value = reader.integer("historyMegabytes", in: 0...1_048_576) { store.historyBytes = value << 20 }
+        if let value = reader.integer("scrubMegabytesPerSecond", in: 1...4_096) {
+            store.scrubBytesPerSecond = value << 20
+        }
+        if let value = reader.integer("scrubIntervalHours", in: 0...8_760) { store.scrubIntervalHours = value }
         reader.finish()
     }
 }

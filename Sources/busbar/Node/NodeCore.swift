@@ -40,6 +40,7 @@ final class NodeCore {
     ///   - file: the file of the configuration, if there is one.
     ///   - certificates: the node's certificates for peers; nil without a cluster.
     ///   - changes: where the changes of the store become durable; nil for a lone node.
+    ///   - integrity: the known corruption of a member of a cell; nil for a lone node, which has its own record.
     ///   - history: the open history of a member of a cell; nil for a lone node, which opens its own.
     ///   - eventLoop: the shard.
     ///   - log: the logger.
@@ -49,6 +50,7 @@ final class NodeCore {
         file: String? = nil,
         certificates: CertificateStore?,
         changes: (any ChangeLog)? = nil,
+        integrity: StoreIntegrity? = nil,
         history: NodeHistory? = nil,
         eventLoop: any EventLoop,
         log: Logger
@@ -57,7 +59,9 @@ final class NodeCore {
         self.log = log
         clock = EventLoopClock(eventLoop: eventLoop)
         let loopClock = NIOLoopBound(clock, eventLoop: eventLoop)
-        store = try EmbeddedStore.open(configuration: configuration.store, changes: changes) { work in
+        let record = integrity ?? .logging(configuration, to: log)
+        store = try EmbeddedStore.open(configuration: configuration.store, changes: changes, integrity: record) {
+            work in
             eventLoop.execute { loopClock.value.take(work) }
         }
         audit = NodeAudit(configuration, eventLoop: eventLoop, clock: clock, log: log)

@@ -42,7 +42,15 @@ final class RunningNode: Sendable {
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: LoopRounds())
         let eventLoop = group.next()
         let certificates = try configuration.openPeerCertificates()
-        let core = try await openCore(configuration, file, certificates, changes: nil, on: eventLoop, log)
+        let core: NIOLoopBound<NodeCore>
+        do {
+            core = try await openCore(configuration, file, certificates, changes: nil, on: eventLoop, log)
+        } catch let error as StoreError where error.code == .corrupt {
+            guard (try? StoreDescription(of: configuration.store.directory))?.isFromLaterVersion != true else {
+                throw error
+            }
+            throw StoreError(.corrupt, "\(error.message). \(StoreIntegrity.remedy). 'busbar restore' restores a backup")
+        }
         let listeners = try await NodeListeners.open(
             configuration,
             peerCertificates: certificates,
@@ -69,6 +77,7 @@ final class RunningNode: Sendable {
         listeners: NodeListeners,
         certificates: CertificateStore?,
         changes: any ChangeLog,
+        integrity: StoreIntegrity,
         history: NIOLoopBound<NodeHistory?>,
         onStoreFailure: @escaping @Sendable (StoreError) -> Void,
         on eventLoop: any EventLoop,
@@ -79,6 +88,7 @@ final class RunningNode: Sendable {
             file,
             certificates,
             changes: changes,
+            integrity: integrity,
             history: history,
             onStoreFailure: onStoreFailure,
             on: eventLoop,
@@ -92,6 +102,7 @@ final class RunningNode: Sendable {
         _ file: String?,
         _ certificates: CertificateStore?,
         changes: (any ChangeLog)?,
+        integrity: StoreIntegrity? = nil,
         history: NIOLoopBound<NodeHistory?>? = nil,
         onStoreFailure: (@Sendable (StoreError) -> Void)? = nil,
         on eventLoop: any EventLoop,
@@ -105,6 +116,7 @@ final class RunningNode: Sendable {
                 file: file,
                 certificates: certificates,
                 changes: changes,
+                integrity: integrity,
                 history: history?.value,
                 eventLoop: eventLoop,
                 log: log

@@ -72,6 +72,7 @@ final class AdminEndpoints: HTTPRequestHandler {
     /// Answers a request that does not concern the cluster; false for unknown requests.
     func answer(_ request: HTTPRequest, _ reply: any HTTPReply) -> Bool {
         if let questions, questions.answer(request, reply) { return true }
+        if StoreEndpoints(integrity: store.integrity).answer(request, reply) { return true }
         if let maintenance, maintenance.answer(request, reply) { return true }
         if reloads.answer(request, reply) { return true }
         if ExplainEndpoint(router: router).answer(request, reply) { return true }
@@ -175,6 +176,7 @@ final class AdminEndpoints: HTTPRequestHandler {
         var page = MetricsPage()
         page.add(router.statistics, active: router.activeDeliveries)
         page.add(store.statistics)
+        page.add(store.integrity.status)
         page.add(router.queues.statistics)
         page.single("busbar_draining", router.isDraining ? 1 : 0)
         page.add(router.queues.figures, now: router.clock.now)
