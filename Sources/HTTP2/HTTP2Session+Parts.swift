@@ -67,6 +67,11 @@ extension HTTP2Session {
         return slot.pointee.outgoing.count - slot.pointee.outgoingOffset
     }
 
+    /// The whole size of the bodies that are not completely sent.
+    package var heldOutgoingBytes: Int {
+        unsentBytes == 0 ? 0 : pool.all.reduce(0) { $0 + ($1.pointee.id == 0 ? 0 : $1.pointee.outgoing.count) }
+    }
+
     /// Stops or resumes enlarging the other side's window of a stream whose body is received in parts.
     ///
     /// After a pause at most ``HTTP2Settings/streamWindowBytes`` still arrive.

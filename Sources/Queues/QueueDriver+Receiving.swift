@@ -129,16 +129,29 @@ extension QueueDriver {
         if let attempt = request.attempt, state.queue.attributes.isFIFO {
             waiter.attempt = attempt
             if let receipts = state.attempts.receipts(of: attempt, at: clock.now) {
-                repeatReceive(receipts, from: state, hiddenFor: waiter.visibilityTimeout) { [self] messages in
-                    if let messages { return finish(waiter, .success(messages)) }
-                    state.attempts.forget(attempt)
-                    if !waiter.isDone { begin(waiter) }
-                }
+                repeatAttempt(attempt, receipts, for: waiter)
                 return token
             }
         }
         begin(waiter)
         return token
+    }
+
+    private func repeatAttempt(_ attempt: String, _ receipts: [ReceiveAttempts.Receipt], for waiter: QueueWaiter) {
+        let state = waiter.state
+        let (budget, bytes) = budget(reading: receipts.count, from: state)
+        budget.reserve(bytes) { [self] hasWaited in
+            if hasWaited, let fault = fault(resuming: waiter) {
+                return budget.release(bytes) { [self] in finish(waiter, .failure(fault)) }
+            }
+            repeatReceive(receipts, from: state, hiddenFor: waiter.visibilityTimeout) { [self] messages in
+                budget.release(bytes, resultBytes: messages == nil ? 0 : bytes) { [self] in
+                    if let messages { return finish(waiter, .success(messages)) }
+                    state.attempts.forget(attempt)
+                    if !waiter.isDone { begin(waiter) }
+                }
+            }
+        }
     }
 
     private func begin(_ waiter: QueueWaiter) {
@@ -236,15 +249,18 @@ extension QueueDriver {
         let state = waiter.state
         waiter.isAttempting = true
         state.receiving += 1
-        admit(waiter) { [self] admission in
+        let (budget, bytes) = budget(reading: waiter.limit, from: state)
+        let read = { [self] (admission: Result<Int, QueueFault>) -> Void in
             let room: Int
             switch admission {
             case .success(let count): room = count
             case .failure(let fault):
                 waiter.isAttempting = false
                 state.receiving -= 1
-                finish(waiter, .failure(fault))
-                return then(state.version, true)
+                return budget.release(bytes) { [self] in
+                    finish(waiter, .failure(fault))
+                    then(state.version, true)
+                }
             }
             state.inFlight += room
             let version = state.version
@@ -257,15 +273,22 @@ extension QueueDriver {
                 hiddenUntil: now + waiter.visibilityTimeout,
                 redrive: redrive
             ) { [self] result in
-                waiter.isAttempting = false
-                state.receiving -= 1
                 if let redrive, case .success(let receipt) = result, !receipt.redriven.isEmpty {
                     removeStrays(of: redrive.deadLetterQueue)
                 }
                 let count = (try? result.get())?.messages.count ?? 0
                 state.inFlight = max(0, state.inFlight - room + count)
-                settle(waiter, result, receivedAt: now, version: version, then)
+                let resultBytes = (try? result.get())?.messages.reduce(0) { $0 + $1.content.count } ?? 0
+                budget.release(bytes, resultBytes: resultBytes) { [self] in
+                    waiter.isAttempting = false
+                    state.receiving -= 1
+                    settle(waiter, result, receivedAt: now, version: version, then)
+                }
             }
+        }
+        budget.reserve(bytes) { [self] hasWaited in
+            if hasWaited, let fault = fault(resuming: waiter) { return read(.failure(fault)) }
+            admit(waiter) { read($0) }
         }
     }
 

@@ -35,6 +35,7 @@ public final class QueueDriver {
 
     var waiting: [UInt64: QueueWaiter] = [:]
     var lastWaiter: UInt64 = 0
+    var receiveBudgets: [AccountID: ReceiveBudget] = [:]
     /// When the waits of receives end, and the timer for the next ones.
     var ends = WaitEnds()
     var endTimer: (token: TimerToken, time: Timestamp)?
@@ -137,6 +138,7 @@ public final class QueueDriver {
         for number in waiting.keys.sorted() {
             if let waiter = waiting[number] { finish(waiter, .success([])) }
         }
+        for (_, budget) in receiveBudgets.sorted(by: { $0.key.number < $1.key.number }) { budget.shutDown() }
         cancelEndTimer()
         for state in queuesByNumber.values {
             if let timer = state.wakeTimer { clock.cancel(timer) }

@@ -12,6 +12,10 @@ final class SocketWriter {
     private let descriptor: CInt?
     /// The writes that the channel has taken and not completed.
     private(set) var queuedWrites = 0
+    /// The memory of those writes.
+    private(set) var queuedBytes: Int = 0
+    /// Bytes of all writes so far.
+    private(set) var writtenBytes: Int = 0
 
     /// Creates a writer for a handler. No handler between that one and the socket may write, or change the output.
     init(_ context: ChannelHandlerContext) {
@@ -22,6 +26,7 @@ final class SocketWriter {
 
     /// Writes the readable bytes of a buffer. As with any write to a channel, the channel may call its handlers meanwhile.
     func write(_ buffer: ByteBuffer) {
+        writtenBytes &+= buffer.readableBytes
         var taken = 0
         if queuedWrites == 0, let descriptor, channel.isActive {
             taken = buffer.withUnsafeReadableBytes {
@@ -32,6 +37,11 @@ final class SocketWriter {
         var rest = buffer
         rest.moveReaderIndex(forwardBy: taken)
         queuedWrites += 1
-        context.writeAndFlush(NIOAny(rest)).assumeIsolated().whenComplete { [self] _ in queuedWrites -= 1 }
+        let capacity = buffer.capacity
+        queuedBytes += capacity
+        context.writeAndFlush(NIOAny(rest)).assumeIsolated().whenComplete { [self] _ in
+            queuedWrites -= 1
+            queuedBytes -= capacity
+        }
     }
 }

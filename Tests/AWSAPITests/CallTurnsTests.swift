@@ -86,6 +86,35 @@ import Testing
         #expect(log.accounts == ["b", "a"])
     }
 
+    @Test func aLargeResponseEndsTheTurnOfItsAccount() throws {
+        let create = #"{"QueueName":"q","Attributes":{"KmsMasterKeyId":"\#(String(repeating: "k", count: 200_000))"}}"#
+        let url = try #require(scene.queues("CreateQueue", create, as: "a").body["QueueUrl"]?.string)
+        makeBothActive()
+        let body = #"{"QueueUrl":"\#(url)","AttributeNames":["KmsMasterKeyId"]}"#
+        let large = scene.request("AmazonSQS.GetQueueAttributes", body, service: "sqs", as: "a")
+        for _ in 0..<20 { scene.front.handle(large, Reply("a", log)) }
+        for _ in 0..<40 { scene.front.handle(request(as: "b"), Reply("b", log)) }
+        scene.shard.run()
+        #expect(log.accounts.count == 60)
+        #expect(log.accounts.suffix(5) == Array("aaaaa"))
+    }
+
+    @Test func othersGetATurnBetweenLargeReceives() throws {
+        var receives: [Character: HTTPRequest] = [:]
+        for (account, size) in [("a" as Character, 300_000), ("b", 1)] {
+            let url = try #require(
+                scene.queues("CreateQueue", #"{"QueueName":"q"}"#, as: account).body["QueueUrl"]?.string
+            )
+            let text = String(repeating: "x", count: size)
+            _ = scene.queues("SendMessage", #"{"QueueUrl":"\#(url)","MessageBody":"\#(text)"}"#, as: account)
+            let body = #"{"QueueUrl":"\#(url)","VisibilityTimeout":0}"#
+            receives[account] = scene.request("AmazonSQS.ReceiveMessage", body, service: "sqs", as: account)
+        }
+        for account in "aaab" { scene.front.handle(try #require(receives[account]), Reply(account, log)) }
+        scene.shard.run()
+        #expect(log.accounts.count == 4 && log.accounts.suffix(2) == ["a", "a"])
+    }
+
     @Test func aFloodPausesUntilAWriteOfAnotherAccountIsAnswered() throws {
         let url = try #require(scene.queues("CreateQueue", #"{"QueueName":"q"}"#, as: "b").body["QueueUrl"]?.string)
         makeBothActive()

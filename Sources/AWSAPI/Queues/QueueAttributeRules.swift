@@ -25,6 +25,8 @@ enum QueueAttributeRules {
     /// Attributes that the empty string removes.
     private static let removable = ["KmsMasterKeyId", "Policy", "RedriveAllowPolicy", "RedrivePolicy"]
 
+    private static let maximumRedriveBytes: Int = 16 << 10
+
     private static let ranges: [(name: String, range: ClosedRange<Int>)] = [
         ("DelaySeconds", 0...900),
         ("KmsDataKeyReusePeriodSeconds", 60...86_400),
@@ -99,6 +101,9 @@ enum QueueAttributeRules {
             return
         }
         switch name {
+        case "RedrivePolicy" where value.utf8.count > maximumRedriveBytes,
+            "RedriveAllowPolicy" where value.utf8.count > maximumRedriveBytes:
+            throw invalid(name, "It exceeds the limit of \(maximumRedriveBytes) bytes.")
         case "SqsManagedSseEnabled":
             guard value == "true" || value == "false" else { throw invalid(name) }
         case "Policy":

@@ -331,6 +331,7 @@ public final class APIFront: HTTPRequestHandler {
             case .success(let output):
                 let response = exchange.route.wire.response(output, of: called, requestID: exchange.requestID)
                 observer(service.model.name, called.name, response.status, nil)
+                turns.noteResponse(bytes: response.body.count, of: usage)
                 send(response, to: exchange, result)
             case .failure(let error): refuse(exchange, operation: called.name, error)
             }

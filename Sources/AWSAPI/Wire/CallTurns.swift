@@ -102,6 +102,10 @@ final class CallTurns {
     /// How often the shard takes in what came from outside before a large call waits for its second turn. A call that waited for the
     /// first turn needs one time to be read, one for its own turn, and one for the store's result.
     private static let yieldsBetweenTurns = 3
+    /// Smaller responses do not count for turns.
+    private static let largeResponseBytes: Int = 64 << 10
+    /// Responses cost an account no more turns at a time than the largest request does.
+    private static let maximumDebt: Int = 4 << 20
 
     private let clock: any ClockPort
     private var lines: [AccountID: Line] = [:]
@@ -112,6 +116,10 @@ final class CallTurns {
     private var began = Timestamp.zero
     /// The same for an account that is alone, since the shard did something else.
     private var aloneUsedBytes = 0
+    /// Bytes of large responses since the shard last read from its sockets.
+    private var responseBytes: [AccountID: Int] = [:]
+    /// Bytes of the requests and large responses of the present part.
+    private var partUsedBytes: Int = 0
     private var isScheduled = false
     private var lastNumber: UInt64 = 0
     /// How many accounts rest.
@@ -133,6 +141,7 @@ final class CallTurns {
     /// Whether a call may run now. An account with few calls does not wait for the many of others.
     func mayRun(bytes: Int, of usage: AccountUsage, putsEvents: Bool) -> Bool {
         guard !usage.givesWay else { return false }
+        if !responseBytes.isEmpty, responseBytes[usage.account, default: 0] >= Self.allBytes { return false }
         if let line = lines[usage.account], putsEvents || !line.isResting || line.hasOthers { return false }
         return usage.hasNeighbours ? mayRun(bytes, besideOthers: usage.account) : mayRunAlone(bytes)
     }
@@ -185,6 +194,15 @@ final class CallTurns {
         schedule()
     }
 
+    /// Counts a large response for the turns of its account, because a small request can cause much work.
+    func noteResponse(bytes: Int, of usage: AccountUsage) {
+        guard bytes >= Self.largeResponseBytes else { return }
+        if responseBytes.isEmpty { clock.yield { [weak self] in self?.responseBytes.removeAll() } }
+        responseBytes[usage.account, default: 0] += bytes
+        partUsedBytes += bytes
+        if let line = lines[usage.account] { line.credit -= min(bytes, max(0, line.credit + Self.maximumDebt)) }
+    }
+
     /// Notes that a short write goes before a flood.
     func noteShortWrite() { smallPartsUntil = clock.uptime.milliseconds + Self.smallPartTime }
 
@@ -199,7 +217,11 @@ final class CallTurns {
         guard !isScheduled, ring.count > 0 else { return }
         isScheduled = true
         let run = { [weak self] in self?.runPart() ?? () }
-        if lone == nil { clock.yield(then: run) } else { _ = clock.schedule(after: .zero, run) }
+        if lone == nil || !responseBytes.isEmpty {
+            clock.yield(then: run)
+        } else {
+            _ = clock.schedule(after: .zero, run)
+        }
     }
 
     private func enter(_ usage: AccountUsage) -> Line {
@@ -215,8 +237,8 @@ final class CallTurns {
         let expectsShortWrite = now < smallPartsUntil
         let sharedBytes = expectsShortWrite ? Self.smallPartBytes : Self.partBytes
         let partBytes = lone == nil ? sharedBytes : Self.alonePartBytes
-        var bytes = 0
-        while bytes < partBytes, let line = ring.next() {
+        partUsedBytes = 0
+        while partUsedBytes < partBytes, let line = ring.next() {
             let usage = line.usage
             let holdsPuts =
                 expectsShortWrite && line.waitsForDisk(now: now) && usage.floods && usage.precedence.allowsRest
@@ -227,7 +249,7 @@ final class CallTurns {
             noteFlood(of: line)
             line.bytes -= call.bytes
             line.credit -= call.bytes
-            bytes += call.bytes
+            partUsedBytes += call.bytes
             // Before the call runs, because its end may bring the next one.
             if line.isEmpty {
                 ring.leave()

@@ -257,10 +257,14 @@ final class HTTP1Handler: ChannelInboundHandler {
     /// connections.
     private func writeBody(_ body: [UInt8], _ exchange: HTTP1Exchange) -> Bool {
         guard exchange.sentBytes == nil || connection.isWritable else { return false }
-        let start = exchange.sentBytes ?? 0
-        let end = min(start + Self.pieceBytes, body.count)
-        exchange.sentBytes = end
-        body[start..<end].withUnsafeBytes(connection.send)
+        var end = exchange.sentBytes ?? 0
+        let pieceEnd = min(end + Self.pieceBytes, body.count)
+        repeat {
+            let start = end
+            end = min(start + Self.sliceBytes, pieceEnd)
+            exchange.sentBytes = end
+            body[start..<end].withUnsafeBytes(connection.send)
+        } while end < pieceEnd && connection.isWritable
         if end < body.count { drainAfterReading() }
         return end == body.count
     }
@@ -276,6 +280,11 @@ final class HTTP1Handler: ChannelInboundHandler {
     }
 
     private static let pieceBytes = 1 << 20
+    /// The output buffers of each connection grow to what is sent at once.
+    private static let sliceBytes: Int = 64 << 10
+
+    /// The size of the body that is being sent. Later requests have no response yet.
+    var heldResponseBytes: Int { queue.first?.response?.body.count ?? 0 }
 
     /// Closes when nothing is being handled; otherwise the next answer is the last.
     func beginShutdown() {

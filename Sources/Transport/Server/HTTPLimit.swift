@@ -32,7 +32,7 @@ public enum HTTPLimit: String, Hashable, Sendable, CaseIterable {
     /// ``HTTPServerConfiguration/maximumClientBufferedBytes`` or
     /// ``HTTPServerConfiguration/maximumLoopBufferedBytes``
     case sharedBufferedBytes = "shared_buffered_bytes"
-    /// ``HTTP2Settings/maximumUnsentBytes``
+    /// ``HTTP2Settings/maximumUnsentBytes``, or the limit for all unread responses of an API listener
     case unsentBytes = "unsent_bytes"
     /// ``HTTPServerConfiguration/maximumPipelinedRequests``
     case pipelinedRequests = "pipelined_requests"

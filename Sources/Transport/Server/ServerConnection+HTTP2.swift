@@ -104,7 +104,7 @@ extension ServerConnection {
 }
 
 /// Answers one HTTP/2 request.
-final class HTTP2Reply: HTTPReply {
+final class HTTP2Reply: HTTPReply, WatchableReply {
     private var connection: ServerConnection?
     private let stream: Int32
     private var state = ReplyState()
@@ -146,6 +146,10 @@ final class HTTP2Reply: HTTPReply {
     }
 
     var carrier: (any HTTPConnection)? { connection }
+
+    func watchResponse() -> () -> Bool {
+        { [weak connection, stream] in (connection?.session?.unsentBytes(on: stream) ?? 0) > 0 }
+    }
 
     /// The client has left. The request counts until its handler releases it.
     func cancel() { state.cancel()?() }

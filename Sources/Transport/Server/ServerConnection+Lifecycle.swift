@@ -61,6 +61,8 @@ extension ServerConnection: HTTPConnection {
             return
         }
         endDistrusted(now)
+        releaseOutputBuffers()
+        countUnsent()
         if idleSince != nil {
             session?.releaseSpareMemory()
             tls?.releaseSpareMemory()

@@ -57,6 +57,8 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
     private var drainIsWanted = false
     private var drainIsScheduled = false
     private var readIsHeld = false
+    /// Whether ``ServerShard/unsent`` counts bytes of this connection.
+    private var hasUnsent: Bool = false
     /// When the present phase began, in monotonic nanoseconds.
     var phaseStartedAt: UInt64 = 0
     /// When the socket last accepted enough of the waiting output; nil when none waits.
@@ -150,6 +152,7 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
         if let client { shard.budgets.leave(client.key) }
         client = nil
         claim = nil
+        countUnsent()
         // Last, because it may complete a shutdown, and then all replies must be cancelled.
         shard.remove(self)
     }
@@ -276,8 +279,24 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
         flushOutput()
         isDraining = false
         if phase == .http2, session?.isFinished ?? true, pendingOutputIsEmpty { closeGracefully() }
+        countUnsent()
         resumeReading()
         drainIfWanted()
+    }
+
+    /// Reports the memory of responses that the socket has not taken. A body is in memory until its last byte is sent.
+    func countUnsent() {
+        let bodies = http1?.heldResponseBytes ?? session?.heldOutgoingBytes ?? 0
+        let bytes = phase == .closed ? 0 : bodies + (writer?.queuedBytes ?? 0)
+        guard bytes > 0 || hasUnsent else { return }
+        hasUnsent = bytes > 0
+        shard.unsent?.update(self, bytes: bytes, writtenBytes: writer?.writtenBytes ?? 0)
+    }
+
+    /// Frees empty buffers that a large response has grown.
+    func releaseOutputBuffers() {
+        if outgoing.readableBytes == 0, outgoing.capacity >= Self.flushBytes { outgoing = ByteBuffer() }
+        if plainOutput.readableBytes == 0, plainOutput.capacity >= Self.flushBytes { plainOutput = ByteBuffer() }
     }
 
     private func drainIfWanted() {

@@ -26,6 +26,8 @@ final class ServerShard {
     private var connections: [ServerConnection] = []
     /// The budgets for request bodies of each client.
     var budgets: ClientBudgets
+    /// Nil where clients are not accounts.
+    let unsent: UnsentResponses?
     /// The index where ``closeIdle()`` continues.
     private var nextLook = 0
     /// The index of the next connection whose certificate is checked.
@@ -64,6 +66,7 @@ final class ServerShard {
             assured: configuration.maximumBodyBytes,
             knowsAccounts: senders != nil
         )
+        unsent = senders == nil ? nil : UnsentResponses(limit: configuration.maximumLoopBufferedBytes)
         readScratch = .allocate(byteCount: Self.scratchBytes, alignment: 16)
         writeScratch = .allocate(byteCount: Self.scratchBytes, alignment: 16)
     }

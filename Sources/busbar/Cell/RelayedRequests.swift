@@ -16,6 +16,7 @@ final class RelayedRequests {
 
     /// The requests that wait for their answers.
     private var underWay: [RelayMessage.ID: Waiting] = [:]
+    private let backlog: RelayBacklog = RelayBacklog()
 
     private struct Waiting {
         weak var reply: RelayedReply?
@@ -55,7 +56,7 @@ final class RelayedRequests {
         {
             connection.claim = claim
         }
-        let reply = RelayedReply(base, connection) { [weak self] in self?.underWay[id] = nil }
+        let reply = RelayedReply(base, connection, backlog) { [weak self] in self?.underWay[id] = nil }
         underWay[id] = Waiting(reply: reply)
         let admitted = relayed.listener == .admin ? admitAdmin(relayed.request, reply) : relayed.request
         guard let admitted else { return true }
@@ -77,14 +78,16 @@ private final class RelayedConnection: HTTPConnection {
 private final class RelayedReply: HTTPReply {
     private let base: any HTTPReply
     private let connection: RelayedConnection
+    private let backlog: RelayBacklog
     private let onEnd: () -> Void
     private var state = ReplyState()
     private var endAction: (() -> Void)?
     private var clientHasEnded = false
 
-    init(_ base: any HTTPReply, _ connection: RelayedConnection, onEnd: @escaping () -> Void) {
+    init(_ base: any HTTPReply, _ connection: RelayedConnection, _ backlog: RelayBacklog, onEnd: @escaping () -> Void) {
         self.base = base
         self.connection = connection
+        self.backlog = backlog
         self.onEnd = onEnd
         base.onCancel = { [weak self] in self?.cancel() }
     }
@@ -96,6 +99,10 @@ private final class RelayedReply: HTTPReply {
         endAction = nil
         guard !state.isCancelled else { return }
         let account = (connection.claim as? ConnectionClaim)?.usage.account
+        guard backlog.admit(bytes: response.body.count, of: account, to: base) else {
+            // Without a body, the standby tells its client that the outcome is unknown.
+            return base.send(HTTPResponse(status: 200))
+        }
         let answer = RelayedResponse(response, endsConnection: connection.endsSoon, account: account)
         base.send(HTTPResponse(status: 200, body: answer.encoded))
     }

@@ -1,13 +1,15 @@
 import Accounting
 import EventModel
 import SansIO
+import Transport
 
 /// Whose requests came to a standby: it cannot verify signatures, but the answers of the active member tell the accounts.
 final class RelayedSenders {
     /// What a standby knows of a client's connection.
-    private final class Claim {
+    private final class Claim: AccountClaim {
         let account: AccountID
         let credentials: String
+        var accountNumber: UInt64 { account.number }
 
         init(_ account: AccountID, _ credentials: String) {
             self.account = account

@@ -140,6 +140,8 @@ def requests():
     tenant.refused("500000 values", "events", "ListRules", X=[0] * 499_999)
     tenant.ok("sqs", "UntagQueue", QueueUrl=dead, TagKeys=[f"{n:065}" for n in range(1_000)])
     tenant.refused("1000 names", "sqs", "UntagQueue", QueueUrl=dead, TagKeys=[str(n) for n in range(100_000)])
+    for name in ("RedrivePolicy", "RedriveAllowPolicy"):
+        tenant.refused("16384 bytes", "sqs", "SetQueueAttributes", QueueUrl=dead, Attributes={name: " " * 16_385})
     for number in range(6):
         tenant.ok(
             "scheduler", f"POST /schedules/s{number}", ScheduleExpression="at(2199-01-01T00:00:00)",
@@ -148,6 +150,45 @@ def requests():
     equal(len(tenant.ok("scheduler", "GET /schedules")["Schedules"]), 5)
     route("large", {**target, "X": "x" * 3_200_000})
     tenant.refused("6291456 bytes", "events", "PutTargets", Rule="large", Targets=[{**target, "Id": "u", "X": "x" * 3_200_000}])
+
+
+def evictions():
+    return sum(value for name, value in node.metrics().items() if 'limit="unsent_bytes"' in name)
+
+
+def responses():
+    """The account that leaves the most unread loses connections, although another one has been stalled for longer."""
+    other = RawClient(node, f"AKIATEST{B}", f"a-secret-of-forty-characters-{B}")
+    for client, account in ((tenant, A), (other, B)):
+        client.ok("events", "PutRule", Name="unread", EventPattern='{"source":["unread"]}')
+        for name in "tu":
+            client.ok("events", "PutTargets", Rule="unread", Targets=[{"Id": name, "Arn": queue_arn(account, "dead"), "X": "x" * 3_000_000}])
+    call = ("events", "ListTargetsByRule")
+    slow = other.begin(*call, Rule="unread").getresponse()
+    stalled = [tenant.begin(*call, Rule="unread").getresponse() for _ in range(50)]
+    check(evictions() > 0, "300 MB are unread")
+    equal(len(json.load(slow)["Targets"]), 2)
+    equal(len(tenant.ok(*call, Rule="unread")["Targets"]), 2)
+    for response in stalled:
+        response.close()
+    before = evictions()
+    with tenant.begin_http2(50, *call, Rule="unread") as connection, contextlib.suppress(ConnectionResetError):
+        while connection.recv(1 << 16):
+            pass
+    equal(evictions(), before + 1)
+    tenant.ok("events", "RemoveTargets", Rule="unread", Ids=["t", "u"])
+
+
+def receivers():
+    """Parallel receives ask for 1.5 GB."""
+    url = tenant.ok("sqs", "CreateQueue", QueueName="crowded")["QueueUrl"]
+    for _ in range(10):
+        tenant.ok("sqs", "SendMessage", QueueUrl=url, MessageBody="x" * 1_000_000)
+    crowd = [tenant.begin("sqs", "ReceiveMessage", QueueUrl=url, MaxNumberOfMessages=10, VisibilityTimeout=0) for _ in range(150)]
+    equal(len(json.load(crowd[0].getresponse())["Messages"]), 10)
+    for connection in crowd:
+        connection.close()
+    equal(len(tenant.ok("sqs", "ReceiveMessage", QueueUrl=url)["Messages"]), 1)
 
 
 def policies():
@@ -233,7 +274,7 @@ tenant = RawClient(node, f"AKIATEST{A}", f"a-secret-of-forty-characters-{A}")
 events, sqs = node.client("events", B), node.client("sqs", B)
 dead = tenant.ok("sqs", "CreateQueue", QueueName="dead")["QueueUrl"]
 
-for case in (http_parameters, secrets, tails, requests, policies, patterns, payloads, catalog):
+for case in (http_parameters, secrets, tails, requests, responses, receivers, policies, patterns, payloads, catalog):
     if case.__name__ in sys.argv[1:] or len(sys.argv) == 1:
         part(case.__name__)
         case()

@@ -1,0 +1,83 @@
+import Accounting
+import EventModel
+import SansIO
+
+/// Bounds the messages that the receives of one account read at a time, and lets other work run between large results.
+final class ReceiveBudget {
+    private static let maximumBytes: Int = 128 << 20
+    /// A result of this size takes about a millisecond to hash and encode.
+    private static let largeBytes: Int = 256 << 10
+    /// Enough for another client to be accepted, read, and answered by the store.
+    private static let yieldsAfterLargeResult: Int = 3
+
+    private let clock: any ClockPort
+    private var reservedBytes: Int = 0
+    private var reads: WaitingLine<(bytes: Int, run: (Bool) -> Void)> = WaitingLine()
+    private var results: WaitingLine<() -> Void> = WaitingLine()
+    private var isStarting: Bool = false
+    private var isPausing: Bool = false
+
+    init(clock: any ClockPort) { self.clock = clock }
+
+    /// Starts a read when there is room. It must end with ``release(_:resultBytes:after:)``.
+    func reserve(_ bytes: Int, _ run: @escaping (_ hasWaited: Bool) -> Void) {
+        guard reads.count == 0, reservedBytes < Self.maximumBytes else { return reads.append((bytes, run)) }
+        reservedBytes += bytes
+        run(false)
+    }
+
+    /// Handles the result of a read, a large one in a turn of its own, and then frees its reservation.
+    func release(_ bytes: Int, resultBytes: Int = 0, after handle: @escaping () -> Void) {
+        guard resultBytes < Self.largeBytes else {
+            results.append { [weak self] in self?.release(bytes, after: handle) }
+            if !isPausing { handleLargeResult(afterYields: 0) }
+            return
+        }
+        handle()
+        reservedBytes -= bytes
+        guard !isStarting else { return }
+        isStarting = true
+        while reservedBytes < Self.maximumBytes, let read = reads.popFirst() {
+            reservedBytes += read.bytes
+            read.run(true)
+        }
+        isStarting = false
+    }
+
+    private func handleLargeResult(afterYields yields: Int) {
+        guard yields == 0 else {
+            return clock.yield { [weak self] in self?.handleLargeResult(afterYields: yields - 1) }
+        }
+        isPausing = results.count > 0
+        guard let handle = results.popFirst() else { return }
+        let began = clock.uptime.milliseconds
+        handle()
+        // Yields alone are not enough: the shard accepts only a few new connections in each round.
+        _ = clock.schedule(after: .milliseconds((clock.uptime.milliseconds - began) / 8)) { [weak self] in
+            self?.handleLargeResult(afterYields: Self.yieldsAfterLargeResult)
+        }
+    }
+
+    /// Drops the reads that wait, and handles the results while the store is still open.
+    func shutDown() {
+        reads = WaitingLine()
+        while let handle = results.popFirst() { handle() }
+    }
+}
+
+extension QueueDriver {
+    /// The budget of a queue's owner, and the most that `count` messages can take: 1 MiB each, or all that the queue may hold.
+    func budget(reading count: Int, from state: QueueState) -> (budget: ReceiveBudget, bytes: Int) {
+        let bytes = min(min(count, 1 << 20) << 20, Int(state.size.bytes) + state.usage.unwrittenBytes)
+        if let budget = receiveBudgets[state.usage.account] { return (budget, bytes) }
+        let budget = ReceiveBudget(clock: clock)
+        receiveBudgets[state.usage.account] = budget
+        return (budget, bytes)
+    }
+
+    /// Why a receive that has waited for its budget must not read any more; nil if it may.
+    func fault(resuming waiter: QueueWaiter) -> QueueFault? {
+        if waiter.state.isRemoved { return .noSuchQueue }
+        return waiter.isDone || paused.contains(waiter.state.usage.account) ? .busy : nil
+    }
+}
