@@ -1,6 +1,9 @@
 extension MatcherStorage {
     /// Returns the node of a path, and creates it if necessary. The node and all nodes above it may then be changed.
-    func ownNode(_ path: [UInt8]) -> Block {
+    /// `visit` gets each node below the root, with its parent and its part of the path.
+    func ownNode(_ path: [UInt8], visit: (_ node: Block, _ parent: Block, ArraySlice<UInt8>) -> Void = { _, _, _ in })
+        -> Block
+    {
         let top = root.map(Blocks.unshared) ?? PathNode.make(id: 0)
         root = top
         var node = top
@@ -13,6 +16,7 @@ extension MatcherStorage {
                 let child = isNew ? PathNode.make(id: newID()) : MapEntry.at(entry).pointee.child.map(Blocks.unshared)
                 guard let child else { preconditionFailure("a part of a path without a node") }
                 MapEntry.at(entry).pointee.child = child
+                visit(child, node, part)
                 return child
             }
         }
@@ -21,15 +25,12 @@ extension MatcherStorage {
 
     /// Removes the nodes at the end of a path that are no longer needed.
     func prune(_ path: [UInt8]) {
-        var parts = path.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false).map(Array.init)
-        while let last = parts.last {
-            guard PathNode.at(ownNode(Array(parts.joined(separator: [UInt8(ascii: ".")])))).pointee.isEmpty else {
-                return
+        var steps: [(node: Block, parent: Block, part: ArraySlice<UInt8>)] = []
+        _ = ownNode(path) { steps.append(($0, $1, $2)) }
+        while let (node, parent, part) = steps.popLast(), PathNode.at(node).pointee.isEmpty {
+            AtomKey(kind: .edge, bytes: Array(part)).withKey {
+                MatcherMap.remove(&PathNode.at(parent).pointee.children, $0)
             }
-            parts.removeLast()
-            let parent = parts.isEmpty ? root : ownNode(Array(parts.joined(separator: [UInt8(ascii: ".")])))
-            guard let parent else { return }
-            AtomKey(kind: .edge, bytes: last).withKey { MatcherMap.remove(&PathNode.at(parent).pointee.children, $0) }
         }
     }
 

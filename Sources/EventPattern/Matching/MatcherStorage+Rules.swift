@@ -135,20 +135,15 @@ extension MatcherStorage {
     /// whether there is such a node.
     private func changeShared(_ branch: CompiledRule.Branch, by change: Int32) -> Bool {
         guard branch.conditions.count > 1 else { return false }
-        var fields: [ArraySlice<UInt8>: Int] = [:]
+        var fields: [Block: Int] = [:]
         for condition in branch.conditions {
-            let path = condition.path
-            for (index, byte) in path.enumerated() where byte == UInt8(ascii: ".") {
-                fields[path[..<index], default: 0] += 1
-            }
-            fields[path[...], default: 0] += 1
+            _ = ownNode(condition.path) { node, _, _ in fields[node, default: 0] += 1 }
         }
         var isShared = false
-        // The sum does not depend on the order.
-        for (path, count) in fields where count > 1 {
+        // The sum does not depend on the order. The removal of the conditions prunes the nodes.
+        for (node, count) in fields where count > 1 {
             isShared = true
-            PathNode.at(ownNode(Array(path))).pointee.shared += change
-            if change < 0 { prune(Array(path)) }
+            PathNode.at(node).pointee.shared += change
         }
         return isShared
     }
