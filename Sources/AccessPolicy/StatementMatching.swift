@@ -87,9 +87,19 @@ extension PolicyTables {
         if anyPattern(statement.resources, request.resource.utf8.span, request) { return !statement.notResources }
         guard statement.isDeny != statement.notResources else { return statement.notResources }
         for alias in request.resourceAliases {
-            if anyPattern(statement.resources, alias.utf8.span, request) { return statement.isDeny }
+            for index in statement.resources.range where patternMatches(index, alias.utf8.span, request) {
+                if !isPartitionGuardrail(index, matching: alias, request) { return statement.isDeny }
+            }
         }
         return statement.notResources
+    }
+
+    /// Whether a pattern matches a role's name in another partition only because it matches everything there, as `arn:aws-cn:*` does.
+    private func isPartitionGuardrail(_ index: Int, matching alias: String, _ request: AuthorizationRequest) -> Bool {
+        let parts = alias.split(separator: ":", maxSplits: 3)
+        guard parts.count == 4, parts[1] != "aws", parts[2] == "iam" else { return false }
+        let anything = "arn:\(parts[1]):service:region:account:resource"
+        return patternMatches(index, anything.utf8.span, request)
     }
 
     private func anyPattern(_ range: TableRange, _ text: Span<UInt8>, _ request: AuthorizationRequest) -> Bool {

@@ -68,6 +68,16 @@ import Testing
         }
     }
 
+    @Test(arguments: ["arn:aws-cn:*", "arn:aws-cn:*:*:*:*"])
+    func aDenyOfAnotherPartitionLeavesRolesUsable(guardrail: String) {
+        let scene = DenyScene()
+        let rule = "'Name':'r',\(DenyScene.pattern),'RoleArn':'\(scene.role)'"
+        scene.deny("'Action':'*','Resource':'\(guardrail)'")
+        #expect(scene.error("events:PutRule", rule) == "")
+        scene.deny("'Action':'*','Resource':['\(guardrail)','arn:aws-cn:iam::*:role/*']")
+        #expect(scene.error("events:PutRule", rule).contains("iam:PassRole"))
+    }
+
     @Test func anotherNameGrantsNothing() {
         let scene = DenyScene()
         scene.permit("{'Effect':'Allow','Action':'*','Resource':'\(scene.arn("lambda", "function:f"))'}")
