@@ -182,7 +182,9 @@ final class CellDriver {
             onActive?(nil)
             setup.log.notice("this member takes over", metadata: ["term": "\(term)"])
             applyAll(term)
-        case (.standby(let active), .standby): follow(active)
+        case (.standby(let active), .standby):
+            if active != nil { applier?.open() }
+            follow(active)
         case (.standby(let active?), .leaving) where active.id != setup.own.id:
             phase = .left
             follow(active)

@@ -150,6 +150,16 @@ final class CellApplier {
         tick()
     }
 
+    /// Opens the store without waiting for a change, so that it is also verified while the cell is idle.
+    func open() {
+        // Before that, the member has no store of the cell.
+        guard !isOver, log.base.index > 1 else { return }
+        thread.use { _ in
+        } then: { [weak self] error in
+            if let error { self?.fail(error) }
+        }
+    }
+
     /// Takes a new commit index. Applies a little later.
     func commit(upTo index: UInt64) {
         committed = max(committed, index)
