@@ -165,7 +165,7 @@ extension EmbeddedStore {
         let losses = scan.losses(findings)
         for loss in losses { integrity.add(Corruption(file: Corruption.lostEvents, detail: loss)) }
         integrity.clear(Set(findings.map(\.file)))
-        return (try JournalWatermark(extent, in: directory.floor), losses.isEmpty ? scan.reports : losses)
+        return (try JournalWatermark(extent, in: directory.floor), scan.reports.isEmpty ? losses : scan.reports)
     }
 
     /// Sequences start above all that may have been used. The first block is reserved before anything takes a sequence.

@@ -87,7 +87,7 @@ struct JournalScan {
                 free.append(file)
                 continue
             }
-            note("the header of segment \(number) in \(file.path) is damaged; its records were read anyway")
+            note("the header of segment \(number) in \(file.path) is damaged" + Self.harmless)
             headed.append(Candidate(file: file, number: number, header: nil))
         }
         headed.sort { $0.number < $1.number }
@@ -240,6 +240,8 @@ struct JournalScan {
         note("\(place): damaged; held the events \(header.firstSequence) to \(last)" + excuse)
     }
 
+    /// The end of a report about corruption that has cost no event.
+    static let harmless: String = "; its records were read anyway"
     private static let unacknowledged = ", unacknowledged if the machine stopped during that write"
 
     private mutating func damage(_ place: String, isLastWrite: Bool) {

@@ -27,12 +27,6 @@ extension RocksEngine {
         return nil
     }
 
-    /// Lets a send go on after a lookup met a corrupt block, which may belong to another queue.
-    private func tolerate(_ error: StoreError) throws(StoreError) {
-        guard acceptsLoss, let table = TableFile.corruptTable(in: error), try database.isQuarantined(table: table)
-        else { throw error }
-    }
-
     /// The size of a message's content. Rows of earlier releases do not contain it, so it is read from the content.
     private func contentBytes(_ message: QueuedKey, _ row: MessageRow) throws(StoreError) -> UInt64 {
         if let bytes = row.contentBytes { return UInt64(bytes) }
@@ -156,7 +150,9 @@ extension RocksEngine {
             }
             index += 1
         }
-        try removeDeduplications(of: send.queue, after: messages)
+        do throws(StoreError) { try removeDeduplications(of: send.queue, after: messages) } catch {
+            try tolerate(error)
+        }
         try finish(send.finishing.lazy.map(\.ref))
         settleSpilled(send.settling)
         noteWhenSynchronised(send.settling)

@@ -6,6 +6,9 @@ extension RocksEngine {
     /// Up to this many neighbouring rows are removed one by one, because a range deletion slows down reads that cross it.
     private static let rangeThreshold = 256
 
+    /// How many deliveries in corrupt blocks one read passes to reach the others.
+    private static let skipLimit: Int = 256
+
     func parkedRow(_ ref: DeliveryRef) throws(StoreError) -> ParkedRow? {
         if let known = overlay.parked[ref] { return known }
         guard backlogs[ref.target].count > 0 else { return nil }
@@ -117,17 +120,26 @@ extension RocksEngine {
         }
         var deliveries: [ParkedDelivery] = []
         var size: UInt64 = 0
-        while rows.isValid, deliveries.count < limit {
+        var skipped: [StoreError] = []
+        while rows.isValid, deliveries.count < limit, skipped.count < Self.skipLimit {
             let ref = DeliveryRef(event: RowKey.word(2, of: rows.key), target: target)
-            if let row = try parkedRow(ref) {
-                size += try eventBytes(ref, row)
-                guard deliveries.isEmpty || size <= bytes else { break }
-                deliveries.append(try delivery(ref, row))
-                recentlyRead.insert(ref, row)
+            do throws(StoreError) {
+                if let row = try parkedRow(ref) {
+                    let total = size + (try eventBytes(ref, row))
+                    guard deliveries.isEmpty || total <= bytes else { break }
+                    deliveries.append(try delivery(ref, row))
+                    size = total
+                    recentlyRead.insert(ref, row)
+                }
+            } catch {
+                try tolerate(error)
+                skipped.append(error)
             }
             rows.next()
         }
         try rows.check()
+        // Unreadable deliveries stay due, and must not look like an empty retry queue.
+        if deliveries.isEmpty, let error = skipped.first { throw error }
         return deliveries
     }
 

@@ -352,7 +352,7 @@ final class RocksDatabase {
 
     static func error(_ text: String, _ what: String) -> StoreError {
         let isBadSector = text.contains("While pread") && text.contains("Input/output error")
-        let isMissing = text.contains("No such file") && text.contains("for random read")
+        let isMissing = text.contains("No such file") && (text.contains("for random read") || text.contains("for size"))
         let isLostTable = text.contains(".sst") && (isBadSector || isMissing)
         let code: StoreError.Code =
             if text.contains("No space left") || text.contains("NoSpace") {

@@ -179,6 +179,12 @@ final class RocksEngine {
     /// Whether operations go on without unreadable rows. A cell fails over instead, as long as another member has them.
     var acceptsLoss: Bool { changes == nil || integrity.acceptsLoss }
 
+    /// Lets an operation go on without the rows of a quarantined table, and throws any other error.
+    func tolerate(_ error: StoreError) throws(StoreError) {
+        guard acceptsLoss, let table = TableFile.corruptTable(in: error), try database.isQuarantined(table: table)
+        else { throw error }
+    }
+
     /// Records an error if it means corruption. Returns true if it names a table that was not quarantined before.
     @discardableResult
     func noteCorruption(_ error: StoreError) -> Bool {

@@ -68,10 +68,9 @@ extension RocksLog {
         return nil
     }
 
-    private static func checksum(_ bytes: UnsafeRawBufferPointer) -> UInt32 {
-        let sum = Checksum.crc32c(bytes)
-        return (sum >> 15 | sum << 17) &+ 0xA282_EAD8
-    }
+    private static func checksum(_ bytes: UnsafeRawBufferPointer) -> UInt32 { masked(Checksum.crc32c(bytes)) }
+
+    private static func masked(_ sum: UInt32) -> UInt32 { (sum >> 15 | sum << 17) &+ 0xA282_EAD8 }
 
     /// A log with the intact records of a corrupt one. RocksDB would skip the rest of each block with a corrupt record.
     static func intactRecords(of log: [UInt8]) -> [UInt8] {
@@ -81,9 +80,13 @@ extension RocksLog {
             var block = log[start..<min(start + blockBytes, log.count)]
             while block.count >= headerBytes {
                 let header = Array(block.prefix(headerBytes))
-                let fragment = block.prefix(headerBytes + Int(header[4]) + Int(header[5]) << 8)
+                var fragment = block.prefix(headerBytes + Int(header[4]) + Int(header[5]) << 8)
+                var isIntact = fragment.withUnsafeBytes { firstDamage($0, mayBeTorn: false) } == nil
+                if !isIntact, let count = block.withUnsafeBytes(recordBytesByChecksum) {
+                    (fragment, isIntact) = (block.prefix(count), true)
+                }
                 block = block.dropFirst(fragment.count)
-                guard fragment.withUnsafeBytes({ firstDamage($0, mayBeTorn: false) }) == nil else {
+                guard isIntact else {
                     record = nil
                     continue
                 }
@@ -96,6 +99,17 @@ extension RocksLog {
             }
         }
         return intact
+    }
+
+    /// The size of the first record, if only its length field is corrupt. The checksum does not cover that field.
+    private static func recordBytesByChecksum(_ bytes: UnsafeRawBufferPointer) -> Int? {
+        guard kinds.contains(bytes[headerBytes - 1]) else { return nil }
+        let expected = UInt32(littleEndian: bytes.loadUnaligned(as: UInt32.self))
+        var sum: UInt32 = 0
+        return (headerBytes...bytes.count).first { end in
+            sum = Checksum.crc32c(UnsafeRawBufferPointer(rebasing: bytes[end - 1..<end]), after: sum)
+            return masked(sum) == expected
+        }
     }
 
     /// Appends a record to the bytes of a log or a MANIFEST.
@@ -150,6 +164,7 @@ struct RocksLogSizes {
     init(directory: String, after formerLog: UInt64) {
         self.directory = directory
         self.formerLog = formerLog
+        _ = current()
     }
 
     mutating func current() -> [RocksLog] {
@@ -160,7 +175,10 @@ struct RocksLogSizes {
             logs[last].measure(in: directory)
         } else {
             self.changedAt = abs(wallClockMilliseconds() - changedAt) > Self.step ? changedAt : nil
+            let newest = logs.last
             logs = RocksLog.all(in: directory).filter { $0.number > formerLog }
+            // RocksDB never deletes its newest log. If somebody else has, the record must show that it is missing.
+            if let newest, newest.number > logs.last?.number ?? 0 { logs.append(newest) }
         }
         return logs
     }

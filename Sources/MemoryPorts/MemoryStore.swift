@@ -400,7 +400,12 @@ public final class MemoryStore: StorePort {
 
     /// Reads configuration entries by key.
     public func configuration(keys: [String], completion: @escaping StoreCompletion<[ConfigurationEntry?]>) {
-        run(.lazy, completion) { () throws(StoreError) in state.entries(keys: keys) }
+        run(.lazy, completion) { () throws(StoreError) in
+            if let key = keys.first(where: faults.corruptKeys.contains) {
+                throw StoreError(.corrupt, "\(key) is corrupt")
+            }
+            return state.entries(keys: keys)
+        }
     }
 
     /// Applies configuration changes, all or none.

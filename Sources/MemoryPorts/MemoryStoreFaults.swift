@@ -10,6 +10,8 @@ public struct MemoryStoreFaults: Sendable, Equatable {
     public var isFailing = false
     /// These operations fail with `corrupt` instead, as while a store opens damaged files again.
     public var isDamaged = false
+    /// Reading these configuration entries by key fails with `corrupt`.
+    public var corruptKeys: Set<String> = []
     /// No sequences can be reserved: operations that need new ones fail with `failed`.
     public var isUnreserved = false
     /// The most bytes of events in one append; larger appends fail with `tooLarge`.

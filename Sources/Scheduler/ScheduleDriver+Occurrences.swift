@@ -29,6 +29,7 @@ extension ScheduleDriver {
     private func runLocked(_ mine: [DueLines.Entry], then: @escaping () -> Void) {
         guard !mine.isEmpty else { return then() }
         store.configuration(keys: mine.map(\.key.path.key)) { [self] result in
+            if case .failure(let error) = result, error.code == .corrupt { return isolate(mine, error, then: then) }
             guard case .success(let found) = result else {
                 giveBack(mine)
                 return then()
@@ -41,6 +42,19 @@ extension ScheduleDriver {
                 handOver(batch)
             }
         }
+    }
+
+    /// Halves a batch until the schedules in a corrupt block are alone, so that the others run. Those stay due in the store.
+    private func isolate(_ entries: [DueLines.Entry], _ error: StoreError, then: @escaping () -> Void) {
+        guard entries.count == 1, let entry = entries.first else {
+            let half = entries.count / 2
+            return runLocked(Array(entries[..<half])) { [self] in runLocked(Array(entries[half...]), then: then) }
+        }
+        onUndecodable(StoreError(.corrupt, "\(entry.key.path.key) cannot run: \(error.message)"))
+        turns.end(entry.key.path.text)
+        due.finish(entry)
+        readAgainLater()
+        then()
     }
 
     /// Finds out what has to happen to a schedule; nil if nothing can be done now.

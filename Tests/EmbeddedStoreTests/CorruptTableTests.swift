@@ -188,6 +188,33 @@ struct CorruptTableTests {
         #expect(try errorCode { try Backup(at: directory.path).verify() } == .corrupt)
     }
 
+    @Test(arguments: [".sst", ".log", "sequence", "changes"])
+    func theScrubFindsAFileThatWasRemovedMeanwhile(kind: String) throws {
+        let test = try open(try filled())
+        let folder = test.directory.path + (kind.hasPrefix(".") ? "/rocksdb" : "")
+        let name = try #require(TestDirectory.entries(folder).map(\.name).last { $0.hasSuffix(kind) })
+        unlink("\(folder)/\(name)")
+        try test.send(CorruptibleStore.send(5, [1]))
+        #expect(try test.scrub().findings.map { $0.file.hasSuffix(name) } == [true])
+    }
+
+    @Test func aLossWhoseCountsAreLostTooIsReported() throws {
+        let directory = try filled()
+        try open(directory).close()
+        for path in directory.tables(of: .count) + directory.tables(of: .line) { unlink(path) }
+        #expect(try directory.repair().uncountedLosses.count == 1)
+    }
+
+    @Test func theOtherDeliveriesOfARetryQueueGoOn() throws {
+        let store = try CorruptibleStore()
+        try TestFile.flip(store.directory.tables(of: .payload)[0], at: 100)
+        let test = try open(store.directory)
+        let readable = try test.due(CorruptibleStore.target, now: 100, limit: 1000)
+        #expect((100..<120).contains(readable.count))
+        test.store.finish(readable.map(\.pointer))
+        #expect(try errorCode { _ = try test.due(CorruptibleStore.target, now: 100) } == .corrupt)
+    }
+
     @Test func aMissingLogBeforeTheNewestIsAnError() throws {
         let test = try open()
         try test.configure([ConfigurationChange(key: "rule/1", value: [1])])
@@ -204,14 +231,16 @@ struct CorruptTableTests {
         #expect(try open(test.directory).consume(.queue(5)) == [1, 2])
     }
 
-    @Test func aCorruptLogRecordCostsOnlyItsWrite() throws {
+    /// Bytes 4 and 5 are the length of the record.
+    @Test(arguments: [(0, 1), (4, 0), (5, 0), (100, 1)])
+    func aCorruptLogRecordCostsOnlyItsWrite(offset: Int, lost: UInt64) throws {
         let test = try open()
         for number: UInt64 in 1...40 { try test.send(CorruptibleStore.send(5, [number])) }
         test.close()
         let rocks = test.directory.path + "/rocksdb"
-        try TestFile.flip(RocksLog.all(in: rocks)[0].path(in: rocks), at: 100)
-        #expect(try test.directory.repair().losses.map(\.lost) == [1])
-        #expect(try open(test.directory).consume(.queue(5)) == Array(2...40))
+        try TestFile.flip(RocksLog.all(in: rocks)[0].path(in: rocks), at: offset)
+        #expect(try test.directory.repair().losses.first?.lost ?? 0 == lost)
+        #expect(try open(test.directory).consume(.queue(5)) == Array(1 + lost...40))
     }
 
     @Test(arguments: [RowFamily.payload, .parked, .due])

@@ -124,7 +124,13 @@ extension StoreUnderTest {
             var numbers: [UInt64] = []
             try drain(queue, into: &numbers)
             return numbers
-        case .target(let target): return try due(target, now: 100, limit: 1000).map(\.ref.event)
+        case .target(let target):
+            var numbers: [UInt64] = []
+            while case let deliveries = try due(target, now: 100, limit: 1000), !deliveries.isEmpty {
+                numbers += deliveries.map(\.ref.event)
+                store.finish(deliveries.map(\.pointer))
+            }
+            return numbers
         case .archive(let archive):
             let page = try archived(.all(archive))
             if let damage = page.damage.first { throw StoreError(.corrupt, damage) }

@@ -49,6 +49,16 @@ import Testing
         #expect(scene.driver.statistics.taken == 2)
     }
 
+    @Test func aCorruptScheduleStopsNoOther() {
+        let scene = ScheduleScene()
+        for name in ["a", "b", "c"] { scene.create(name, "rate(1 minute)") }
+        scene.store.configuration(prefix: "schedule/") { result in
+            scene.store.faults.corruptKeys = Set(((try? result.get()) ?? []).map(\.key).filter { $0.hasSuffix("/b") })
+        }
+        scene.advance(minutes: 2)
+        #expect(["a", "b", "c"].map { scene.minutes(of: $0) } == [[1, 2], [], [1, 2]])
+    }
+
     @Test func losesNothingWhileTheStoreFails() {
         let scene = ScheduleScene()
         scene.create("a", "rate(1 minute)")

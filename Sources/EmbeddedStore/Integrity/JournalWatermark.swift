@@ -46,7 +46,10 @@ extension JournalScan {
 
     /// Describes the events that the corruption has cost.
     func losses(_ findings: [Corruption]) -> [String] {
-        guard findings.isEmpty || reports.isEmpty else { return reports }
-        return findings.map { "\($0.file): \($0.detail). Undelivered events in the unreadable part are lost" }
+        guard !findings.isEmpty else { return [] }
+        let places = reports.filter { !$0.hasSuffix(Self.harmless) }
+        // The scan sees neither a missing segment nor a corrupt end, which only the watermark shows.
+        let unseen = findings.count > reports.count ? findings.map { "\($0.file): \($0.detail)" } : []
+        return (places + unseen).map { "the undelivered events, if any, in \($0)" }
     }
 }

@@ -117,6 +117,9 @@ final class Scrubber: Sendable {
             integrity.add(finding)
         }
         let pacer = makePacer()
+        for name in ["sequence", "changes"] where SequenceFile.read("\(configuration.directory)/\(name)") == nil {
+            confirm(Corruption(unreadable: name))
+        }
         for finding in try checkLogs() { confirm(finding) }
         for found in try journal.extent.verify(in: configuration.directory + "/journal", pacer: pacer) {
             // A segment that was released meanwhile may have been overwritten.

@@ -18,6 +18,8 @@ public struct Corruption: Sendable, Equatable {
 extension Corruption {
     init(segment number: UInt64, _ detail: String) { self.init(file: "journal segment \(number)", detail: detail) }
 
+    init(unreadable file: String) { self.init(file: file, detail: "the file is missing or unreadable") }
+
     init(table number: UInt64, _ detail: String) {
         self.init(file: "rocksdb/" + TableFile.name(number), detail: detail)
     }

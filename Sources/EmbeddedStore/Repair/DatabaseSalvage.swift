@@ -13,6 +13,8 @@ struct DatabaseSalvage {
     let staging: String
     /// The families that may have lost rows, or deletions of rows.
     private(set) var incomplete: Set<RowFamily> = []
+    /// The families in which blocks of a table are known to be lost.
+    private(set) var withGaps: Set<RowFamily> = []
 
     private var sourcePath: String { staging + "/source" }
     private var resultPath: String { staging + "/rocksdb" }
@@ -39,6 +41,11 @@ struct DatabaseSalvage {
         // RocksDB lists newer tables first, and their rows must win.
         for file in corrupt.reversed() { try salvage(file.number, file, source, writer, &report) }
         for number in unlisted { try salvage(number, nil, nil, writer, &report) }
+        if withGaps.contains(.count), withGaps.contains(where: \.holdsBodies) {
+            report.uncountedLosses.append(
+                "the messages and events in the unreadable blocks. Their counts are unreadable too"
+            )
+        }
         return result
     }
 
@@ -61,6 +68,7 @@ struct DatabaseSalvage {
         }
         // Range deletions are lost with the footer, and all deletions with the MANIFEST.
         if !gaps.isEmpty || table == nil || source == nil { incomplete.insert(family) }
+        if !gaps.isEmpty { withGaps.insert(family) }
         guard family == .configuration else { return }
         for gap in gaps {
             let keys = [gap.after ?? file?.first.bytes, gap.before ?? file?.lastKey]

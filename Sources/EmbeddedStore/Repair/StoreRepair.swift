@@ -64,6 +64,13 @@ public final class StoreRepair {
         if !salvage.incomplete.isEmpty {
             report.losses = try RowRebuild(database, incomplete: salvage.incomplete, catalog: catalog, now: now).run()
             report.mayRedeliver = true
+            if !salvage.withGaps.contains(.configuration),
+                report.losses.contains(where: { $0.name == nil && $0.place != .target(0) })
+            {
+                report.uncountedLosses.append(
+                    "configuration changes. Resources and policies may be missing or outdated"
+                )
+            }
         }
         try database.space.flush(isUrgent: true)
         let limit = if let sequence { sequence } else { try Self.unusedSequence(database, scan) }
@@ -78,7 +85,7 @@ public final class StoreRepair {
     }
 
     private func noteUnreadable(_ name: String) {
-        report.findings.append(Corruption(file: name, detail: "the file is missing or unreadable"))
+        report.findings.append(Corruption(unreadable: name))
     }
 
     /// A sequence far above those that the store still has. Each start skips up to 2^40, and may have left no trace of its own.

@@ -16,7 +16,18 @@ from by_hand import ACCOUNT  # First, because it prepares what the others read.
 from cell_members import Cell
 from cell_messages import await_standbys
 from corrupt_files import busbar, corrupt, largest, number_of, send
-from harness import check, entry, equal, make_queue, page, part, put, queue_arn, receive, until
+from harness import (
+    check,
+    entry,
+    equal,
+    make_queue,
+    page,
+    part,
+    put,
+    queue_arn,
+    receive,
+    until,
+)
 
 COUNT = 30
 FILES = ["rocksdb/*.sst", "rocksdb/*.log", "rocksdb/MANIFEST-*", "rocksdb/CURRENT", "journal/*", "sequence", "changes", "format"]

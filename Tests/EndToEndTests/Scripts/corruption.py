@@ -2,10 +2,24 @@
 
 from pathlib import Path
 
-from by_hand import ACCOUNT, CELL, MEMBERS  # First, because it prepares what the others read.
+from by_hand import (  # First, because it prepares what the others read.
+    ACCOUNT,
+    CELL,
+    MEMBERS,
+)
 from cluster import Node
 from corrupt_files import busbar, corrupt, largest, number_of, send
-from harness import WORK, check, drain, equal, fails, make_queue, part, queue_arn, receive
+from harness import (
+    WORK,
+    check,
+    drain,
+    equal,
+    fails,
+    make_queue,
+    part,
+    queue_arn,
+    receive,
+)
 
 node = Node(CELL, MEMBERS[0], [ACCOUNT]).start()
 data = f"{node.directory}/data"
