@@ -110,13 +110,18 @@ final class NodeCore {
         }
         router.moves.join(cluster, keeper: movingIdentities, log: log)
         front.isPaused = { [router] in router.catalog.state.paused.contains($0) }
+        connectObservers()
+        _ = admit(AccountTables(configuration.accounts, quotas: configuration.accountQuotas))
+    }
+
+    /// Counts API calls in the metrics and writes the router's notices to the log.
+    private func connectObservers() {
         front.observer = { [admin] service, operation, status, error in
             admin.count(service: service, operation: operation, status: status, error: error)
         }
         let notices = RouterLog(log: log, clock: router.clock)
         router.notice = { notice in notices.write(notice) }
         router.ledger.onExcess = { excess in notices.write(.overQuota(excess)) }
-        _ = admit(AccountTables(configuration.accounts, quotas: configuration.accountQuotas))
     }
 
     private static func services(
