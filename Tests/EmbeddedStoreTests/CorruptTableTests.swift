@@ -103,7 +103,11 @@ struct CorruptTableTests {
         try TestFile.flip(directory.tables(of: .line)[0], at: 100)
         try TestFile.flip(directory.tables(of: .line)[2], at: 390_000)
         for start: UInt64 in [100, 200] {
-            let test = try open(directory)
+            let test = try StoreUnderTest(directory: directory) {
+                $0.spaceDelayMilliseconds = 3_600_000
+                // One level holds everything, so the first compaction reads the corrupt tables.
+                $0.rocksMemtableBytes = 64 << 20
+            }
             // More tables than RocksDB allows before it stops all writes. Each overlaps the corrupt ones.
             for number in start..<start + 40 {
                 for queue: UInt64 in [9, 10, 11] {
