@@ -68,10 +68,21 @@ def hand_over():
     return gap
 
 
+def open_files(place):
+    """What a running process holds open. Descriptors that it closes while they are listed are not held."""
+    files = []
+    for name in os.listdir(f"{place}/fd"):
+        try:
+            files.append(os.readlink(f"{place}/fd/{name}"))
+        except FileNotFoundError:
+            continue
+    return files
+
+
 def expect_clean(member):
     """A process that has begun anew holds each file and each port once, and looks as before."""
     place = f"/proc/{member.process.pid}"
-    files = [os.readlink(f"{place}/fd/{name}") for name in os.listdir(f"{place}/fd")]
+    files = open_files(place)
     equal([f for f in files if f.endswith("(deleted)")], [], "files that are gone")
     locks = [f for f in files if f.endswith("/lock")]
     equal(len(locks), len(set(locks)), "locks")
