@@ -14,14 +14,17 @@ let strict: [SwiftSetting] = [
     ),
 ]
 
-/// Tests run these modules for weeks of simulated time, so debug builds optimise them too, but keep their assertions.
-let simulated: Set = [
-    "AccessPolicy", "Accounting", "Checksums", "Cluster", "Consensus", "Delivery", "EventModel", "EventPattern",
-    "EventTransform",
-    "Membership",
-    "MemoryPorts", "Metrics", "PeerProtocol", "Queues", "RetryControl", "Router", "SansIO", "Scheduler", "Schedules",
-    "Simulation",
-]
+/// The folders of `Sources`. A repository test checks which layer may import which (architecture §3).
+enum Layer: String {
+    case cores = "Cores"
+    case drivers = "Drivers"
+    case services = "Services"
+    case apis = "APIs"
+    case adapters = "Adapters"
+    case simulator = "Simulator"
+    case node = "Node"
+}
+
 /// Whole modules at a time take a quarter less processor time than single files.
 let optimised = [
     "-O", "-assert-config", "Debug", "-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode",
@@ -34,23 +37,58 @@ let fast =
 /// Where `deploy/setup` installs RocksDB if the system has another version. Without this folder, the system's is used.
 let rocksDB: String = Context.packageDirectory + "/.build-tools/rocksdb"
 
-/// A library of the project; which may depend on which is held by a repository test.
-func library(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
-    .target(name: name, dependencies: dependencies, swiftSettings: simulated.contains(name) ? fast : strict)
+func library(_ layer: Layer, _ name: String, _ dependencies: [Target.Dependency]) -> Target {
+    .target(name: name, dependencies: dependencies, path: "Sources/\(layer.rawValue)/\(name)", swiftSettings: layer == .cores ? fast : strict)
 }
 
-func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
-    .testTarget(name: name, dependencies: dependencies, swiftSettings: strict)
+func system(_ name: String, pkgConfig: String? = nil, apt: String) -> Target {
+    .systemLibrary(name: name, path: "Sources/System/\(name)", pkgConfig: pkgConfig, providers: [.apt([apt])])
 }
 
-let nio: [Target.Dependency] = [
-    .product(name: "NIOCore", package: "swift-nio"),
-    .product(name: "NIOPosix", package: "swift-nio"),
-    .product(name: "NIOHTTP1", package: "swift-nio"),
+func program(_ dependencies: [Target.Dependency]) -> Target {
+    .executableTarget(name: "busbar", dependencies: dependencies, swiftSettings: strict)
+}
+
+/// Code that several test targets share.
+func support(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
+    .target(name: name, dependencies: dependencies, path: "Tests/Support/\(name)", swiftSettings: strict)
+}
+
+func tests(_ name: String, _ dependencies: [Target.Dependency], exclude: [String] = []) -> Target {
+    .testTarget(name: name, dependencies: dependencies, exclude: exclude, swiftSettings: strict)
+}
+
+func nio(_ name: String) -> Target.Dependency { .product(name: name, package: "swift-nio") }
+func collections(_ name: String) -> Target.Dependency { .product(name: name, package: "swift-collections") }
+func lifecycle(_ name: String) -> Target.Dependency { .product(name: name, package: "swift-service-lifecycle") }
+let argumentParser: Target.Dependency = .product(name: "ArgumentParser", package: "swift-argument-parser")
+let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
+
+let systemTargets: [Target] = [
+    system("CExpat", pkgConfig: "expat", apt: "libexpat1-dev"),
+    system("CNghttp2", pkgConfig: "libnghttp2", apt: "libnghttp2-dev"),
+    system("COpenSSL", pkgConfig: "openssl", apt: "libssl-dev"),
+    system("CRaft", apt: "libraft-dev"),
+    system("CRocksDB", apt: "librocksdb-dev"),
+    system("CZlib", pkgConfig: "zlib", apt: "zlib1g-dev"),
+    system("CZstd", pkgConfig: "libzstd", apt: "libzstd-dev"),
+    .target(name: "CAllocator", path: "Sources/System/CAllocator", linkerSettings: [.linkedLibrary("jemalloc")]),
+    .target(name: "CChecksum", path: "Sources/System/CChecksum"),
+    .target(name: "CScan", path: "Sources/System/CScan"),
+    .target(
+        name: "CStore",
+        dependencies: ["CChecksum"],
+        path: "Sources/System/CStore",
+        cxxSettings: [.unsafeFlags(["-isystem", "\(rocksDB)/include"])],
+        linkerSettings: [.unsafeFlags(["-L\(rocksDB)/lib", "-Xlinker", "-rpath", "-Xlinker", "\(rocksDB)/lib"])]
+    ),
 ]
 
-let cores: [Target.Dependency] = [
-    "AccessPolicy", "Accounting", "EventModel", "EventPattern", "EventTransform", "RetryControl", "SansIO", "Schedules",
+/// A module may also import what its dependencies depend on.
+let modules: [Target] = [
+]
+
+let testTargets: [Target] = [
 ]
 
 let package = Package(
@@ -62,166 +100,26 @@ let package = Package(
     dependencies: [
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
+        .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
         .package(url: "https://github.com/jpsim/Yams", from: "6.2.0"),
     ],
-    targets: [
-        .systemLibrary(
-            name: "CNghttp2",
-            path: "Sources/CNghttp2",
-            pkgConfig: "libnghttp2",
-            providers: [.apt(["libnghttp2-dev"])]
-        ),
-        .systemLibrary(
-            name: "COpenSSL",
-            path: "Sources/COpenSSL",
-            pkgConfig: "openssl",
-            providers: [.apt(["libssl-dev"])]
-        ),
-        .systemLibrary(
-            name: "CZlib",
-            path: "Sources/CZlib",
-            pkgConfig: "zlib",
-            providers: [.apt(["zlib1g-dev"])]
-        ),
-        .systemLibrary(
-            name: "CZstd",
-            path: "Sources/CZstd",
-            pkgConfig: "libzstd",
-            providers: [.apt(["libzstd-dev"])]
-        ),
-        .systemLibrary(name: "CRocksDB", path: "Sources/CRocksDB", providers: [.apt(["librocksdb-dev"])]),
-        .systemLibrary(name: "CRaft", path: "Sources/CRaft", providers: [.apt(["libraft-dev"])]),
-        library("SansIO", []),
-        library("Checksums", ["CChecksum"]),
-        library("EventModel", ["SansIO", "CScan"]),
-        .target(name: "CAllocator", linkerSettings: [.linkedLibrary("jemalloc")]),
-        .target(name: "CScan"),
-        .target(name: "CChecksum"),
-        .target(
-            name: "CStore",
-            dependencies: ["CChecksum"],
-            cxxSettings: [.unsafeFlags(["-isystem", "\(rocksDB)/include"])],
-            linkerSettings: [.unsafeFlags(["-L\(rocksDB)/lib", "-Xlinker", "-rpath", "-Xlinker", "\(rocksDB)/lib"])]
-        ),
-        library("EventPattern", ["EventModel", "SansIO", "CScan"]),
-        library("EventTransform", ["EventModel", "SansIO"]),
-        library("Schedules", ["EventModel", "SansIO"]),
-        library("AccessPolicy", ["EventModel", "SansIO"]),
-        library("SigV4", ["EventModel", "SansIO"]),
-        library("RetryControl", ["SansIO"]),
-        library("Accounting", ["EventModel", "RetryControl", "SansIO"]),
-        library("PeerProtocol", ["EventModel", "SansIO"]),
-        library("Membership", ["EventModel", "SansIO"]),
-        library("Cluster", ["EventModel", "Membership", "PeerProtocol", "RetryControl", "SansIO"]),
-        library("Delivery", ["Accounting", "RetryControl", "EventTransform", "EventModel", "SansIO"]),
-        library("Metrics", ["EventModel", "SansIO"]),
-        library("Queues", ["Accounting", "EventModel", "Metrics", "SansIO"]),
-        library("Scheduler", ["EventModel", "SansIO", "Schedules"]),
-        library(
-            "Router",
-            cores + ["Cluster", "Delivery", "Membership", "Metrics", "PeerProtocol", "Queues", "Scheduler"]
-        ),
-        library("AWSAPI", cores + ["Delivery", "Metrics", "Queues", "Router", "Scheduler", "SigV4"]),
-        library("HTTP2", ["SansIO", "CNghttp2"]),
-        library("TLS", ["SansIO", "COpenSSL", nio[0], nio[1]]),
-        library("Transport", nio + ["HTTP2", "RetryControl", "SansIO", "TLS"]),
-        library("EmbeddedStore", ["Checksums", "SansIO", "EventModel", "CStore", "CRocksDB", "CZstd"]),
-        library("Consensus", ["Checksums", "SansIO", "CRaft"]),
-        library("Compression", ["SansIO", "CZlib"]),
-        library("MemoryPorts", ["SansIO"]),
-        library(
-            "Simulation",
-            [
-                "Cluster", "Consensus", "Delivery", "EventModel", "Membership", "MemoryPorts", "PeerProtocol", "Queues",
-                "RetryControl", "Router", "SansIO",
-            ]
-        ),
-        .executableTarget(
-            name: "busbar",
-            dependencies: cores + nio + [
-                "AWSAPI", "CAllocator", "COpenSSL", "Cluster", "Compression", "Consensus", "Delivery", "EmbeddedStore",
-                "Membership", "Metrics", "PeerProtocol", "Queues", "Router", "Scheduler", "SigV4", "Simulation", "TLS",
-                "Transport", "Yams",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-                .product(name: "UnixSignals", package: "swift-service-lifecycle"),
-            ],
-            swiftSettings: strict
-        ),
-        tests("SansIOTests", ["SansIO"]),
-        tests("EventModelTests", ["EventModel", "SansIO"]),
-        tests("EventPatternTests", ["CScan", "EventPattern", "EventModel", "SansIO"]),
-        tests("EventTransformTests", ["EventTransform", "EventModel", "SansIO"]),
-        tests("SchedulesTests", ["Schedules", "EventModel", "SansIO"]),
-        tests("AccessPolicyTests", ["AccessPolicy", "EventModel", "SansIO"]),
-        tests("SigV4Tests", ["SigV4", "EventModel", "SansIO"]),
-        tests("RetryControlTests", ["RetryControl", "SansIO"]),
-        tests("AccountingTests", ["Accounting", "EventModel", "MemoryPorts", "SansIO"]),
-        tests("PeerProtocolTests", ["Compression", "PeerProtocol", "EventModel", "SansIO"]),
-        tests("CompressionTests", ["Compression", "SansIO"]),
-        tests("MetricsTests", ["EventModel", "Metrics", "SansIO"]),
-        tests("MembershipTests", ["Membership", "EventModel", "SansIO"]),
-        tests("ConsensusTests", ["Checksums", "Consensus", "MemoryPorts", "SansIO", "Simulation"]),
-        tests("ClusterTests", ["Cluster", "EventModel", "Membership", "SansIO", "Simulation"]),
-        tests(
-            "DeliveryTests",
-            ["Accounting", "Delivery", "EventModel", "MemoryPorts", "RetryControl", "SansIO"]
-        ),
-        tests("MemoryPortsTests", ["MemoryPorts", "SansIO"]),
-        tests("SchedulerTests", ["EventModel", "MemoryPorts", "SansIO", "Scheduler", "Schedules"]),
-        tests(
-            "RouterTests",
-            cores + ["Delivery", "MemoryPorts", "Metrics", "PeerProtocol", "Queues", "Router", "Scheduler"]
-        ),
-        tests(
-            "PeerTests",
-            [
-                "Accounting", "Cluster", "Compression", "Delivery", "EventModel", "Membership", "MemoryPorts",
-                "PeerProtocol",
-                "Queues", "RetryControl", "Router", "SansIO", "Scheduler", "Simulation",
-            ]
-        ),
-        tests(
-            "QueueTests",
-            ["Accounting", "AWSAPI", "EventModel", "MemoryPorts", "Queues", "Router", "SansIO", "SigV4"]
-        ),
-        tests("AWSAPITests", cores + ["AWSAPI", "MemoryPorts", "Queues", "Router", "Scheduler", "SigV4"]),
-        tests(
-            "TransportTests",
-            nio + [
-                .product(name: "NIOEmbedded", package: "swift-nio"), "CNghttp2", "COpenSSL", "HTTP2", "RetryControl",
-                "SansIO", "TLS", "Transport",
-            ]
-        ),
-        tests("EmbeddedStoreTests", ["Checksums", "CRocksDB", "EmbeddedStore", "MemoryPorts", "SansIO"]),
-        tests(
-            "BusbarTests",
-            [
-                "Accounting", "AWSAPI", "busbar", "Checksums", "Cluster", "Consensus", "Delivery", "EmbeddedStore",
-                "EventModel",
-                "Membership",
-                "MemoryPorts", "Metrics", "Queues",
-                "Router", "SansIO", "Scheduler", "Schedules", "Transport",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOEmbedded", package: "swift-nio"),
-                .product(name: "Logging", package: "swift-log"),
-            ]
-        ),
-        tests("RepositoryTests", ["EventModel", "Metrics", "Yams"]),
-        tests("SimulationTests", ["Cluster", "EventModel", "Membership", "SansIO", "Simulation"]),
-        .testTarget(
-            name: "EndToEndTests",
-            dependencies: ["busbar"],
-            exclude: ["Scripts"],
-            swiftSettings: strict
-        ),
-    ],
+    targets: systemTargets + modules + testTargets,
     swiftLanguageModes: [.v6]
 )
+
+// SwiftPM links all test targets into one program. `BUSBAR_TESTS=ATests,BTests` leaves only these and what they depend on.
+if let selection = Context.environment["BUSBAR_TESTS"], !selection.isEmpty {
+    var needed: Set<String> = []
+    var pending: [String] = selection.components(separatedBy: ",")
+    while let name = pending.popLast() {
+        guard needed.insert(name).inserted, let target = package.targets.first(where: { $0.name == name }) else { continue }
+        for case .byNameItem(let dependency, _) in target.dependencies { pending.append(dependency) }
+    }
+    package.targets.removeAll { !needed.contains($0.name) }
+    package.products.removeAll { !needed.contains($0.name) }
+}
 
 /// Whether another package depends on this one. SwiftPM then reads this file from its copy of the repository, where no folder is, and
 /// later in a folder beside its copies.
