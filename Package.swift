@@ -38,7 +38,12 @@ let fast =
 let rocksDB: String = Context.packageDirectory + "/.build-tools/rocksdb"
 
 func library(_ layer: Layer, _ name: String, _ dependencies: [Target.Dependency]) -> Target {
-    .target(name: name, dependencies: dependencies, path: "Sources/\(layer.rawValue)/\(name)", swiftSettings: layer == .cores ? fast : strict)
+    .target(
+        name: name,
+        dependencies: dependencies,
+        path: "Sources/\(layer.rawValue)/\(name)",
+        swiftSettings: layer == .cores ? fast : strict
+    )
 }
 
 func system(_ name: String, pkgConfig: String? = nil, apt: String) -> Target {
@@ -86,10 +91,71 @@ let systemTargets: [Target] = [
 
 /// A module may also import what its dependencies depend on.
 let modules: [Target] = [
+    library(.cores, "AccessPolicy", ["EventModel"]),
+    library(.cores, "Accounting", ["EventModel", "RetryControl"]),
+    library(.cores, "Checksums", ["CChecksum"]),
+    library(.cores, "EventModel", ["CScan", "SansIO"]),
+    library(.cores, "EventPattern", ["EventModel"]),
+    library(.cores, "EventTransform", ["EventModel"]),
+    library(.cores, "Membership", ["EventModel", collections("HeapModule")]),
+    library(.cores, "Metrics", ["Monitoring"]),
+    library(.cores, "Monitoring", ["EventModel"]),
+    library(.cores, "PeerProtocol", ["EventModel", "StorePorts", collections("HeapModule")]),
+    library(.cores, "RetryControl", ["SansIO"]),
+    library(.cores, "SansIO", []),
+    library(.cores, "Schedules", ["EventModel"]),
+    library(.cores, "SigV4", ["EventModel"]),
+    library(.cores, "StorePorts", ["SansIO"]),
+    library(.cores, "XMLReader", ["CExpat"]),
+    library(.drivers, "Authorization", ["AccessPolicy", "Queues"]),
+    library(.drivers, "Cluster", ["Membership", "PeerProtocol", "RetryControl"]),
+    library(.drivers, "Consensus", ["CRaft", "Checksums", "SansIO"]),
+    library(.drivers, "Delivery", ["Accounting", "StorePorts", collections("HeapModule")]),
+    library(
+        .drivers,
+        "Queues",
+        ["Accounting", "Metrics", "StorePorts", collections("DequeModule"), collections("HeapModule")]
+    ),
+    library(
+        .drivers,
+        "Router",
+        ["Authorization", "Cluster", "Delivery", "EventPattern", "EventTransform", "Scheduler", "XMLReader"]
+    ),
+    library(.drivers, "Scheduler", ["Schedules", "StorePorts"]),
+    library(
+        .apis,
+        "AWSAPI",
+        ["CloudWatchAPI", "EventsAPI", "FunctionsAPI", "IdentityAPI", "QueuesAPI", "SchedulerAPI"]
+    ),
+    library(.apis, "AWSWire", ["Router", "SigV4"]),
+    library(.apis, "CloudWatchAPI", ["AWSWire"]),
+    library(.apis, "EventsAPI", ["AWSWire"]),
+    library(.apis, "FunctionsAPI", ["AWSWire"]),
+    library(.apis, "IdentityAPI", ["AWSWire"]),
+    library(.apis, "QueuesAPI", ["AWSWire"]),
+    library(.apis, "SchedulerAPI", ["AWSWire"]),
+    library(.adapters, "Compression", ["CZlib", "SansIO"]),
+    library(
+        .adapters,
+        "EmbeddedStore",
+        ["CRocksDB", "CStore", "CZstd", "Checksums", "EventModel", "StorePorts", collections("DequeModule")]
+    ),
+    library(.adapters, "HTTP2", ["CNghttp2", "SansIO"]),
+    library(.adapters, "TLS", ["COpenSSL", "SansIO", nio("NIOCore"), nio("NIOPosix")]),
+    library(.adapters, "Transport", ["HTTP2", "RetryControl", "TLS", nio("NIOHTTP1")]),
+    library(.simulator, "MemoryPorts", ["StorePorts", collections("HeapModule")]),
+    library(.simulator, "Simulation", ["Consensus", "MemoryPorts", "Router"]),
+    library(.node, "FunctionHost", ["NodeSettings"]),
+    library(
+        .node,
+        "NodeRuntime",
+        ["AWSAPI", "Compression", "Consensus", "NodeSettings", lifecycle("ServiceLifecycle"), lifecycle("UnixSignals")]
+    ),
+    library(.node, "NodeSettings", ["EmbeddedStore", "Router", "SigV4", "Transport", "Yams", logging]),
+    program(["CAllocator", "FunctionHost", "NodeRuntime", "Simulation", argumentParser]),
 ]
 
-let testTargets: [Target] = [
-]
+let testTargets: [Target] = []
 
 let package = Package(
     name: "busbar",
@@ -114,7 +180,9 @@ if let selection = Context.environment["BUSBAR_TESTS"], !selection.isEmpty {
     var needed: Set<String> = []
     var pending: [String] = selection.components(separatedBy: ",")
     while let name = pending.popLast() {
-        guard needed.insert(name).inserted, let target = package.targets.first(where: { $0.name == name }) else { continue }
+        guard needed.insert(name).inserted, let target = package.targets.first(where: { $0.name == name }) else {
+            continue
+        }
         for case .byNameItem(let dependency, _) in target.dependencies { pending.append(dependency) }
     }
     package.targets.removeAll { !needed.contains($0.name) }

@@ -1,7 +1,12 @@
-import AWSAPI
+import AWSWire
+import Authorization
+import CloudWatchAPI
 import EventModel
+import EventsAPI
+import IdentityAPI
 import MemoryPorts
 import Queues
+import QueuesAPI
 import Router
 import SansIO
 import SigV4

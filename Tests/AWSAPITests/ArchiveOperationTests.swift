@@ -1,10 +1,6 @@
 import EventModel
 import MemoryPorts
-import Router
-import SansIO
 import Testing
-
-@testable import AWSAPI
 
 /// The operations on archives (spec: control §4.7), and what others may do to their rules (spec: control §3.6).
 @Suite struct ArchiveOperationTests {

@@ -1,11 +1,16 @@
 import EventModel
+import EventsAPI
+import FunctionsAPI
+import IdentityAPI
 import MemoryPorts
 import Queues
+import QueuesAPI
 import Router
 import SansIO
+import SchedulerAPI
 import Testing
 
-@testable import AWSAPI
+@testable import AWSWire
 
 /// What the audit log records of calls (docs/audit.md).
 @Suite struct AuditTests {
@@ -117,7 +122,7 @@ import Testing
     }
 
     @Test func rulesSeeChangesAsEvents() {
-        scene.front.trail?.router = scene.router
+        scene.front.trail?.announce(through: scene.router)
         let policy = """
             {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":"*","Action":"sqs:SendMessage",
             "Resource":"*"}]}
@@ -141,7 +146,7 @@ import Testing
     }
 
     @Test func theOwnerOfABusHearsOfForeignChanges() {
-        scene.front.trail?.router = scene.router
+        scene.front.trail?.announce(through: scene.router)
         let policy = """
             {"Version":"2012-10-17","Statement":[{"Sid":"s","Effect":"Allow","Principal":{"AWS":"444455556666"},
             "Action":"events:PutRule","Resource":"arn:aws:events:us-east-1:111122223333:rule/*"}]}
@@ -164,7 +169,7 @@ import Testing
             ScheduleService(router: scene.router), IdentityService(),
         ]
         for model in services.map(\.model) {
-            let missing = model.operations.keys.filter { AuditRule.declared($0, of: model.name) == nil }
+            let missing = model.operations.keys.filter { AuditRule.declared($0, in: model.audit) == nil }
             #expect(missing.isEmpty, "\(model.name): declare them in AuditRule.swift")
         }
     }

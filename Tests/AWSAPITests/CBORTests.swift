@@ -2,7 +2,7 @@ import EventModel
 import SansIO
 import Testing
 
-@testable import AWSAPI
+@testable import AWSWire
 
 /// CBOR in requests and answers (RFC 8949).
 @Suite struct CBORTests {

@@ -1,3 +1,4 @@
+import AWSWire
 import Accounting
 import EventModel
 import MemoryPorts
@@ -5,7 +6,7 @@ import Router
 import SansIO
 import Testing
 
-@testable import AWSAPI
+@testable import EventsAPI
 
 @Suite struct CloudEventCallTests {
     private let scene = APIScene()

@@ -3,8 +3,6 @@ import Router
 import SansIO
 import Testing
 
-@testable import AWSAPI
-
 @Suite struct ConnectionOperationTests {
     private final class Sealer: SecretSealer {
         func seal(_ secret: String, of owner: String) -> String? { owner + Hexadecimal.text(secret.utf8) }

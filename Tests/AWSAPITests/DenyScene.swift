@@ -1,5 +1,8 @@
+import AWSWire
+import Authorization
 import EventModel
 import MemoryPorts
+import QueuesAPI
 import SansIO
 import SigV4
 import Testing

@@ -1,9 +1,9 @@
+import AWSWire
 import EventModel
-import Router
 import SansIO
 import Testing
 
-@testable import AWSAPI
+@testable import EventsAPI
 
 /// Most entries of PutEvents are read without a tree of their members. They must be the same as with one.
 @Suite struct EntryReaderTests {

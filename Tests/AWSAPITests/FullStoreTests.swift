@@ -1,7 +1,9 @@
-import AWSAPI
+import AWSWire
 import EventModel
+import FunctionsAPI
 import MemoryPorts
 import SansIO
+import SchedulerAPI
 import Testing
 
 /// A full disk may pass, so every service answers it with the error that clients take for throttling and repeat.

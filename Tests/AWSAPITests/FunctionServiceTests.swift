@@ -1,7 +1,7 @@
-import AWSAPI
+import AWSWire
 import EventModel
+import FunctionsAPI
 import MemoryPorts
-import Router
 import SansIO
 import Testing
 

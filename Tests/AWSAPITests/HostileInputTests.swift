@@ -1,6 +1,5 @@
 import EventModel
 import Queues
-import Router
 import SansIO
 import Testing
 

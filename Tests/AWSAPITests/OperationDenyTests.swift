@@ -1,4 +1,4 @@
-import AWSAPI
+import Authorization
 import EventModel
 import MemoryPorts
 import Router

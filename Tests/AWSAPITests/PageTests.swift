@@ -1,7 +1,6 @@
+import AWSWire
 import EventModel
 import Testing
-
-@testable import AWSAPI
 
 /// Pages of lists that are in order.
 @Suite struct PageTests {

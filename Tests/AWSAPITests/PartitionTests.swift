@@ -1,4 +1,3 @@
-import AWSAPI
 import EventModel
 import MemoryPorts
 import Testing

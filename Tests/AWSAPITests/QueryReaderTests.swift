@@ -2,7 +2,7 @@ import EventModel
 import SansIO
 import Testing
 
-@testable import AWSAPI
+@testable import AWSWire
 
 /// The members that form fields stand for (spec: control §1.5).
 @Suite struct QueryReaderTests {

@@ -1,4 +1,4 @@
-import AWSAPI
+import AWSWire
 import EventModel
 import SansIO
 import Testing

@@ -1,10 +1,7 @@
 import EventModel
 import MemoryPorts
 import Router
-import SansIO
 import Testing
-
-@testable import AWSAPI
 
 /// The operations on replays with the texts of EventBridge (spec: control §4.7, patterns §7.5).
 @Suite struct ReplayOperationTests {

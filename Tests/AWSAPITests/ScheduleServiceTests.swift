@@ -1,8 +1,11 @@
-import AWSAPI
+import AWSWire
+import Authorization
 import EventModel
+import FunctionsAPI
 import MemoryPorts
 import Router
 import SansIO
+import SchedulerAPI
 import SigV4
 import Testing
 

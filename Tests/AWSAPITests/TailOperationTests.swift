@@ -1,4 +1,5 @@
-import AWSAPI
+import AWSWire
+import Authorization
 import EventModel
 import Router
 import SigV4

@@ -1,7 +1,9 @@
-import AWSAPI
+import AWSWire
+import Authorization
 import EventModel
 import MemoryPorts
 import Queues
+import QueuesAPI
 import Router
 import Testing
 

@@ -1,4 +1,3 @@
-import SansIO
 import Testing
 
 @testable import AccessPolicy

@@ -1,7 +1,6 @@
 import Accounting
 import EventModel
 import MemoryPorts
-import SansIO
 import Testing
 
 /// The ledger of a node with the accounts a and b.

@@ -1,5 +1,4 @@
 import MemoryPorts
-import SansIO
 import Testing
 
 @testable import Accounting

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-@testable import busbar
+@testable import NodeSettings
 
 /// Where `busbar function run` finds its access key, region and endpoint.
 @Suite struct AWSSettingsTests {

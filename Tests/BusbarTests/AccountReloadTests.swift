@@ -1,9 +1,10 @@
+import Authorization
 import EventModel
 import Foundation
-import Router
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
+@testable import NodeSettings
 
 /// What a reload makes of accounts, users, roles and access keys: removals always count, additions and changes need a valid
 /// entry, and an entry with a mistake keeps its former version.

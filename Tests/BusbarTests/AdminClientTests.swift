@@ -1,9 +1,11 @@
 import EventModel
 import NIOPosix
 import SansIO
+import TLS
 import Testing
 import Transport
 
+@testable import NodeRuntime
 @testable import busbar
 
 /// Commands against an admin address with TLS.
@@ -15,7 +17,7 @@ import Transport
             let answer: JSONObject = [
                 "said": .string("\(request.method) \(request.target) \(request.header("content-type") ?? "-") \(body)")
             ]
-            reply.send(AdminEndpoints.json(answer, status: request.target == "/none" ? 404 : 200))
+            reply.send(AdminResponse.json(answer, status: request.target == "/none" ? 404 : 200))
         }
     }
 

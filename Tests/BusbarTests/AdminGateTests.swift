@@ -1,12 +1,14 @@
-import AWSAPI
+import AWSWire
 import ArgumentParser
 import EventModel
 import Foundation
 import Logging
 import MemoryPorts
+import NodeSettings
 import SansIO
 import Testing
 
+@testable import NodeRuntime
 @testable import busbar
 
 /// Who may use the admin API (docs/admin.md).

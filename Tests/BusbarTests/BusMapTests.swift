@@ -1,10 +1,10 @@
+import Authorization
 import EventModel
 import MemoryPorts
 import Router
-import SansIO
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
 
 @Suite struct BusMapTests {
     /// Account 4444 is here, 7777 in the cell `partner`, and nobody knows where 9999 is.

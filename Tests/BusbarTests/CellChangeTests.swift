@@ -3,7 +3,8 @@ import SansIO
 import Testing
 import Transport
 
-@testable import busbar
+@testable import NodeRuntime
+@testable import NodeSettings
 
 /// What a reload makes of a lone node, and of the last member of a cell.
 @Suite("CellChangeTests")

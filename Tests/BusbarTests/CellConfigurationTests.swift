@@ -2,7 +2,7 @@ import Foundation
 import SansIO
 import Testing
 
-@testable import busbar
+@testable import NodeSettings
 
 @Suite struct CellConfigurationTests {
     private static let files = TestNodeFiles.shared

@@ -2,7 +2,7 @@ import Consensus
 import EmbeddedStore
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
 
 @Suite struct CellDiskTests {
     @Test func aDiskAtTheLimitStaysFullForAWhile() throws {

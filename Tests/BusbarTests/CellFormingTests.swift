@@ -2,7 +2,8 @@ import Consensus
 import SansIO
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
+@testable import NodeSettings
 
 /// How a cell of several nodes begins.
 @Suite("CellFormingTests")

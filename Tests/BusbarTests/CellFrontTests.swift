@@ -2,7 +2,7 @@ import MemoryPorts
 import SansIO
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
 
 @Suite struct CellFrontTests {
     private let scene = CellRelayScene()

@@ -1,9 +1,11 @@
 import Foundation
 import Glibc
 import SansIO
+import StorePorts
 import Testing
 
 @testable import EmbeddedStore
+@testable import NodeRuntime
 @testable import busbar
 
 /// `busbar restore --log --until`.

@@ -2,7 +2,7 @@ import Consensus
 import EmbeddedStore
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
 
 /// The marks between the changes in the log of a cell.
 @Suite struct CellMarksTests {

@@ -4,6 +4,7 @@ import MemoryPorts
 import SansIO
 import Testing
 
+@testable import NodeRuntime
 @testable import busbar
 
 @Suite struct CellPagesTests {

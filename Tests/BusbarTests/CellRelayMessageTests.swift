@@ -2,7 +2,7 @@ import EventModel
 import SansIO
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
 
 @Suite struct CellRelayMessageTests {
     private func text(_ generator: inout SeededGenerator) -> String {

@@ -4,7 +4,7 @@ import MemoryPorts
 import SansIO
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
 
 @Suite struct CellRelayTests {
     private let scene = CellRelayScene()

@@ -1,7 +1,6 @@
-import SansIO
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
 
 /// How long a member waits that begins anew again and again.
 @Suite("CellRestartTests")

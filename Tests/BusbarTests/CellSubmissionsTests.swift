@@ -2,7 +2,7 @@ import MemoryPorts
 import Testing
 
 @testable import EmbeddedStore
-@testable import busbar
+@testable import NodeRuntime
 
 /// How the changes of the store's two threads get into the log of a cell.
 @Suite struct CellSubmissionsTests {

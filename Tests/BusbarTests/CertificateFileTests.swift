@@ -1,7 +1,6 @@
 import Foundation
+import NodeSettings
 import Testing
-
-@testable import busbar
 
 /// Certificates and keys as people copy them: `busbar config check` loads what a node loads, and names the cause.
 @Suite struct CertificateFileTests {

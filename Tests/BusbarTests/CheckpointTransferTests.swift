@@ -2,9 +2,10 @@ import EmbeddedStore
 import Foundation
 import MemoryPorts
 import SansIO
+import StorePorts
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
 
 @Suite struct CheckpointTransferTests {
     private let bench: CheckpointBench

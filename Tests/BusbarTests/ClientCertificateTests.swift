@@ -1,8 +1,9 @@
 import Foundation
+import TLS
 import Testing
 import Transport
 
-@testable import busbar
+@testable import NodeSettings
 
 /// The client certificates of API callers in the configuration.
 @Suite struct ClientCertificateTests {

@@ -2,13 +2,15 @@ import Cluster
 import Delivery
 import EventModel
 import Foundation
+import HTTP2
 import Queues
 import Router
 import SansIO
 import Testing
 import Transport
 
-@testable import busbar
+@testable import NodeRuntime
+@testable import NodeSettings
 
 @Suite struct ClusterConfigurationTests {
     private static let files = TestNodeFiles.shared

@@ -5,6 +5,7 @@ import Testing
 
 @testable import Cluster
 @testable import Membership
+@testable import NodeRuntime
 @testable import busbar
 
 @Suite struct ClusterViewTests {

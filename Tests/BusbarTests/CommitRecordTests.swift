@@ -1,9 +1,8 @@
 import Consensus
 import Foundation
-import SansIO
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
 
 /// How far a member repeats its log without the others.
 @Suite struct CommitRecordTests {

@@ -5,7 +5,7 @@ import Router
 import Scheduler
 import Testing
 
-@testable import busbar
+@testable import NodeSettings
 
 @Suite struct ConfigurationFileTests {
     private let good = """

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-@testable import busbar
+@testable import NodeSettings
 
 @Suite struct EndpointConfigurationTests {
     private func parse(_ section: String, environment: [String: String] = [:]) throws -> NodeConfiguration {

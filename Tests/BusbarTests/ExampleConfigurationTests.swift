@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-@testable import busbar
+@testable import NodeSettings
 
 /// The configurations of deploy/examples are what the documentation points to: each must be good.
 @Suite struct ExampleConfigurationTests {

@@ -2,6 +2,7 @@ import ArgumentParser
 import Foundation
 import Testing
 
+@testable import NodeSettings
 @testable import busbar
 
 @Suite struct GossipKeyRingTests {

@@ -1,6 +1,7 @@
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
+@testable import NodeSettings
 
 @Suite struct GossipSealerTests {
     private static let first = String(repeating: "01", count: 32)

@@ -1,8 +1,10 @@
+import Authorization
 import EventModel
 import MemoryPorts
 import Queues
 import Router
 import SansIO
+import StorePorts
 import Testing
 
 @testable import EmbeddedStore

@@ -1,10 +1,11 @@
 import EventModel
 import Foundation
 import MemoryPorts
-import SansIO
+import StorePorts
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
+@testable import NodeSettings
 
 /// How the identity file follows a cell whose members become active one after the other.
 @Suite("IdentityExchangeTests")

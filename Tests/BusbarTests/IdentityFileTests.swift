@@ -1,9 +1,9 @@
+import Authorization
 import EventModel
 import Foundation
-import Router
 import Testing
 
-@testable import busbar
+@testable import NodeSettings
 
 @Suite struct IdentityFileTests {
     private let path = FileManager.default.temporaryDirectory.appendingPathComponent("busbar-\(UUID().uuidString).json")

@@ -1,6 +1,7 @@
+import NodeSettings
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
 
 /// How a new image of the process learns of the open sockets.
 @Suite("KeptSocketsTests")

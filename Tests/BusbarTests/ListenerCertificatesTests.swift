@@ -1,9 +1,11 @@
 import Foundation
+import NodeSettings
 import SansIO
+import TLS
 import Testing
 import Transport
 
-@testable import busbar
+@testable import NodeRuntime
 
 @Suite struct ListenerCertificatesTests {
     private func configuration(_ certificate: String = "node.pem") -> TLSConfiguration {

@@ -4,7 +4,7 @@ import Foundation
 import Synchronization
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
 
 /// The log of a cell in a real directory.
 @Suite("LogDirectoryTests")

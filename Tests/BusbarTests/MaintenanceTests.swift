@@ -1,10 +1,12 @@
+import Authorization
 import EventModel
 import Foundation
 import MemoryPorts
+import NodeSettings
 import Router
-import SansIO
 import Testing
 
+@testable import NodeRuntime
 @testable import busbar
 
 /// What `busbar backup`, `busbar restore` and `busbar drain` rest on.

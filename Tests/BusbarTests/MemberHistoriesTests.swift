@@ -1,9 +1,10 @@
 import Consensus
 import MemoryPorts
 import SansIO
+import StorePorts
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
 
 /// What a member of a cell learns from the histories of the others.
 @Suite struct MemberHistoriesTests {

@@ -1,7 +1,8 @@
 import Metrics
+import Monitoring
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
 
 @Suite struct MetricsPageTests {
     /// One declaration makes a metric for CloudWatch and for Prometheus.

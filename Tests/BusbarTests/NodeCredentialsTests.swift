@@ -1,10 +1,12 @@
 import EventModel
 import Membership
 import MemoryPorts
+import NodeSettings
+import TLS
 import Testing
 import Transport
 
-@testable import busbar
+@testable import NodeRuntime
 
 @Suite struct NodeCredentialsTests {
     private func credentials(

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
 
 /// How long a node takes to stop, and how it ends when the store does not close.
 @Suite("NodeStopTests")

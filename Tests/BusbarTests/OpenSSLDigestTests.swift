@@ -1,7 +1,6 @@
+import NodeSettings
 import SansIO
 import Testing
-
-@testable import busbar
 
 /// A wrong hash would refuse every signed call, so the hashes are compared with those of another library.
 @Suite struct OpenSSLDigestTests {

@@ -1,10 +1,10 @@
-import AWSAPI
+import AWSWire
 import EventModel
 import MemoryPorts
 import SansIO
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
 
 /// What the audit log records of operators (docs/audit.md).
 @Suite struct OperatorChangesTests {

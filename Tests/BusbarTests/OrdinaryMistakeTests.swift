@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-@testable import busbar
+@testable import NodeSettings
 
 /// Each key of the example configurations with each ordinary mistake: it is absent, empty, there twice, of the wrong type or
 /// misspelt. One mistake gives one error, which names the key and its line, and tells no secret.

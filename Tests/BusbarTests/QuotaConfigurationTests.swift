@@ -6,7 +6,8 @@ import Queues
 import SansIO
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
+@testable import NodeSettings
 
 /// Quotas in the configuration and in the identity file, and what metrics tell of accounts.
 @Suite struct QuotaConfigurationTests {

@@ -1,9 +1,10 @@
 import EventModel
 import Logging
+import NodeSettings
 import SansIO
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
 
 @Suite struct ReloadReportTests {
     private func settings(_ text: String) throws -> FileSettings {

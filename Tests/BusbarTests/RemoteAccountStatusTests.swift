@@ -3,7 +3,7 @@ import Membership
 import Testing
 
 @testable import Cluster
-@testable import busbar
+@testable import NodeRuntime
 
 /// What a person hears of the way to an account of another cell.
 @Suite struct RemoteAccountStatusTests {

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
 
 @Suite struct RotatingFileTests {
     private let folder = FileManager.default.temporaryDirectory.appendingPathComponent("busbar-\(UUID().uuidString)")

@@ -2,11 +2,10 @@ import Delivery
 import Logging
 import MemoryPorts
 import Router
-import SansIO
 import Synchronization
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
 
 @Suite struct RouterLogTests {
     /// Keeps the lines of warnings and errors.

@@ -2,7 +2,7 @@ import Foundation
 import Router
 import Testing
 
-@testable import busbar
+@testable import NodeSettings
 
 /// Files as people save and copy them: each is read, or refused with the cause in one line.
 @Suite struct SavedInputTests {

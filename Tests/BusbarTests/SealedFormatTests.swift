@@ -1,6 +1,7 @@
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
+@testable import NodeSettings
 
 /// Sealed bytes of released versions: identity files and other nodes must keep opening.
 @Suite struct SealedFormatTests {

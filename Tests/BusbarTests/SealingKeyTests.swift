@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-@testable import busbar
+@testable import NodeSettings
 
 @Suite struct SealingKeyTests {
     private let key = String(repeating: "0f", count: 32)

@@ -1,10 +1,10 @@
 import EventModel
 import Foundation
-import Router
 import SansIO
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
+@testable import NodeSettings
 
 /// The section `services` of the configuration, and the requests that are signed with it.
 @Suite struct ServiceConfigurationTests {

@@ -4,8 +4,8 @@ import MemoryPorts
 import SansIO
 import Testing
 
+@testable import NodeRuntime
 @testable import Router
-@testable import busbar
 
 @Suite struct SpanExporterTests {
     private let shard = VirtualShard()

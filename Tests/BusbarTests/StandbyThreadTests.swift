@@ -4,10 +4,10 @@ import Foundation
 import MemoryPorts
 import NIOCore
 import NIOPosix
-import SansIO
+import StorePorts
 import Testing
 
-@testable import busbar
+@testable import NodeRuntime
 
 /// What a standby hears of its store. If the store is damaged, the member replaces it; after other failures, it tries again.
 @Suite struct StandbyThreadTests {

@@ -1,9 +1,7 @@
 import Foundation
-import SansIO
+import NodeRuntime
 import Schedules
 import Testing
-
-@testable import busbar
 
 @Suite struct SystemTimeZonesTests {
     /// Zone files of the database 2025b, with `-` for each `/` of the name.

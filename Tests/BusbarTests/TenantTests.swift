@@ -2,6 +2,7 @@ import EventModel
 import Foundation
 import Testing
 
+@testable import NodeSettings
 @testable import busbar
 
 /// `busbar tenant`: the files that it changes and what it prints.

@@ -1,6 +1,8 @@
 import EventModel
+import NodeSettings
 import Testing
 
+@testable import NodeRuntime
 @testable import busbar
 
 @Suite struct TerminalTextTests {

@@ -1,5 +1,4 @@
 import Foundation
-import SansIO
 import Simulation
 import Testing
 

@@ -1,6 +1,5 @@
 import Consensus
 import MemoryPorts
-import SansIO
 import Testing
 
 /// A new kind of change is used when all members read it.

@@ -1,6 +1,5 @@
 import Consensus
 import MemoryPorts
-import SansIO
 import Testing
 
 struct ReplicaMemberTests {

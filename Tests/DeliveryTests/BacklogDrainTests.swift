@@ -1,7 +1,7 @@
 import Delivery
 import MemoryPorts
 import RetryControl
-import SansIO
+import StorePorts
 import Testing
 
 /// How backlogs are worked off beside fresh events and beside each other.

@@ -1,7 +1,7 @@
 import Delivery
 import MemoryPorts
 import RetryControl
-import SansIO
+import StorePorts
 import Testing
 
 /// Delivery against a scripted dispatcher over the store in memory (architecture §9, spec: patterns §5).

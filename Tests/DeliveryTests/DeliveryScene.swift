@@ -3,6 +3,7 @@ import Delivery
 import MemoryPorts
 import RetryControl
 import SansIO
+import StorePorts
 
 /// A delivery driver over the store in memory, with a dispatcher that does as it is told.
 final class DeliveryScene {

@@ -3,6 +3,7 @@ import EventModel
 import MemoryPorts
 import RetryControl
 import SansIO
+import StorePorts
 import Testing
 
 @testable import Delivery

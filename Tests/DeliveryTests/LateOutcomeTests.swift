@@ -2,6 +2,7 @@ import Delivery
 import MemoryPorts
 import RetryControl
 import SansIO
+import StorePorts
 import Testing
 
 /// Targets that answer some attempts of a batch long after the others.

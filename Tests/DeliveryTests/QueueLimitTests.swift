@@ -1,6 +1,7 @@
 import MemoryPorts
 import RetryControl
 import SansIO
+import StorePorts
 import Testing
 
 @testable import Delivery

@@ -1,5 +1,5 @@
 import MemoryPorts
-import SansIO
+import StorePorts
 import Testing
 
 @testable import EmbeddedStore

@@ -1,6 +1,6 @@
 import EventModel
 import Glibc
-import SansIO
+import StorePorts
 import Testing
 
 @testable import EmbeddedStore

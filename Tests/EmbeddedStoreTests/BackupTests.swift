@@ -1,9 +1,9 @@
 import EventModel
 import Glibc
-import SansIO
 import Testing
 
 @testable import EmbeddedStore
+@testable import StorePorts
 
 /// What a backup refuses, what it leaves behind, and how it is restored.
 @Suite("BackupTests")

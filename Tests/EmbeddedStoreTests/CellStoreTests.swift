@@ -1,6 +1,7 @@
 import Glibc
 import MemoryPorts
 import SansIO
+import StorePorts
 import Testing
 
 @testable import EmbeddedStore

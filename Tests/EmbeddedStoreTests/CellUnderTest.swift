@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 import Testing
 
 @testable import EmbeddedStore

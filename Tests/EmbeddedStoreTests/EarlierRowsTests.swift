@@ -1,6 +1,7 @@
 import CRocksDB
 import Glibc
 import SansIO
+import StorePorts
 import Testing
 
 @testable import EmbeddedStore

@@ -1,5 +1,6 @@
 import Foundation
 import SansIO
+import StorePorts
 import Testing
 
 @testable import EmbeddedStore

@@ -1,6 +1,6 @@
 import Checksums
 import Glibc
-import SansIO
+import StorePorts
 import Testing
 
 @testable import EmbeddedStore

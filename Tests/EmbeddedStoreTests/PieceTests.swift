@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 import Testing
 
 @testable import EmbeddedStore

@@ -1,5 +1,5 @@
 import Glibc
-import SansIO
+import StorePorts
 import Testing
 
 @testable import EmbeddedStore

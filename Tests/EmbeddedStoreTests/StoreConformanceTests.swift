@@ -3,6 +3,7 @@ import SansIO
 import Testing
 
 @testable import EmbeddedStore
+@testable import StorePorts
 
 /// What ``StorePort`` promises of intake and retry queues, on every store.
 @Suite("StoreConformanceTests")

@@ -1,5 +1,6 @@
 import Glibc
 import SansIO
+import StorePorts
 import Testing
 
 @testable import EmbeddedStore

@@ -1,8 +1,8 @@
 import Glibc
-import SansIO
 import Testing
 
 @testable import EmbeddedStore
+@testable import StorePorts
 
 /// Accounts take turns in front of the threads of the store, and each place keeps its order.
 @Suite struct StoreTurnsTests {

@@ -2,6 +2,7 @@ import MemoryPorts
 import SansIO
 
 @testable import EmbeddedStore
+@testable import StorePorts
 
 /// The stores that the shared tests run on.
 enum StoreKind: String, CaseIterable, Sendable {

@@ -1,6 +1,5 @@
 import EventModel
 import EventTransform
-import SansIO
 import Testing
 
 @Suite struct TargetInputTests {

@@ -1,6 +1,5 @@
 import EventModel
 import Membership
-import SansIO
 import Testing
 
 @Suite struct SWIMInstanceTests {

@@ -1,4 +1,5 @@
 import EventModel
+import Monitoring
 import Testing
 
 @testable import Metrics

@@ -1,6 +1,5 @@
 import EventModel
 import PeerProtocol
-import SansIO
 import Testing
 
 /// Frames for tests.

@@ -1,6 +1,5 @@
 import EventModel
 import PeerProtocol
-import SansIO
 import Testing
 
 /// The organizations in the header of a frame, which earlier releases skip.

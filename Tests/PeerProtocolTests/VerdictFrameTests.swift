@@ -1,6 +1,5 @@
 import EventModel
 import PeerProtocol
-import SansIO
 import Testing
 
 @Suite struct VerdictFrameTests {

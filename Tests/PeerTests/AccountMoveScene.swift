@@ -3,7 +3,6 @@ import EventModel
 import PeerProtocol
 import Queues
 import Router
-import SansIO
 import Simulation
 
 /// Three cells: account a moves from cell 0 to cell 1, and account c of cell 2 sends events to it.

@@ -5,6 +5,7 @@ import Queues
 import Router
 import SansIO
 import Simulation
+import StorePorts
 import Testing
 
 /// An account moves to another cell with its archives and replays.

@@ -3,6 +3,7 @@ import MemoryPorts
 import Router
 import SansIO
 import Simulation
+import StorePorts
 import Testing
 
 /// What is told later of events that went to another cell.

@@ -2,7 +2,6 @@ import Cluster
 import EventModel
 import Membership
 import MemoryPorts
-import SansIO
 import Testing
 
 /// Which clock is wrong, and who says so.

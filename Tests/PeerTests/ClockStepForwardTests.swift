@@ -1,6 +1,5 @@
 import EventModel
 import Router
-import SansIO
 import Simulation
 import Testing
 

@@ -3,7 +3,6 @@ import Compression
 import EventModel
 import PeerProtocol
 import Router
-import SansIO
 import Simulation
 import Testing
 

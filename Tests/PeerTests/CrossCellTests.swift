@@ -6,6 +6,7 @@ import Queues
 import Router
 import SansIO
 import Simulation
+import StorePorts
 import Testing
 
 /// architecture §7: an event of account A reaches a bus of account B in a remote cell if and only if B allows it.

@@ -2,8 +2,8 @@ import EventModel
 import MemoryPorts
 import PeerProtocol
 import Router
-import SansIO
 import Simulation
+import StorePorts
 import Testing
 
 /// architecture §2: a receiving bus drops the repeats within its duplicate window, even if either side crashes.

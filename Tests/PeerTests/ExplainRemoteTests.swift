@@ -1,3 +1,4 @@
+import Authorization
 import Delivery
 import EventModel
 import PeerProtocol

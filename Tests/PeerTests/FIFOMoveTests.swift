@@ -2,8 +2,8 @@ import EventModel
 import PeerProtocol
 import Queues
 import Router
-import SansIO
 import Simulation
+import StorePorts
 import Testing
 
 /// An account moves to another cell with its FIFO queues.

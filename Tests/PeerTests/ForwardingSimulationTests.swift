@@ -1,6 +1,6 @@
 import EventModel
 import Queues
-import SansIO
+import StorePorts
 import Testing
 
 @testable import Delivery

@@ -1,5 +1,4 @@
 import MemoryPorts
-import SansIO
 import Simulation
 import Testing
 

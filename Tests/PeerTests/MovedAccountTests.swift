@@ -1,8 +1,8 @@
 import EventModel
 import MemoryPorts
 import Router
-import SansIO
 import Simulation
+import StorePorts
 import Testing
 
 /// Events that waited for a remote cell until the destination's account moved to this cell.

@@ -1,3 +1,4 @@
+import Authorization
 import EventModel
 import PeerProtocol
 import Queues

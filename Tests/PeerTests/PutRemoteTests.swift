@@ -3,8 +3,8 @@ import EventModel
 import MemoryPorts
 import Queues
 import Router
-import SansIO
 import Simulation
+import StorePorts
 import Testing
 
 /// The remote cell answers PutEvents to its buses (spec: control §7.4, patterns §1.9).

@@ -1,7 +1,7 @@
+import Authorization
 import EventModel
 import PeerProtocol
 import Router
-import SansIO
 import Simulation
 import Testing
 

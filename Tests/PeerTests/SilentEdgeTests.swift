@@ -4,7 +4,6 @@ import Membership
 import MemoryPorts
 import PeerProtocol
 import Router
-import SansIO
 import Simulation
 import Testing
 

@@ -1,8 +1,8 @@
 import EventModel
 import MemoryPorts
 import Router
-import SansIO
 import Simulation
+import StorePorts
 import Testing
 
 @Suite struct UndecodableRecordMoveTests {

@@ -3,7 +3,6 @@ import EventModel
 import Membership
 import MemoryPorts
 import PeerProtocol
-import SansIO
 import Simulation
 import Testing
 

@@ -1,6 +1,6 @@
-import AWSAPI
+import AWSWire
+import Authorization
 import EventModel
-import Router
 import Testing
 
 /// Who may do what to a queue (spec: control §8.8, §8.9, §13.6).

@@ -1,7 +1,6 @@
-import AWSAPI
+import AWSWire
 import EventModel
 import Queues
-import Router
 import Testing
 
 /// spec: control §13.2

@@ -1,9 +1,10 @@
-import AWSAPI
+import AWSWire
 import Accounting
+import Authorization
 import EventModel
 import MemoryPorts
 import Queues
-import Router
+import QueuesAPI
 import SansIO
 import SigV4
 import Testing

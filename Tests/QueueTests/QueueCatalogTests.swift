@@ -1,9 +1,9 @@
-import AWSAPI
+import AWSWire
 import EventModel
 import MemoryPorts
 import Queues
-import Router
-import SansIO
+import QueuesAPI
+import StorePorts
 import Testing
 
 /// spec: control §13.2

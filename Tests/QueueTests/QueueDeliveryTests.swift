@@ -1,8 +1,8 @@
 import EventModel
 import MemoryPorts
 import Queues
-import Router
 import SansIO
+import StorePorts
 import Testing
 
 /// Event deliveries into queues (spec: control §10.3, patterns §1.10).

@@ -1,8 +1,6 @@
-import AWSAPI
+import AWSWire
 import EventModel
 import Queues
-import Router
-import SansIO
 import Testing
 
 /// FIFO queues as their clients see them (spec: control §13.2, §13.3).

@@ -1,8 +1,7 @@
 import Queues
-import Router
 import Testing
 
-@testable import AWSAPI
+@testable import QueuesAPI
 
 @Suite struct QueueMD5Tests {
     /// RFC 1321, appendix A.5.

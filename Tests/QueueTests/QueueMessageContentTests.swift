@@ -1,9 +1,9 @@
 import SansIO
+import StorePorts
 import Testing
 
-@testable import AWSAPI
 @testable import Queues
-@testable import Router
+@testable import QueuesAPI
 
 @Suite struct QueueMessageContentTests {
     private let full = QueueMessageContent(

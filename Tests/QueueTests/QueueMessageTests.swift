@@ -1,9 +1,7 @@
-import AWSAPI
+import AWSWire
 import EventModel
 import MemoryPorts
 import Queues
-import Router
-import SansIO
 import Testing
 
 /// spec: control §13.3, §13.5, §13.6

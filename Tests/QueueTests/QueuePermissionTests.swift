@@ -1,7 +1,6 @@
-import AWSAPI
+import AWSWire
 import EventModel
 import Queues
-import Router
 import Testing
 
 /// AddPermission and RemovePermission (spec: control §13.1). The form of the statements is not recorded in the spec.

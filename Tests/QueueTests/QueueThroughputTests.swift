@@ -1,4 +1,4 @@
-import AWSAPI
+import AWSWire
 import Accounting
 import EventModel
 import Queues

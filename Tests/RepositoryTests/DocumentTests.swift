@@ -1,5 +1,6 @@
 import Foundation
 import Metrics
+import Monitoring
 import Testing
 
 /// What the documentation says of the tree must be so.

@@ -1,6 +1,6 @@
 import EventModel
 import Foundation
-import Metrics
+import Monitoring
 import Testing
 
 /// The files for Prometheus and Grafana suit the metrics.

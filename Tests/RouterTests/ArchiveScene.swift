@@ -3,6 +3,7 @@ import EventModel
 import MemoryPorts
 import Router
 import SansIO
+import StorePorts
 
 extension RouterScene {
     func archive(_ name: String = "all") -> ArchiveAddress {

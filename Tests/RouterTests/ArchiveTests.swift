@@ -3,6 +3,7 @@ import Delivery
 import EventModel
 import MemoryPorts
 import SansIO
+import StorePorts
 import Testing
 
 @testable import Router

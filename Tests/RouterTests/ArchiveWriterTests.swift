@@ -1,6 +1,7 @@
 import EventModel
 import MemoryPorts
 import SansIO
+import StorePorts
 import Testing
 
 @testable import Delivery

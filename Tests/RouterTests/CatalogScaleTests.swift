@@ -1,8 +1,8 @@
 import EventModel
 import MemoryPorts
-import SansIO
 import Testing
 
+@testable import Authorization
 @testable import Router
 
 /// What a change or a question costs does not depend on what others have in the catalog.

@@ -3,7 +3,6 @@ import EventModel
 import MemoryPorts
 import Queues
 import Router
-import SansIO
 import Testing
 
 /// Changes and move tasks of one account leave room and turns for the others.

@@ -1,9 +1,10 @@
+import Authorization
 import Delivery
 import EventModel
 import MemoryPorts
 import Queues
 import Router
-import SansIO
+import StorePorts
 import Testing
 
 /// Events across accounts, by policy (spec: patterns §6, control §7, §10).

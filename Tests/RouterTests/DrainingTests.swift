@@ -2,7 +2,6 @@ import EventModel
 import MemoryPorts
 import Queues
 import Router
-import SansIO
 import Testing
 
 /// A node that takes nothing new and delivers what it has.

@@ -2,7 +2,7 @@ import Delivery
 import EventModel
 import MemoryPorts
 import Router
-import SansIO
+import StorePorts
 import Testing
 
 /// From PutEvents to a queue (spec: patterns §1, §5; architecture §2).

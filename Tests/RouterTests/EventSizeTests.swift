@@ -3,7 +3,6 @@ import MemoryPorts
 import PeerProtocol
 import Queues
 import Router
-import SansIO
 import Testing
 
 /// Every event that is accepted can be delivered, whatever the service adds to it.

@@ -1,7 +1,6 @@
 import EventModel
 import MemoryPorts
 import Queues
-import SansIO
 import Scheduler
 import Testing
 

@@ -3,7 +3,6 @@ import EventModel
 import MemoryPorts
 import Queues
 import RetryControl
-import SansIO
 import Testing
 
 @testable import Router

@@ -2,6 +2,7 @@ import Delivery
 import EventModel
 import MemoryPorts
 import SansIO
+import StorePorts
 import Testing
 
 @testable import Router

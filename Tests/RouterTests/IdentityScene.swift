@@ -1,7 +1,7 @@
+import Authorization
 import EventModel
 import MemoryPorts
 import Router
-import SansIO
 
 extension RouterScene {
     /// Replaces the declaration of account a.

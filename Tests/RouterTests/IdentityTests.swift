@@ -1,7 +1,7 @@
+import Authorization
 import EventModel
 import Queues
 import Router
-import SansIO
 import Testing
 
 /// Users and roles on the data path (spec: control §7.5, §8.8, §10.1).

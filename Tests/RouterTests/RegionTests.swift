@@ -1,7 +1,6 @@
 import EventModel
 import MemoryPorts
 import Router
-import SansIO
 import Testing
 
 /// Clients choose the names of regions, so a node only accepts the configured ones.

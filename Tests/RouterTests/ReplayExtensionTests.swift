@@ -1,6 +1,5 @@
 import EventModel
 import MemoryPorts
-import SansIO
 import Testing
 
 @testable import Router

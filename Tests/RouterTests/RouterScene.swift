@@ -1,8 +1,8 @@
+import Authorization
 import EventModel
 import MemoryPorts
 import Queues
 import Router
-import SansIO
 
 /// A complete router with a store in memory and the accounts a and b.
 final class RouterScene {

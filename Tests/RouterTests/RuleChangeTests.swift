@@ -1,7 +1,6 @@
 import EventModel
 import MemoryPorts
 import Router
-import SansIO
 import Testing
 
 /// Rules change between events: each change updates the compiled rules, which must stay equal to the catalog.

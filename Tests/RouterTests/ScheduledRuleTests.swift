@@ -1,6 +1,5 @@
 import EventModel
 import MemoryPorts
-import SansIO
 import Scheduler
 import Testing
 

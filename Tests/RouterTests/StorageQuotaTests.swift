@@ -4,7 +4,6 @@ import EventModel
 import MemoryPorts
 import Queues
 import Router
-import SansIO
 import Scheduler
 import Testing
 

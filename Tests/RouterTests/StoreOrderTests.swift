@@ -1,7 +1,7 @@
 import EventModel
 import MemoryPorts
 import Queues
-import SansIO
+import StorePorts
 import Testing
 
 @testable import Router

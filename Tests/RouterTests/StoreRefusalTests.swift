@@ -1,7 +1,6 @@
 import EventModel
 import MemoryPorts
 import Router
-import SansIO
 import Testing
 
 /// architecture §2: accepted events are not lost while this cell's store refuses writes, whatever a target's retry policy allows.

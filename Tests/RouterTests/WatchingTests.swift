@@ -1,7 +1,6 @@
 import Delivery
 import EventModel
 import MemoryPorts
-import SansIO
 import Testing
 
 @testable import Router

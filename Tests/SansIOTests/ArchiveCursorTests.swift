@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 import Testing
 
 /// Cursors come back from outside as texts.

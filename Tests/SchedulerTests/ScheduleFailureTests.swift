@@ -3,6 +3,7 @@ import MemoryPorts
 import SansIO
 import Scheduler
 import Schedules
+import StorePorts
 import Testing
 
 /// Nothing is lost, nothing happens twice, and nobody waits for others when something fails.

@@ -1,7 +1,7 @@
 import EventModel
 import MemoryPorts
-import SansIO
 import Scheduler
+import StorePorts
 import Testing
 
 /// The schedules of an account go from one store to another.

@@ -3,6 +3,7 @@ import MemoryPorts
 import SansIO
 import Scheduler
 import Schedules
+import StorePorts
 
 /// A driver on virtual time with a store in memory. The scene itself runs the occurrences: it writes them to the store's journal.
 final class ScheduleScene: ScheduleRunner {

@@ -1,4 +1,3 @@
-import SansIO
 import Simulation
 
 /// Runs that once found a bug, with its description. All of them must now be without violations.

@@ -1,6 +1,5 @@
 import Cluster
 import Membership
-import SansIO
 import Simulation
 import Testing
 

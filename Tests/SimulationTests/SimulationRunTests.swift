@@ -1,4 +1,3 @@
-import SansIO
 import Simulation
 import Testing
 

@@ -1,5 +1,6 @@
 import MemoryPorts
 import SansIO
+import StorePorts
 import Testing
 
 @testable import Simulation

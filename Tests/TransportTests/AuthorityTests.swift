@@ -1,3 +1,4 @@
+import HTTP2
 import NIOCore
 import NIOPosix
 import SansIO

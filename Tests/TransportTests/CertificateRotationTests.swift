@@ -2,6 +2,7 @@ import Foundation
 import NIOCore
 import SansIO
 import Synchronization
+import TLS
 import Testing
 import Transport
 

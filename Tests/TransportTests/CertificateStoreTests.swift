@@ -1,5 +1,6 @@
 import Foundation
 import SansIO
+import TLS
 import Testing
 import Transport
 

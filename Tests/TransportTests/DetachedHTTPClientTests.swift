@@ -2,6 +2,7 @@ import NIOCore
 import NIOPosix
 import SansIO
 import Synchronization
+import TLS
 import Testing
 import Transport
 

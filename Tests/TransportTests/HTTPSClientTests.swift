@@ -1,6 +1,7 @@
 import NIOPosix
 import SansIO
 import Synchronization
+import TLS
 import Testing
 import Transport
 

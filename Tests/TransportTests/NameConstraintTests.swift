@@ -1,4 +1,5 @@
 import SansIO
+import TLS
 import Testing
 import Transport
 

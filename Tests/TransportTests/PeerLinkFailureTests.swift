@@ -1,4 +1,5 @@
 import Glibc
+import HTTP2
 import SansIO
 import Synchronization
 import Testing

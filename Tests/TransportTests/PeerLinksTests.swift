@@ -1,6 +1,8 @@
+import HTTP2
 import NIOCore
 import SansIO
 import Synchronization
+import TLS
 import Testing
 import Transport
 

@@ -1,5 +1,6 @@
 import NIOPosix
 import SansIO
+import TLS
 import Testing
 
 @testable import Transport

@@ -1,6 +1,7 @@
 import NIOCore
 import NIOPosix
 import SansIO
+import TLS
 import Testing
 import Transport
 

@@ -1,4 +1,4 @@
-import SansIO
+import TLS
 import Testing
 import Transport
 

@@ -1,5 +1,6 @@
 import NIOCore
 import SansIO
+import TLS
 import Testing
 import Transport
 

@@ -1,5 +1,5 @@
+import Authorization
 import EventModel
-import Router
 import SansIO
 
 /// The principal that makes an API call: the one that its signature proves, or the role that a schedule uses.
@@ -13,7 +13,7 @@ public struct Caller: Sendable, Equatable {
     /// Who calls, for the policies.
     public var subject: AccessRequest.Subject
     /// The ARN of the schedule group for which a role calls; nil for signed calls.
-    var source: String?
+    package var source: String?
 
     /// Creates a principal of an account that acts as itself.
     public init(account: AccountID, arn: String, userID: String) {
@@ -34,7 +34,7 @@ public struct Caller: Sendable, Equatable {
     }
 
     /// The caller under the name that it has in a region: an ARN names the region's partition.
-    func named(in region: String) -> Caller {
+    package func named(in region: String) -> Caller {
         let partition = ARN.partition(of: region)
         guard partition != "aws", case .principal = subject, var name = ARN(arn) else { return self }
         name.partition = partition
@@ -42,7 +42,7 @@ public struct Caller: Sendable, Equatable {
     }
 
     /// A session of a role.
-    static func session(_ name: String, of role: String, _ account: AccountID, for source: String) -> Caller {
+    package static func session(_ name: String, of role: String, _ account: AccountID, for source: String) -> Caller {
         let roleName = role.split(separator: "/").last ?? ""
         let arn = "arn:\(ARN(role)?.partition ?? "aws"):sts::\(account):assumed-role/\(roleName)/\(name)"
         var caller = Caller(account: account, arn: arn, userID: "\(roleName):\(name)")
@@ -118,7 +118,7 @@ extension HTTPRequest {
     /// The trace of a call as a header of X-Ray, or empty (spec: patterns §1.10).
     ///
     /// It compares lengths first, because every call with events comes here.
-    var traceHeader: String {
+    package var traceHeader: String {
         var (trace, other) = ("", "")
         for field in headers {
             switch field.name.utf8.count {

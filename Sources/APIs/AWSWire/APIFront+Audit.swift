@@ -1,10 +1,9 @@
 import EventModel
-import Router
 import SansIO
 import SigV4
 
 /// What the record of a call needs until its answer.
-struct AuditedCall {
+package struct AuditedCall {
     let rule: AuditRule
     let operation: String
     let caller: Caller
@@ -12,7 +11,7 @@ struct AuditedCall {
     /// Nil for calls with events and messages, which are not kept that long.
     let input: JSONObject?
 
-    init(_ called: NamedOperation, _ call: APICall) {
+    package init(_ called: NamedOperation, _ call: APICall) {
         rule = called.operation.audit
         operation = called.name
         caller = call.caller
@@ -24,7 +23,7 @@ struct AuditedCall {
 /// Records calls in the audit log: each change, and each refusal.
 extension APIFront {
     /// Sends the answer to a call. The answer to a change waits until its record is written.
-    func send(_ response: HTTPResponse, to exchange: Exchange, _ result: APIResult) {
+    package func send(_ response: HTTPResponse, to exchange: Exchange, _ result: APIResult) {
         guard let trail else { return exchange.reply.send(response) }
         switch result {
         case .success(let output):
@@ -43,7 +42,7 @@ extension APIFront {
     }
 
     /// Records a call that no client has made, but a schedule with the role of its target.
-    func record(_ called: NamedOperation, of service: ServedService, _ call: APICall, _ result: APIResult) {
+    package func record(_ called: NamedOperation, of service: ServedService, _ call: APICall, _ result: APIResult) {
         guard let trail, called.operation.audit.kind == .change else { return }
         let audited = AuditedCall(called, call)
         var record = blank(audited, source: service.model.signingName)

@@ -25,7 +25,7 @@ extension APIFront: HTTPSenderDirectory {
     }
 
     /// The token in `Bearer TOKEN`; nil for other credentials.
-    static func bearer(_ value: String) -> Substring? {
+    package static func bearer(_ value: String) -> Substring? {
         let scheme = "bearer "
         return value.prefix(scheme.count).lowercased() == scheme ? value.dropFirst(scheme.count) : nil
     }

@@ -7,13 +7,27 @@ import SigV4
 /// and writes the answer (spec: control §1, §2). A front belongs to one shard.
 public final class APIFront: HTTPRequestHandler {
     /// A request with what its answer needs.
-    struct Exchange {
-        var request: HTTPRequest
-        let reply: any HTTPReply
-        let requestID: String
-        let route: ServiceRoute
+    package struct Exchange {
+        package var request: HTTPRequest
+        package let reply: any HTTPReply
+        package let requestID: String
+        package let route: ServiceRoute
         /// For the audit log; nil while the caller has not proven who it is.
-        var audited: AuditedCall?
+        package var audited: AuditedCall?
+
+        package init(
+            request: HTTPRequest,
+            reply: any HTTPReply,
+            requestID: String,
+            route: ServiceRoute,
+            audited: AuditedCall? = nil
+        ) {
+            self.request = request
+            self.reply = reply
+            self.requestID = requestID
+            self.route = route
+            self.audited = audited
+        }
     }
 
     /// Answers requests that are no API calls, such as health checks; false when it does not know the request.
@@ -38,14 +52,14 @@ public final class APIFront: HTTPRequestHandler {
     /// The region of requests that name none: those with a bearer token.
     public var defaultRegion = "us-east-1"
 
-    let clock: any ClockPort
-    let digest: any SigV4Digest
+    package let clock: any ClockPort
+    package let digest: any SigV4Digest
     private let verifier: SigV4Verifier
     private var keyCache = SigningKeyCache()
-    var generator: SeededGenerator
-    private(set) var services = ServiceDirectory()
+    package var generator: SeededGenerator
+    package private(set) var services = ServiceDirectory()
     private let turns: CallTurns
-    let inputs: ParsedInputs = ParsedInputs()
+    package let inputs: ParsedInputs = ParsedInputs()
     /// Whether calls wait for those of other accounts, or for the disk.
     public var hasWaitingCalls: Bool { turns.hasWaiting }
 
@@ -87,7 +101,9 @@ public final class APIFront: HTTPRequestHandler {
     /// Takes one request and sees to it that `reply` is answered exactly once.
     public func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
         let requestID = EventID.make(using: &generator)
-        if CloudEventCall.isOne(request) { return takeCloudEvents(request, reply, requestID: requestID) }
+        if let route = services.customRoutes.first(where: { $0.matches(request) }) {
+            return route.handle(self, request, reply, requestID)
+        }
         let target = request.header("x-amz-target")
         if target == nil, request.header("authorization") == nil, fallback(request, reply) { return }
         let parsed = SigV4Request.parse(request)
@@ -145,7 +161,7 @@ public final class APIFront: HTTPRequestHandler {
     }
 
     /// Runs a call now, or when it is the turn of its account.
-    func takeTurn(
+    package func takeTurn(
         _ exchange: Exchange,
         _ usage: AccountUsage,
         putsEvents: Bool,
@@ -186,16 +202,16 @@ public final class APIFront: HTTPRequestHandler {
     }
 
     /// Whether a call is so large that other accounts get a turn after its signature.
-    func needsSecondTurn(_ exchange: Exchange, _ usage: AccountUsage) -> Bool {
+    package func needsSecondTurn(_ exchange: Exchange, _ usage: AccountUsage) -> Bool {
         exchange.request.body.count >= Self.largeBytes && usage.hasNeighbours
     }
 
-    func takeSecondTurn(_ exchange: Exchange, _ usage: AccountUsage, _ run: @escaping () -> Void) {
+    package func takeSecondTurn(_ exchange: Exchange, _ usage: AccountUsage, _ run: @escaping () -> Void) {
         turns.waitAgain(of: usage, unlessCancelled(exchange, usage, run))
     }
 
     /// Lets floods pause for a short write of an account; nil if they do not.
-    func goFirst(_ usage: AccountUsage) -> Precedence.Pass? {
+    package func goFirst(_ usage: AccountUsage) -> Precedence.Pass? {
         guard let pass = usage.goFirst() else { return nil }
         turns.noteShortWrite()
         return pass
@@ -219,14 +235,14 @@ public final class APIFront: HTTPRequestHandler {
     }
 
     /// Refuses a call of an account that is moving.
-    func requireRest(_ account: AccountID, _ service: ServedService) throws(AWSError) {
+    package func requireRest(_ account: AccountID, _ service: ServedService) throws(AWSError) {
         guard isPaused(account) else { return }
         let text = "Account \(account) is moving to another cell. Try again in a moment."
         throw AWSError(service.model.throttling, text)
     }
 
     /// Verifies the signature.
-    func authenticate(
+    package func authenticate(
         _ parsed: Result<SignedRequest, SigV4Failure>,
         _ route: ServiceRoute
     ) throws(AWSError) -> (service: ServedService, caller: Caller, region: String) {
@@ -258,7 +274,7 @@ public final class APIFront: HTTPRequestHandler {
     }
 
     /// Begins a call of the caller's account, unless a quota refuses it. A connection counts for the account that signed last.
-    func admit(
+    package func admit(
         _ exchange: Exchange,
         _ service: ServedService,
         by caller: Caller

@@ -8,44 +8,32 @@ public final class APIRefusals {
     private final class Absent: APIService {
         let model: ServiceModel
 
-        init(_ name: String, _ protocols: [WireProtocol]) {
-            model = ServiceModel(name: name, protocols: protocols, operations: [:])
-        }
+        init(_ model: ServiceModel) { self.model = model }
     }
 
     private var services = ServiceDirectory()
 
-    /// Creates the refusals of all services.
-    public init() {
-        services.add(Absent("events", [.json(version: "1.1", targetPrefix: "AWSEvents")]))
-        services.add(Absent("sqs", QueueService.protocols))
-        services.add(Absent("sts", IdentityService.protocols))
-        services.add(Absent("monitoring", MetricService.protocols))
-        for name in ["lambda", "scheduler"] { services.add(Absent(name, [.restJSON])) }
+    /// Creates the refusals of the services with these names and protocols.
+    public init(_ outlines: [ServiceModel]) {
+        for outline in outlines { services.add(Absent(outline)) }
     }
 
     /// Whether a request is a call of the API. Others are for health checks and for operators.
-    public static func isCall(_ request: HTTPRequest) -> Bool {
+    public func isCall(_ request: HTTPRequest) -> Bool {
         request.header("authorization") != nil || request.header("x-amz-target") != nil
-            || CloudEventCall.isOne(request) || request.isForm || request.target.contains("X-Amz-Signature=")
+            || services.customRoutes.contains { $0.matches(request) } || request.isForm
+            || request.target.contains("X-Amz-Signature=")
     }
 
     /// The answer to a call that fails with `error`.
     public func response(_ error: AWSError, to request: HTTPRequest, requestID: String) -> HTTPResponse {
-        if CloudEventCall.isOne(request) { return CloudEventCall.response(error, requestID: requestID) }
+        if let route = services.customRoutes.first(where: { $0.matches(request) }) {
+            return route.refusal(error, requestID)
+        }
         let signed = try? SigV4Request.parse(request).get()
         let route = services.route(request, target: request.header("x-amz-target"), signingName: signed?.service)
         var response = route.wire.response(error, to: request, requestID: requestID)
         if request.method == "HEAD" { response.body = [] }
         return response
-    }
-}
-
-extension CloudEventCall {
-    /// The answer to a request that fails before anybody reads its events.
-    fileprivate static func response(_ error: AWSError, requestID: String) -> HTTPResponse {
-        let headers = [HTTPField("content-type", "application/json"), HTTPField("x-amzn-requestid", requestID)]
-        let body: JSONObject = ["__type": .string(error.kind.code), "message": .string(error.message)]
-        return HTTPResponse(status: error.kind.status, headers: headers, body: JSONValue.object(body).bytes)
     }
 }

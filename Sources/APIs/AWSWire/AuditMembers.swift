@@ -4,7 +4,7 @@ import EventModel
 ///
 /// All others are left out, so that a secret in an unexpected place does not get into a file either. The names of hidden members
 /// are shown without their values.
-struct AuditMembers: Sendable, ExpressibleByStringLiteral {
+package struct AuditMembers: Sendable, ExpressibleByStringLiteral {
     private enum Form: Sendable {
         case shown
         case hidden
@@ -25,7 +25,7 @@ struct AuditMembers: Sendable, ExpressibleByStringLiteral {
 
     /// Reads names with spaces between them: `Name` is shown, `-Name` hidden, `Name{}` a map, and `List.Name` a member of the
     /// objects in `List`.
-    init(stringLiteral text: String) {
+    package init(stringLiteral text: String) {
         for word in text.split(separator: " ") {
             let isHidden = word.hasPrefix("-")
             let isMap = word.hasSuffix("{}")

@@ -1,5 +1,5 @@
+import Authorization
 import EventModel
-import Router
 import SansIO
 
 /// One call, or another change of the node, in CloudTrail's form.

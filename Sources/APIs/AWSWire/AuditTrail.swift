@@ -1,5 +1,4 @@
 import EventModel
-import Router
 import SansIO
 
 /// Keeps the lines of an ``AuditTrail``, such as in a file.
@@ -11,7 +10,7 @@ public protocol AuditLog: AnyObject {
 /// Records who has changed what, and who was refused what (docs/audit.md). It belongs to the shard.
 public final class AuditTrail {
     /// Puts the records to the default buses of their accounts; nil to put none.
-    public weak var router: EventRouter?
+    package var announcer: ((JSONObject, AuditRecord, AccountID) -> Void)?
 
     private let log: any AuditLog
     /// The time of the shard.
@@ -44,8 +43,8 @@ public final class AuditTrail {
         let isShared = record.hasEvent && affected != nil
         if isShared { json["sharedEventID"] = .string(EventID.make(using: &generator)) }
         log.write(JSONValue.object(json).bytes + [0x0A], completion: completion)
-        guard record.hasEvent, let recipient = record.recipient, let router else { return }
-        announce(json, record, to: recipient, router)
+        guard record.hasEvent, let recipient = record.recipient, let announcer else { return }
+        announcer(json, record, recipient)
         guard let owner = affected else { return }
         if var identity = json["userIdentity"]?.object {
             identity["accessKeyId"] = nil
@@ -53,18 +52,7 @@ public final class AuditTrail {
         }
         json["eventID"] = .string(EventID.make(using: &generator))
         json["recipientAccountId"] = .string(owner.description)
-        announce(json, record, to: owner, router)
-    }
-
-    private func announce(_ detail: JSONObject, _ record: AuditRecord, to account: AccountID, _ router: EventRouter) {
-        let service = record.source.prefix { $0 != "." }
-        let event = AnnouncedEvent(
-            source: "aws.\(service)",
-            detailType: "AWS API Call via CloudTrail",
-            detail: detail,
-            time: record.time
-        )
-        router.announce(event, to: account, region: record.region)
+        announcer(json, record, owner)
     }
 
     /// Keeps the record of a refusal, or counts it if there were many that are alike.

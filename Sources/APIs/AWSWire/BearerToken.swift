@@ -13,14 +13,14 @@ public enum BearerToken {
     }
 
     /// The id of the key and the code; nil for what is no token.
-    static func parse(_ token: Substring) -> (accessKeyID: String, code: String)? {
+    package static func parse(_ token: Substring) -> (accessKeyID: String, code: String)? {
         let parts = token.split(separator: ".", omittingEmptySubsequences: false)
         guard parts.count == 2, !parts[0].isEmpty, parts[1].utf8.count == 64 else { return nil }
         return (String(parts[0]), String(parts[1]))
     }
 
     /// Whether a code belongs to a secret. The time does not depend on where they differ.
-    static func matches(_ given: String, secret: String, _ digest: any SigV4Digest) -> Bool {
+    package static func matches(_ given: String, secret: String, _ digest: any SigV4Digest) -> Bool {
         let difference = zip(given.utf8, code(secret, digest).utf8).reduce(0) { $0 | ($1.0 ^ $1.1) }
         return difference == 0 && given.utf8.count == 64
     }

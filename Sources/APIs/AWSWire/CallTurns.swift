@@ -1,4 +1,5 @@
 import Accounting
+import DequeModule
 import EventModel
 import SansIO
 
@@ -31,10 +32,10 @@ final class CallTurns {
         /// What the calls that wait count for.
         var bytes = 0
         /// Calls that put events.
-        private var puts = WaitingLine<Call>()
-        private var others = WaitingLine<Call>()
+        private var puts = Deque<Call>()
+        private var others = Deque<Call>()
         /// Calls that have begun, and need a further turn.
-        var begun = WaitingLine<Call>()
+        var begun = Deque<Call>()
         /// Whether the account rests. It is not in the ring then.
         var isResting = false
         /// The account's ``AccountUsage/endedWrites``, and since when they are known to be the same.

@@ -68,7 +68,7 @@ public struct ConstraintChecker {
     }
 
     /// Reads a string member whose value must not appear in an error.
-    mutating func secret(
+    package mutating func secret(
         _ name: String,
         required: Bool = false,
         length: ClosedRange<Int>? = nil,
@@ -163,7 +163,7 @@ public struct ConstraintChecker {
     private static let timeRange = -62_167_219_200.0...253_402_300_799.0
 
     /// Reads a time in seconds since the epoch.
-    mutating func time(_ name: String, required: Bool = false) -> Timestamp? {
+    package mutating func time(_ name: String, required: Bool = false) -> Timestamp? {
         guard let seconds = number(name, required: required) else { return nil }
         guard Self.timeRange ~= seconds else {
             mistyped(name, "a time within the years 0 to 9999")
@@ -194,7 +194,7 @@ public struct ConstraintChecker {
 
     /// Reads an object member with its own members.
     @discardableResult
-    mutating func object(
+    package mutating func object(
         _ name: String,
         required: Bool = false,
         read: (inout ConstraintChecker) -> Void
@@ -207,7 +207,7 @@ public struct ConstraintChecker {
     }
 
     /// Reads the members of each element of a list, which must be objects.
-    mutating func objects(
+    package mutating func objects(
         _ elements: ArraySlice<JSONValue>,
         of name: String,
         read: (inout ConstraintChecker) -> Void
@@ -326,7 +326,7 @@ public struct ConstraintChecker {
     }
 
     /// The path of a member: its name has the first letter in lower case; `ARN` at the end keeps its form.
-    func place(of name: String) -> String {
+    package func place(of name: String) -> String {
         let member = (name.first?.lowercased() ?? "") + name.dropFirst()
         if let index { return "\(path).\(index + 1).member.\(member)" }
         return path.isEmpty ? member : "\(path).\(member)"

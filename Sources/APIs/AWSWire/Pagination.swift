@@ -2,19 +2,19 @@ import EventModel
 import SansIO
 
 /// Pages of lists ordered by name (spec: control §1.9).
-struct Page {
+package struct Page {
     /// How many elements the page may have.
-    let limit: Int
+    package let limit: Int
     /// Where the page before ended; nil for the first page.
-    let after: String?
+    package let after: String?
 
-    static let foreignToken = AWSError.validation(
+    package static let foreignToken = AWSError.validation(
         "Parameter NextToken is not valid. Reason: The token was not issued by this service."
     )
 
     /// Reads the member for the length of the page, and `NextToken`; the token is the base-16 form of the last name of the page
     /// before.
-    init(_ checker: inout ConstraintChecker, limit name: String = "Limit") throws(AWSError) {
+    package init(_ checker: inout ConstraintChecker, limit name: String = "Limit") throws(AWSError) {
         limit = checker.integer(name, range: 1...100) ?? 100
         guard let token = checker.string("NextToken", length: 1...2_048) else {
             after = nil
@@ -27,7 +27,7 @@ struct Page {
     }
 
     /// The token for the page after one that ended with this name.
-    static func token(_ last: String) -> String { Hexadecimal.text(last.utf8) }
+    package static func token(_ last: String) -> String { Hexadecimal.text(last.utf8) }
 
     /// Cuts the page out of names in byte order. It looks only at a few names outside of the page, however many there are.
     ///
@@ -35,7 +35,7 @@ struct Page {
     ///   - names: the names.
     ///   - prefix: what the names of the page begin with; nil for all.
     /// - Returns: the page, and the token of the next one; nil on the last page.
-    func cut<Names: RandomAccessCollection>(
+    package func cut<Names: RandomAccessCollection>(
         _ names: Names,
         prefix: String? = nil
     ) -> (names: Names.SubSequence, token: String?) where Names.Element == String, Names.Index == Int {
@@ -52,17 +52,5 @@ struct Page {
             end += 1
         }
         return (names[start..<end], nil)
-    }
-}
-
-extension JSONObject {
-    /// Sets a string member unless the value is nil.
-    mutating func put(_ key: String, _ value: String?) {
-        if let value { members.append(Member(key: key, value: .string(value))) }
-    }
-
-    /// Sets a member unless the value is nil.
-    mutating func put(_ key: String, _ value: JSONValue?) {
-        if let value { members.append(Member(key: key, value: value)) }
     }
 }

@@ -2,9 +2,9 @@ import EventModel
 
 /// Limits the parsed form of requests. A value can take one byte on the wire and sixty in memory, so the limits for bodies do
 /// not bound it.
-final class ParsedInputs {
+package final class ParsedInputs {
     /// Counts the values of a call for its account for as long as it exists.
-    final class Reservation {
+    package final class Reservation {
         private let release: () -> Void
 
         fileprivate init(release: @escaping () -> Void) { self.release = release }
@@ -22,7 +22,9 @@ final class ParsedInputs {
     private var held: [AccountID: Int] = [:]
 
     /// Checks the input of a call, which must keep the result until it ends.
-    func admit(_ input: JSONObject, of account: AccountID, throttling: AWSErrorKind) throws(AWSError) -> Reservation? {
+    package func admit(_ input: JSONObject, of account: AccountID, throttling: AWSErrorKind) throws(AWSError)
+        -> Reservation?
+    {
         let values = try Self.count(.object(input), depth: 1)
         guard values > Self.uncountedValues else { return nil }
         guard values <= Self.maximumValues else {

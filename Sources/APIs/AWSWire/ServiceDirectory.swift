@@ -2,23 +2,28 @@ import EventModel
 import SansIO
 
 /// An operation with its name.
-struct NamedOperation {
-    var name: String
-    var operation: ServiceOperation
+package struct NamedOperation {
+    package var name: String
+    package var operation: ServiceOperation
+
+    package init(name: String, operation: ServiceOperation) {
+        self.name = name
+        self.operation = operation
+    }
 }
 
 /// A service with what is derived from its model once.
-final class ServedService {
+package final class ServedService {
     /// Keeps the service alive, which its operations need not do.
     let service: any APIService
-    let model: ServiceModel
+    package let model: ServiceModel
     let paths: PathTree
 
     init(_ service: any APIService) {
         self.service = service
         var model = service.model
         for name in model.operations.keys {
-            if let rule = AuditRule.declared(name, of: model.name) { model.operations[name]?.audit = rule }
+            if let rule = AuditRule.declared(name, in: model.audit) { model.operations[name]?.audit = rule }
         }
         self.model = model
         paths = PathTree(model.operations)
@@ -26,16 +31,22 @@ final class ServedService {
 }
 
 /// Who serves a request, and the protocol in which it is answered.
-struct ServiceRoute {
+package struct ServiceRoute {
     /// Nil when the request names no service, or one that Busbar does not have.
-    var service: ServedService?
-    var wire: WireProtocol
+    package var service: ServedService?
+    package var wire: WireProtocol
     /// Why nobody serves the request, although it names a service.
     var refusal: AWSError?
+
+    package init(service: ServedService? = nil, wire: WireProtocol, refusal: AWSError? = nil) {
+        self.service = service
+        self.wire = wire
+        self.refusal = refusal
+    }
 }
 
 /// The services behind a front, found by what a request says of itself (spec: control §1.7).
-struct ServiceDirectory {
+package struct ServiceDirectory {
     /// Services of AWS that answer in XML although their requests are no forms, by signing name.
     private static let xmlServices: Set = ["cloudfront", "route53", "s3"]
     /// The texts of refusals name a service as its signatures do.
@@ -44,10 +55,14 @@ struct ServiceDirectory {
     private var byTargetPrefix: [String: ServiceRoute] = [:]
     private var bySigningName: [String: ServedService] = [:]
 
+    /// The paths of the services beside the protocols of AWS.
+    private(set) var customRoutes: [CustomRoute] = []
+
     /// Adds a service, or replaces the one of the same name.
     mutating func add(_ service: any APIService) {
         let served = ServedService(service)
         bySigningName[served.model.signingName] = served
+        customRoutes = all.flatMap(\.model.customRoutes)
         for wire in served.model.protocols {
             guard case .json(_, let prefix, _) = wire else { continue }
             byTargetPrefix[prefix] = ServiceRoute(service: served, wire: wire)
@@ -55,10 +70,10 @@ struct ServiceDirectory {
     }
 
     /// All services, in the order of their names.
-    var all: [ServedService] { bySigningName.values.sorted { $0.model.signingName < $1.model.signingName } }
+    package var all: [ServedService] { bySigningName.values.sorted { $0.model.signingName < $1.model.signingName } }
 
     /// The service that signatures call so.
-    subscript(signingName: String) -> ServedService? { bySigningName[signingName] }
+    package subscript(signingName: String) -> ServedService? { bySigningName[signingName] }
 
     /// Finds the service by the prefix of `X-Amz-Target`, or else by the service in the signature's scope.
     func route(_ request: HTTPRequest, target: String?, signingName: String?) -> ServiceRoute {
@@ -103,7 +118,7 @@ struct ServiceDirectory {
 
 extension HTTPRequest {
     /// The path as sent.
-    var path: Substring {
+    package var path: Substring {
         target[..<(target.utf8.firstIndex(of: UInt8(ascii: "?")) ?? target.endIndex)]
     }
 

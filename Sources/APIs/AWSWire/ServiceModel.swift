@@ -24,6 +24,10 @@ public struct ServiceModel {
     public var throttling: AWSErrorKind
     /// The operations by name.
     public var operations: [String: ServiceOperation]
+    /// What the audit log records of each operation, except those that only read.
+    package var audit: [String: AuditRule] = [:]
+    /// Requests that the service takes in a protocol of its own.
+    package var customRoutes: [CustomRoute] = []
 
     /// Creates a model; the signing name is the name unless given.
     public init(
@@ -32,7 +36,7 @@ public struct ServiceModel {
         protocols: [WireProtocol],
         signatureDialect: SigV4Dialect = .jsonForbidden,
         throttling: AWSErrorKind = .throttling,
-        operations: [String: ServiceOperation]
+        operations: [String: ServiceOperation] = [:]
     ) {
         self.name = name
         self.signingName = signingName ?? name
@@ -40,6 +44,14 @@ public struct ServiceModel {
         self.signatureDialect = signatureDialect
         self.throttling = throttling
         self.operations = operations
+    }
+
+    /// This model with operations, and with what the audit log records of them.
+    package func serving(_ operations: [String: ServiceOperation], audit: [String: AuditRule] = [:]) -> ServiceModel {
+        var model: ServiceModel = self
+        model.operations = operations
+        model.audit = audit
+        return model
     }
 }
 
@@ -55,7 +67,7 @@ public struct ServiceOperation {
     public var rest: RESTBinding?
     /// Reads a JSON body without a tree of its members, and returns what runs the call; nil if the call needs its members. For an
     /// operation that is called so often that the tree would take a good part of the processor time.
-    var readBody: (([UInt8]) -> APIOperation?)?
+    package var readBody: (([UInt8]) -> APIOperation?)?
     /// What the audit log records; set when the operation is served.
     var audit = AuditRule.unknown
 
@@ -75,7 +87,7 @@ public struct ServiceOperation {
 
 extension ServiceOperation {
     /// Creates an operation whose body either throws, or answers when it is done.
-    init(
+    package init(
         rest: RESTBinding? = nil,
         throwing body: @escaping (APICall, @escaping (APIResult) -> Void) throws(AWSError) -> Void
     ) {

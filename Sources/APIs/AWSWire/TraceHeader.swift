@@ -5,22 +5,22 @@ import SansIO
 ///
 /// A trace header of an event or a message wins over that of the HTTP request. A malformed one counts as none
 /// (spec: patterns §1.10).
-struct TraceHeader {
+package struct TraceHeader {
     private static let maximumBytes = 500
 
     /// The well-formed header of the HTTP request, or nil.
-    let ofCall: String?
+    package let ofCall: String?
     private let requestID: String
     private let now: Timestamp
 
-    init(_ call: APICall) {
+    package init(_ call: APICall) {
         ofCall = call.traceHeader.isEmpty || !Self.isWellFormed(call.traceHeader) ? nil : call.traceHeader
         requestID = call.requestID
         now = call.now
     }
 
     /// The header that an event gets; `own` is its member `TraceHeader`.
-    func ofEvent(_ own: String?) -> String? {
+    package func ofEvent(_ own: String?) -> String? {
         guard let text = own ?? ofCall, own == nil || Self.isWellFormed(text) else { return nil }
         return withRoot(text)
     }

@@ -114,4 +114,10 @@ public struct QueryProtocol: Sendable {
     public var pathMember: String?
     /// The most fields that a request may have.
     public var maximumFields: Int = 200
+
+    package init(namespace: String, pathMember: String? = nil, maximumFields: Int = 200) {
+        self.namespace = namespace
+        self.pathMember = pathMember
+        self.maximumFields = maximumFields
+    }
 }

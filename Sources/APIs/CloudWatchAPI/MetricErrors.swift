@@ -1,3 +1,5 @@
+import AWSWire
+
 /// The errors of CloudWatch (spec: control §14).
 extension AWSErrorKind {
     /// A parameter has a value that it cannot have.

@@ -1,5 +1,7 @@
+import AWSWire
 import EventModel
 import Metrics
+import Monitoring
 import Router
 import SansIO
 

@@ -1,3 +1,4 @@
+import AWSWire
 import EventModel
 import Metrics
 import Router

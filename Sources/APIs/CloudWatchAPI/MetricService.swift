@@ -1,6 +1,7 @@
-import Metrics
+import AWSWire
+import Authorization
 import Router
-import SansIO
+import StorePorts
 
 /// The operations of CloudWatch that read metrics (spec: control §14). Callers see the metrics of their own account.
 public final class MetricService: APIService {
@@ -13,7 +14,7 @@ public final class MetricService: APIService {
         access = router.decider
     }
 
-    static let protocols: [WireProtocol] = [
+    private static let protocols: [WireProtocol] = [
         .json(version: "1.0", targetPrefix: "GraniteServiceVersion20100801", isQueryCompatible: true),
         .query(
             // Each of 500 queries may have 30 dimensions.
@@ -22,34 +23,34 @@ public final class MetricService: APIService {
         .cbor,
     ]
 
+    /// The names and protocols of the service, without its operations.
+    public static var outline: ServiceModel {
+        ServiceModel(name: "cloudwatch", signingName: "monitoring", protocols: protocols)
+    }
+
     /// The service as data.
     public var model: ServiceModel {
-        ServiceModel(
-            name: "cloudwatch",
-            signingName: "monitoring",
-            protocols: Self.protocols,
-            operations: [
-                "GetMetricStatistics": operation(
-                    getMetricStatistics,
-                    input: [.dimensions, .start, .end, .period, .texts("Statistics"), .texts("ExtendedStatistics")],
-                    output: [WireMember("Datapoints", .list(.structure(WireMember.datapoint), isFlattened: false))]
-                ),
-                "GetMetricData": operation(
-                    getMetricData,
-                    input: [
-                        WireMember("MetricDataQueries", .list(.structure(WireMember.query), isFlattened: false)),
-                        .start,
-                        .end, WireMember("MaxDatapoints", .literal),
-                    ],
-                    output: [WireMember("MetricDataResults", .list(.structure(WireMember.result), isFlattened: false))]
-                ),
-                "ListMetrics": operation(
-                    listMetrics,
-                    input: [.dimensions, WireMember("IncludeLinkedAccounts", .literal)],
-                    output: [WireMember("Metrics", .list(.structure([.dimensions]), isFlattened: false))]
-                ),
-            ]
-        )
+        Self.outline.serving([
+            "GetMetricStatistics": operation(
+                getMetricStatistics,
+                input: [.dimensions, .start, .end, .period, .texts("Statistics"), .texts("ExtendedStatistics")],
+                output: [WireMember("Datapoints", .list(.structure(WireMember.datapoint), isFlattened: false))]
+            ),
+            "GetMetricData": operation(
+                getMetricData,
+                input: [
+                    WireMember("MetricDataQueries", .list(.structure(WireMember.query), isFlattened: false)),
+                    .start,
+                    .end, WireMember("MaxDatapoints", .literal),
+                ],
+                output: [WireMember("MetricDataResults", .list(.structure(WireMember.result), isFlattened: false))]
+            ),
+            "ListMetrics": operation(
+                listMetrics,
+                input: [.dimensions, WireMember("IncludeLinkedAccounts", .literal)],
+                output: [WireMember("Metrics", .list(.structure([.dimensions]), isFlattened: false))]
+            ),
+        ])
     }
 
     /// Makes an operation that runs only if the caller's policies allow it (spec: control §8.4).

@@ -1,3 +1,4 @@
+import AWSWire
 import Accounting
 import EventModel
 import SansIO
@@ -11,7 +12,7 @@ import SigV4
 /// The answer is JSON with the members of PutEvents, or of an error. Its status tells senders that know nothing of AWS what
 /// happened.
 extension APIFront {
-    func takeCloudEvents(_ request: HTTPRequest, _ reply: any HTTPReply, requestID: String) {
+    package func takeCloudEvents(_ request: HTTPRequest, _ reply: any HTTPReply, requestID: String) {
         let route = ServiceRoute(service: services["events"], wire: .json(version: "1.1", targetPrefix: "AWSEvents"))
         let exchange = Exchange(request: request, reply: reply, requestID: requestID, route: route)
         do throws(AWSError) {
@@ -146,15 +147,6 @@ extension APIFront {
         send(response, to: exchange, result)
     }
 
-    /// The status and the code for the events that were refused; nil when all were taken. One that can be taken later decides
-    /// for all, because the sender would otherwise drop it. One that is refused for itself would be refused again.
-    static func refusal(in output: JSONObject) -> (status: Int, code: String?)? {
-        let codes = output["Entries"]?.array?.compactMap { $0.object?["ErrorCode"]?.string } ?? []
-        let temporary = [("InternalFailure", 503), (AWSErrorKind.throttling.code, 429)].first { codes.contains($0.0) }
-        if let (code, status) = temporary { return (status, code) }
-        return codes.first.map { (400, $0) }
-    }
-
     /// The status by which a sender decides whether to send the event again.
     private static func status(of kind: AWSErrorKind) -> Int {
         switch kind {
@@ -169,4 +161,17 @@ extension APIFront {
 extension AWSErrorKind {
     /// Nobody is known by the credentials.
     fileprivate static let unrecognizedClient = AWSErrorKind("UnrecognizedClientException", status: 401)
+}
+
+extension CloudEventCall {
+    static var route: CustomRoute {
+        CustomRoute(matches: isOne, handle: { $0.takeCloudEvents($1, $2, requestID: $3) }, refusal: response)
+    }
+
+    /// The answer to a request that fails before anybody reads its events.
+    private static func response(_ error: AWSError, requestID: String) -> HTTPResponse {
+        let headers = [HTTPField("content-type", "application/json"), HTTPField("x-amzn-requestid", requestID)]
+        let body: JSONObject = ["__type": .string(error.kind.code), "message": .string(error.message)]
+        return HTTPResponse(status: error.kind.status, headers: headers, body: JSONValue.object(body).bytes)
+    }
 }

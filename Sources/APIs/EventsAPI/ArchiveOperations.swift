@@ -1,6 +1,8 @@
+import AWSWire
+import Authorization
 import EventModel
 import Router
-import SansIO
+import StorePorts
 
 /// Operations on archives (spec: control §4.7, patterns §7.3).
 extension EventService {

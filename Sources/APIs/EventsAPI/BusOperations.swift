@@ -1,3 +1,4 @@
+import AWSWire
 import EventModel
 import Router
 import SansIO
@@ -148,14 +149,5 @@ extension Bus {
         output.put("KmsKeyIdentifier", kmsKeyIdentifier)
         output.put("DeadLetterConfig", deadLetterConfig.map(JSONValue.object))
         output.put("LogConfig", logConfig.map(JSONValue.object))
-    }
-}
-
-extension Timestamp {
-    /// Seconds since the epoch with milliseconds, as the JSON protocol writes times (spec: control §1.3).
-    var jsonSeconds: JSONValue {
-        let fraction = Int(milliseconds - seconds * 1000)
-        let digits = String(fraction + 1000).dropFirst()
-        return .number("\(seconds).\(digits)")
     }
 }

@@ -1,6 +1,7 @@
+import AWSWire
 import EventModel
 import Router
-import SansIO
+import StorePorts
 
 extension AWSError {
     /// The wire form of a refusal of the catalog, with the recorded texts (spec: control §4).

@@ -1,9 +1,10 @@
+import AWSWire
 import EventModel
 import Router
 import SansIO
 
 /// Reads CloudEvents from a request to `/cloudevents/BUS`, in the structured, the batched or the binary form of the HTTP binding.
-struct CloudEventCall {
+package struct CloudEventCall {
     /// The name or the ARN of the bus.
     let bus: String
     let events: [CloudEvent]
@@ -11,7 +12,7 @@ struct CloudEventCall {
     private static let prefix = "/cloudevents/"
 
     /// Whether a request brings CloudEvents.
-    static func isOne(_ request: HTTPRequest) -> Bool { request.target.utf8.starts(with: prefix.utf8) }
+    package static func isOne(_ request: HTTPRequest) -> Bool { request.target.utf8.starts(with: prefix.utf8) }
 
     /// The bus of a request, by name or ARN; nil if it is no text.
     static func bus(of request: HTTPRequest) -> String? {

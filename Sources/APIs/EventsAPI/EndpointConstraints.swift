@@ -1,5 +1,5 @@
+import AWSWire
 import EventModel
-import Router
 import SansIO
 
 /// The service model's constraints on connections and API destinations (spec: control §3.2, §4.8).

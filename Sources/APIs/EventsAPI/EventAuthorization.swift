@@ -1,3 +1,5 @@
+import AWSWire
+import Authorization
 import EventModel
 import EventPattern
 import Router
@@ -81,33 +83,5 @@ extension EventService {
             if !values.isEmpty { context.append((key, values)) }
         }
         return context
-    }
-}
-
-extension [Tag] {
-    /// As the tags that a request attaches: `aws:RequestTag/...` and `aws:TagKeys`.
-    var requestContext: [(key: String, values: [String])] {
-        guard !isEmpty else { return [] }
-        return map { ("aws:RequestTag/\($0.key)", [$0.value]) } + [("aws:TagKeys", map(\.key))]
-    }
-}
-
-extension APICall {
-    /// The resource of actions that have none.
-    var anyResource: PolicyResource { .all(of: caller.account, in: region) }
-
-    /// The condition keys that every signed call has.
-    var conditionContext: [(key: String, values: [String])] {
-        var keys: [(key: String, values: [String])] = [
-            ("aws:SecureTransport", [isSecure ? "true" : "false"]),
-            ("aws:RequestedRegion", [region]),
-        ]
-        if !sourceAddress.isEmpty { keys.append(("aws:SourceIp", [sourceAddress])) }
-        if !userAgent.isEmpty { keys.append(("aws:UserAgent", [userAgent])) }
-        if !referer.isEmpty { keys.append(("aws:Referer", [referer])) }
-        if let source = caller.source {
-            keys += [("aws:SourceArn", [source]), ("aws:SourceAccount", [caller.account.description])]
-        }
-        return keys
     }
 }

@@ -1,3 +1,5 @@
+import AWSWire
+import Authorization
 import EventModel
 import Router
 import SigV4
@@ -26,14 +28,20 @@ public final class EventService: APIService {
         addImmediate("TestEventPattern") { [unowned self] call throws(AWSError) in try testEventPattern(call) }
     }
 
-    /// The service as data.
-    public var model: ServiceModel {
-        ServiceModel(
+    /// The names and protocols of the service, without its operations.
+    public static var outline: ServiceModel {
+        var model: ServiceModel = ServiceModel(
             name: "events",
             protocols: [.json(version: "1.1", targetPrefix: "AWSEvents")],
-            signatureDialect: .json,
-            operations: operations
+            signatureDialect: .json
         )
+        model.customRoutes = [CloudEventCall.route]
+        return model
+    }
+
+    /// The service as data.
+    public var model: ServiceModel {
+        Self.outline.serving(operations, audit: AuditRule.events)
     }
 
     /// Adds an operation that answers at once or throws.

@@ -1,7 +1,8 @@
+import AWSWire
+import Authorization
 import EventModel
 import EventPattern
 import Router
-import SansIO
 
 /// PutEvents and TestEventPattern (spec: patterns §1.4-§1.9, §3.5).
 extension EventService {

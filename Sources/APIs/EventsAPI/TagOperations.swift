@@ -1,48 +1,7 @@
+import AWSWire
+import Authorization
 import EventModel
 import Router
-
-/// Reads `Tags` of a request (spec: control §3.2, §3.5).
-struct TagList: Sendable {
-    private(set) var tags: [Tag] = []
-    private var isTooLong = false
-    private let tooMany: AWSError
-    /// Tags of one resource (spec: control §3.5).
-    static let maximumTags = 50
-
-    init(
-        _ checker: inout ConstraintChecker,
-        required: Bool = false,
-        tooMany: AWSError = AWSError(CatalogError.tooManyTags)
-    ) {
-        self.tooMany = tooMany
-        guard let elements = checker.list("Tags", required: required) else { return }
-        guard elements.count <= Self.maximumTags else {
-            isTooLong = true
-            return
-        }
-        checker.objects(elements[...], of: "Tags") { checker in
-            let key = checker.string("Key", required: true, length: 1...128) ?? ""
-            let value = checker.string("Value", required: true, length: 0...256) ?? ""
-            tags.append(Tag(key: key, value: value))
-        }
-    }
-
-    /// The tags, after the rules that the model does not state.
-    func checked() throws(AWSError) -> [Tag] {
-        guard !isTooLong else { throw tooMany }
-        var seen: Set<[UInt8]> = []
-        for tag in tags {
-            // Condition keys do not tell cases apart, so two such keys in one request would hide each other from policies.
-            guard seen.insert(Array(tag.key.lowercased().utf8)).inserted else {
-                throw .validation("Invalid parameter: Duplicated keys are not allowed.")
-            }
-            guard !tag.key.utf8.starts(with: "aws:".utf8) else {
-                throw .validation("Invalid parameter: Tag keys beginning with aws: are reserved.")
-            }
-        }
-        return tags
-    }
-}
 
 /// Tags of rules and buses (spec: control §3.5, §4.6).
 extension EventService {
@@ -98,5 +57,12 @@ extension EventService {
             on: resources.tagged(resource, caller: call.caller.account),
             context: context
         )
+    }
+}
+
+extension TagList {
+    /// Reads the tags of a bus or rule.
+    init(_ checker: inout ConstraintChecker, required: Bool = false) {
+        self.init(&checker, required: required, tooMany: AWSError(CatalogError.tooManyTags))
     }
 }

@@ -1,7 +1,8 @@
+import AWSWire
+import Authorization
 import EventModel
 import EventPattern
 import Router
-import SansIO
 
 /// `TailEvents`, which AWS does not have: `busbar tail` calls it, with the signature of `events`.
 extension EventService {

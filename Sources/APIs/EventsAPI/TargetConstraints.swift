@@ -1,3 +1,4 @@
+import AWSWire
 import EventModel
 
 /// The service model's constraints on a target of PutTargets (spec: control §4.3).

@@ -1,3 +1,5 @@
+import AWSWire
+import Authorization
 import EventModel
 import EventTransform
 import Router

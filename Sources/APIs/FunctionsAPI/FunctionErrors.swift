@@ -1,6 +1,7 @@
+import AWSWire
 import EventModel
 import Router
-import SansIO
+import StorePorts
 
 /// The errors of the service `lambda`, whose statuses are those of AWS.
 extension AWSErrorKind {

@@ -1,6 +1,6 @@
+import AWSWire
 import EventModel
 import Router
-import SansIO
 
 /// Invocations by callers.
 extension FunctionService {

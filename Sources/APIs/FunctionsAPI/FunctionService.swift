@@ -1,6 +1,7 @@
+import AWSWire
+import Authorization
 import EventModel
 import Router
-import SansIO
 import SigV4
 
 /// The part of the service `lambda` that rules and their owners need, and the operations of workers.
@@ -29,14 +30,14 @@ public final class FunctionService: APIService {
         }
     }
 
+    /// The names and protocols of the service, without its operations.
+    public static var outline: ServiceModel {
+        ServiceModel(name: "lambda", protocols: [.restJSON], throttling: .functionThrottled)
+    }
+
     /// The service as data.
     public var model: ServiceModel {
-        ServiceModel(
-            name: "lambda",
-            protocols: [.restJSON],
-            throttling: .functionThrottled,
-            operations: operations
-        )
+        Self.outline.serving(operations, audit: AuditRule.functions)
     }
 
     /// Adds an operation that answers at once or throws.

@@ -1,6 +1,6 @@
+import AWSWire
 import EventModel
 import Queues
-import Router
 
 /// The rules for the attributes of queues (spec: control §13.2).
 enum QueueAttributeRules {

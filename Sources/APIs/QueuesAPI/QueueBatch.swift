@@ -1,3 +1,4 @@
+import AWSWire
 import EventModel
 
 /// The entries of a batch operation with their results (spec: control §13.6).

@@ -1,7 +1,7 @@
+import AWSWire
 import Accounting
 import Queues
-import Router
-import SansIO
+import StorePorts
 
 extension QueueService {
     static let noSuchQueue = AWSError(.queueDoesNotExist, "The specified queue does not exist.")

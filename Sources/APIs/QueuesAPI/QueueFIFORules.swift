@@ -1,8 +1,9 @@
+import AWSWire
 import EventModel
 import Queues
-import Router
 import SansIO
 import SigV4
+import StorePorts
 
 /// The rules that only FIFO queues have (spec: control §13.2, §13.3).
 enum QueueFIFORules {

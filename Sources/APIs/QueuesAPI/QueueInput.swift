@@ -1,3 +1,4 @@
+import AWSWire
 import EventModel
 
 /// Reads the members of an SQS request: a wrong JSON type is a serialization error, an absent required member is

@@ -1,6 +1,6 @@
+import AWSWire
 import EventModel
 import Queues
-import Router
 import SansIO
 
 /// Message attributes as JSON, their rules, their digest and their filters (spec: control §13.3, §13.5, §13.6).

@@ -1,6 +1,6 @@
+import AWSWire
 import EventModel
 import Queues
-import Router
 
 /// Reads and checks the messages that clients send (spec: control §13.3, §13.6).
 struct QueueMessageRules {

@@ -1,6 +1,7 @@
+import AWSWire
 import Queues
-import Router
 import SansIO
+import StorePorts
 
 /// The content of a receipt handle: the queue, the message, and the receipt (spec: control §13.3).
 ///

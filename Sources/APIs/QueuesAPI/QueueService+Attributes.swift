@@ -1,7 +1,9 @@
+import AWSWire
+import Authorization
 import EventModel
 import Queues
-import Router
 import SansIO
+import StorePorts
 
 extension QueueService {
     func getQueueAttributes(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {

@@ -1,6 +1,7 @@
+import AWSWire
+import Authorization
 import EventModel
 import Queues
-import Router
 import SansIO
 
 extension QueueService {

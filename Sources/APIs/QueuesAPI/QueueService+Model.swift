@@ -1,5 +1,7 @@
+import AWSWire
+
 extension QueueService {
-    static let protocols: [WireProtocol] = [
+    private static let protocols: [WireProtocol] = [
         .json(version: "1.0", targetPrefix: "AmazonSQS", isQueryCompatible: true),
         .query(
             QueryProtocol(
@@ -10,14 +12,14 @@ extension QueueService {
         ),
     ]
 
+    /// The names and protocols of the service, without its operations.
+    public static var outline: ServiceModel {
+        ServiceModel(name: "sqs", protocols: protocols, throttling: .queueThrottled)
+    }
+
     /// The service as data.
     public var model: ServiceModel {
-        ServiceModel(
-            name: "sqs",
-            protocols: Self.protocols,
-            throttling: .queueThrottled,
-            operations: catalogOperations.merging(messageOperations) { $1 }
-        )
+        Self.outline.serving(catalogOperations.merging(messageOperations) { $1 }, audit: AuditRule.queues)
     }
 
     private var catalogOperations: [String: ServiceOperation] {

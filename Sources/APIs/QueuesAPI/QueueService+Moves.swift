@@ -1,6 +1,7 @@
+import AWSWire
+import Authorization
 import EventModel
 import Queues
-import Router
 import SansIO
 
 /// Message move tasks (spec: control §13.4). They are in memory only: a restart ends them, and the messages that were not moved

@@ -1,6 +1,7 @@
+import AWSWire
+import Authorization
 import EventModel
 import Queues
-import Router
 
 /// The policy of a queue, statement by statement: AddPermission and RemovePermission (spec: control §13.1).
 extension QueueService {

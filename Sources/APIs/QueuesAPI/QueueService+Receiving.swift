@@ -1,6 +1,6 @@
+import AWSWire
 import EventModel
 import Queues
-import Router
 import SansIO
 
 extension QueueService {

@@ -1,7 +1,7 @@
+import AWSWire
 import EventModel
 import Queues
-import Router
-import SansIO
+import StorePorts
 
 extension QueueService {
     func sendMessage(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {

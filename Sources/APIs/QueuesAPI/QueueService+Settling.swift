@@ -1,7 +1,8 @@
+import AWSWire
 import EventModel
 import Queues
-import Router
 import SansIO
+import StorePorts
 
 extension QueueService {
     func deleteMessage(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {

@@ -1,6 +1,6 @@
+import AWSWire
 import EventModel
 import Queues
-import Router
 
 extension QueueService {
     func tagQueue(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {

@@ -1,7 +1,7 @@
+import AWSWire
+import Authorization
 import EventModel
 import Queues
-import Router
-import SansIO
 import SigV4
 
 /// The SQS operations that Busbar has (spec: control §13), over one shard's ``QueueDriver``.

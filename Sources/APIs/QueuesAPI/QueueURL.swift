@@ -1,6 +1,5 @@
 import EventModel
 import Queues
-import Router
 
 /// Queue URLs: `scheme://host[:port]/ACCOUNT/NAME` (spec: control §13.1).
 enum QueueURL {

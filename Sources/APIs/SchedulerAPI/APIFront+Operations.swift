@@ -1,3 +1,4 @@
+import AWSWire
 import Accounting
 import Delivery
 import EventModel

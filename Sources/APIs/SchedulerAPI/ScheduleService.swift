@@ -1,3 +1,5 @@
+import AWSWire
+import Authorization
 import EventModel
 import Router
 import Scheduler
@@ -22,14 +24,14 @@ public final class ScheduleService: APIService {
         addTagOperations()
     }
 
+    /// The names and protocols of the service, without its operations.
+    public static var outline: ServiceModel {
+        ServiceModel(name: "scheduler", protocols: [.restJSON], throttling: .scheduleThrottled)
+    }
+
     /// The service as data.
     public var model: ServiceModel {
-        ServiceModel(
-            name: "scheduler",
-            protocols: [.restJSON],
-            throttling: .scheduleThrottled,
-            operations: operations
-        )
+        Self.outline.serving(operations, audit: AuditRule.schedules)
     }
 
     /// Adds an operation that either throws, or answers when it is done.

@@ -1,4 +1,6 @@
+import DequeModule
 import SansIO
+import StorePorts
 
 extension EmbeddedStore {
     /// Makes events durable with their targets; see ``StorePort``.

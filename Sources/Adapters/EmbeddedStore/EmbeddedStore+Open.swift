@@ -1,5 +1,5 @@
 import Glibc
-import SansIO
+import StorePorts
 
 /// The parts of an opened store, before its threads run.
 struct StoreParts {

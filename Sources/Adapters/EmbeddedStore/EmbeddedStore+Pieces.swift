@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 /// Operations that may concern millions of rows. The RocksDB thread handles some rows at a time, and then turns to the
 /// operations of others that wait. Operations of the same queue that come meanwhile see the part that is done.

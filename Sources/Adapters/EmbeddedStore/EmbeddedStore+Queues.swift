@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 extension EmbeddedStore {
     /// Writes messages to a queue, and finishes or settles the deliveries that they replace.

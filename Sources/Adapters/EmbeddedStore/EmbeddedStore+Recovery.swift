@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 extension EmbeddedStore {
     /// Records handed over in one turn.

@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 extension EmbeddedStore {
     /// What a row counts for besides its contents.

@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 /// Accounts take turns in front of the two threads (architecture §10).
 ///

@@ -1,4 +1,6 @@
+import DequeModule
 import SansIO
+import StorePorts
 
 /// The store of a cell with one node: an intake journal in front of RocksDB (architecture §10).
 ///
@@ -58,7 +60,7 @@ public final class EmbeddedStore: StorePort {
 
     var table: IntakeTable
     /// Appends that the journal was given, in this order.
-    var appends = WaitingLine<PendingAppend>()
+    var appends = Deque<PendingAppend>()
     /// Deliveries resolved before their append completed.
     var resolvedEarly: [DeliveryRef] = []
     /// The completions of operations that wait for the RocksDB thread. Only the store runs them, so they need no strong
@@ -66,7 +68,7 @@ public final class EmbeddedStore: StorePort {
     var operations: [UInt64: () -> Void] = [:]
     var nextOperation: UInt64 = 1
     /// Results of the RocksDB thread that the shard has not handled yet.
-    private var results = WaitingLine<RocksResult>()
+    private var results = Deque<RocksResult>()
     /// Work for a later turn that needs no thread.
     var deferred: [() -> Void] = []
     var damageReports: [String]

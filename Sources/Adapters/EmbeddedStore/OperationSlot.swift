@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 /// Carries one operation's outcome from the RocksDB thread to the shard.
 ///

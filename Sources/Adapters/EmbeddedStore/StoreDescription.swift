@@ -1,6 +1,6 @@
 import CRocksDB
 import Glibc
-import SansIO
+import StorePorts
 
 /// What a data directory contains, as far as its files tell it. Nothing is opened, locked or changed, so a node may use the directory
 /// meanwhile.

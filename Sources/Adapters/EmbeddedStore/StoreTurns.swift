@@ -1,3 +1,4 @@
+import DequeModule
 import SansIO
 
 /// Work that waits in front of a thread of the store. Accounts take turns by bytes, and so do the places of each account.
@@ -14,7 +15,7 @@ struct StoreTurns<Place: Hashable, Work> {
         let place: Place
         let owner: Owner
         var credit = 0
-        var works = WaitingLine<Item>()
+        var works = Deque<Item>()
 
         init(_ place: Place, of owner: Owner) {
             self.place = place

@@ -1,5 +1,3 @@
-import SansIO
-
 /// Requirements for the other side's certificate, besides a chain to a trusted authority.
 public struct CertificatePolicy: Sendable, Hashable {
     /// Which subject alternative names a certificate must carry.

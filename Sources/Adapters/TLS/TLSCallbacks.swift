@@ -1,5 +1,4 @@
 import COpenSSL
-import SansIO
 
 /// OpenSSL's callbacks. Each finds its ``TLSSession`` in the application data of the `SSL`.
 enum TLSCallbacks {

@@ -1,6 +1,5 @@
 import COpenSSL
 import Glibc
-import SansIO
 
 /// The PEM files with a node's certificate and the authorities that it trusts.
 public struct CertificateFiles: Sendable, Hashable {

@@ -1,5 +1,4 @@
 import COpenSSL
-import SansIO
 import Synchronization
 
 /// A complete `SSL_CTX`. Each connection keeps the snapshot that it started with.

@@ -76,22 +76,3 @@ public struct TraceContext: Equatable, Sendable {
         return number
     }
 }
-
-extension StoredEvent {
-    /// The trace of a stored event; nil unless it is sampled.
-    ///
-    /// Most events have no trace header, which this finds out without reading any text.
-    static func sampledTrace(of bytes: [UInt8]) -> TraceContext? {
-        guard bytes.count >= 4 else { return nil }
-        var position = 2
-        for _ in 0..<bytes[1] {
-            guard position + 2 <= bytes.count else { return nil }
-            position += 2 + (Int(bytes[position]) << 8 | Int(bytes[position + 1]))
-        }
-        guard position + 2 <= bytes.count else { return nil }
-        let length = Int(bytes[position]) << 8 | Int(bytes[position + 1])
-        guard length > 0, position + 2 + length <= bytes.count else { return nil }
-        let header = String(decoding: bytes[(position + 2)..<(position + 2 + length)], as: UTF8.self)
-        return TraceContext(header: header).flatMap { $0.isSampled ? $0 : nil }
-    }
-}

@@ -1,5 +1,4 @@
 import EventModel
-import SansIO
 
 /// The value of `<aws.events.event>`: the envelope without its detail (spec: patterns §4.4).
 enum EventSummary {

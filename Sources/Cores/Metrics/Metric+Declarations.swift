@@ -1,3 +1,5 @@
+import Monitoring
+
 /// One declaration for each metric.
 extension Metric {
     typealias Declared = (SeriesDeclaration, [MetricSubject.Kind])

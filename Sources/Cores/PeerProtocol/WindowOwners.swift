@@ -1,3 +1,4 @@
+import HeapModule
 import SansIO
 
 /// A part of a duplicate window that takes memory, and that can forget some of its ids.
@@ -39,7 +40,7 @@ struct WindowEviction {
         )
         var freed = 0
         var cut: [Owner] = []
-        while freed < wanted, let place = largest.removeFirst() {
+        while freed < wanted, let place = largest.popMin() {
             let owner = owners[place.index]
             owner.forget(bytes: min(wanted - freed, place.bytes - height), &self)
             freed += place.bytes - owner.bytes

@@ -1,3 +1,5 @@
+import SansIO
+
 /// An event in an archive.
 public struct ArchivedEvent: Sendable, Equatable {
     /// The event's own time. Archives are read by this time.

@@ -1,3 +1,5 @@
+import SansIO
+
 /// The group of a message. A FIFO queue keeps the order within each group, and a standard queue serves its groups in turn.
 public struct MessageGroup: Hashable, Sendable {
     /// Stands for the group's id.

@@ -1,3 +1,5 @@
+import SansIO
+
 /// Names one message of one queue; orders by the time of sending.
 ///
 /// An event delivery uses its ``DeliveryRef`` (`major` event, `minor` target), so repeating the delivery after a crash

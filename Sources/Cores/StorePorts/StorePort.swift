@@ -1,3 +1,5 @@
+import SansIO
+
 /// What receives the outcome of a store operation. Runs on the shard that asked, on a later turn, never inside the call.
 public typealias StoreCompletion<Value> = (Result<Value, StoreError>) -> Void
 

@@ -1,3 +1,5 @@
+import SansIO
+
 /// Names one delivery: one accepted event on its way to one target.
 ///
 /// References order by event, then target, which is the order of acceptance.

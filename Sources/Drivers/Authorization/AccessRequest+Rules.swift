@@ -33,7 +33,7 @@ extension AccessRequest {
 
 extension AccessRequest.Subject {
     /// The account of the principal, or the one for which a service acts.
-    var account: AccountID {
+    package var account: AccountID {
         switch self {
         case .principal(_, let account), .role(_, _, let account), .remote(_, _, let account, _),
             .service(_, _, let account):

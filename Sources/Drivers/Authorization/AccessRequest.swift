@@ -25,7 +25,7 @@ public struct AccessRequest: Sendable {
     /// The account that owns the resource.
     public let resourceAccount: AccountID
     /// The text of the resource's policy; nil if none applies.
-    public internal(set) var policy: String?
+    public package(set) var policy: String?
     /// Further condition keys with their values, in the order given.
     public private(set) var context: ConditionValues
     /// Other names of the resource, which can only restrict access.

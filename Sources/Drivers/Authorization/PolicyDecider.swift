@@ -107,7 +107,7 @@ public final class PolicyDecider: AccessDecider {
 
     /// Whether a caller's ARN is that of an account's root: `arn:aws:iam::` and twelve digits come before `:root`. The names of
     /// other partitions are longer.
-    static func isRoot(_ arn: String) -> Bool {
+    package static func isRoot(_ arn: String) -> Bool {
         guard arn.utf8.suffix(5).elementsEqual(":root".utf8) else { return false }
         return arn.utf8.count == 30 || ARN(arn)?.resource == "root"
     }

@@ -14,16 +14,36 @@ public struct PolicyResource: Sendable {
     /// The account that owns the resource.
     public private(set) var account: AccountID
     /// The region in which the resource is used; nil if it is unknown.
-    let region: String?
-    var tags: [Tag] = []
+    package let region: String?
+    package var tags: [Tag] = []
     /// The text of the resource-based policy.
-    var policy: String?
+    package var policy: String?
     /// Other names of the resource. They can restrict access, but never grant it.
-    var aliases: [String] = []
+    package var aliases: [String] = []
     /// The tags of the resource's container. They can restrict access, but never grant it.
-    var inheritedTags: [Tag] = []
+    package var inheritedTags: [Tag] = []
     /// Further condition keys that describe the resource.
-    var attributes: ConditionValues = []
+    package var attributes: ConditionValues = []
+
+    package init(
+        arn: String,
+        account: AccountID,
+        region: String?,
+        tags: [Tag] = [],
+        policy: String? = nil,
+        aliases: [String] = [],
+        inheritedTags: [Tag] = [],
+        attributes: ConditionValues = []
+    ) {
+        self.arn = arn
+        self.account = account
+        self.region = region
+        self.tags = tags
+        self.policy = policy
+        self.aliases = aliases
+        self.inheritedTags = inheritedTags
+        self.attributes = attributes
+    }
 
     /// The resource `*`, for actions that have no resource.
     public static func all(of account: AccountID, in region: String?) -> PolicyResource {
@@ -45,6 +65,11 @@ public struct Resolved<Address: Sendable>: Sendable {
     public let address: Address
     /// What the policy check uses.
     public let resource: PolicyResource
+
+    package init(address: Address, resource: PolicyResource) {
+        self.address = address
+        self.resource = resource
+    }
 }
 
 extension Resolved where Address == QueueKey {
@@ -71,13 +96,13 @@ extension Resolved where Address == QueueKey {
 
 extension ARN {
     /// The ARN with the partition of its region. An ARN without a region is unchanged.
-    var canonical: ARN {
+    package var canonical: ARN {
         region.isEmpty ? self : ARN(service: service, region: region, account: account, resource: resource)
     }
 
     /// The canonical ARN of a role that is used in a region of `partition`. Roles are declared in the partition `aws`, so that
     /// name is valid everywhere.
-    func canonicalRole(in partition: String) -> ARN {
+    package func canonicalRole(in partition: String) -> ARN {
         var role = self
         if role.partition != "aws" { role.partition = partition }
         return role

@@ -18,7 +18,7 @@ public enum RemoteOrganization: Hashable, Sendable {
     ///   - stated: the place that the remote cell states for its account; nil for none.
     ///   - scope: the organizations that its certificate covers.
     ///   - trustDomain: the trust domain.
-    init(_ stated: OrganizationPlace?, within scope: OrganizationScope, trustDomain: String) {
+    package init(_ stated: OrganizationPlace?, within scope: OrganizationScope, trustDomain: String) {
         guard let stated else {
             self = .unstated
             return
@@ -50,14 +50,16 @@ public enum RemoteOrganization: Hashable, Sendable {
 }
 
 /// The latest statements of remote cells about the organizations of their accounts, for explanations.
-struct StatedOrganizations {
+package struct StatedOrganizations {
     private var latest: [AccountID: RemoteOrganization] = [:]
+
+    package init() {}
     /// The most accounts that are remembered. One certificate can cover any account.
     private static let maximum = 10_000
 
-    subscript(account: AccountID) -> RemoteOrganization { latest[account] ?? .unheard }
+    package subscript(account: AccountID) -> RemoteOrganization { latest[account] ?? .unheard }
 
-    mutating func note(_ organization: RemoteOrganization, of account: AccountID) {
+    package mutating func note(_ organization: RemoteOrganization, of account: AccountID) {
         guard latest[account] != organization else { return }
         if latest.count >= Self.maximum { latest = [:] }
         latest[account] = organization

@@ -1,5 +1,3 @@
-import SansIO
-
 extension Replica {
     static var conflict: LogError { LogError(.conflict, "a committed entry differs from the active member's") }
 

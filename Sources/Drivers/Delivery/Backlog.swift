@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 /// What the driver knows of one target's retry queue. The deliveries themselves are in the store.
 ///

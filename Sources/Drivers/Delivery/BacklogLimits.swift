@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 /// How one target's queue is bounded and how fast its backlog is worked off.
 ///

@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 /// One attempt to bring one event to one target.
 public struct DeliveryAttempt: Sendable, Equatable {

@@ -1,6 +1,7 @@
 import Accounting
 import RetryControl
 import SansIO
+import StorePorts
 
 /// What the delivery driver needs from the layer that knows targets: the router in production, a script in tests.
 public protocol DeliveryDispatcher: AnyObject {

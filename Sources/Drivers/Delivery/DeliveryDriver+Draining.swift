@@ -1,5 +1,6 @@
 import RetryControl
 import SansIO
+import StorePorts
 
 /// Working off retry queues.
 extension DeliveryDriver {

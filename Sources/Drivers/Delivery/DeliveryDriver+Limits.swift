@@ -1,5 +1,6 @@
 import RetryControl
 import SansIO
+import StorePorts
 
 /// Queues that may hold so many deliveries and no more.
 extension DeliveryDriver {

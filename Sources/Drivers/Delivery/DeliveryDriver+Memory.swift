@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 /// The memory of attempts in flight to targets outside this cell's store, which may take minutes to respond.
 extension DeliveryDriver {

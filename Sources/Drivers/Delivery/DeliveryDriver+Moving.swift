@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 /// Retry queues that move to another cell with their account.
 extension DeliveryDriver {

@@ -1,5 +1,6 @@
 import RetryControl
 import SansIO
+import StorePorts
 
 /// What follows from the outcomes of attempts.
 extension DeliveryDriver {

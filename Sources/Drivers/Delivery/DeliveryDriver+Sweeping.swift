@@ -1,5 +1,6 @@
 import RetryControl
 import SansIO
+import StorePorts
 
 /// The regular look at all queues.
 extension DeliveryDriver {

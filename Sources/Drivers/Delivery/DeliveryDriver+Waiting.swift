@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 /// The deliveries of one target that are not complete.
 public struct WaitingDeliveries: Sendable, Equatable {

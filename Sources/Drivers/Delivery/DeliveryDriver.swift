@@ -1,6 +1,7 @@
 import EventModel
 import RetryControl
 import SansIO
+import StorePorts
 
 /// Brings accepted events to their targets: at once from memory, again from the store's retry queues, and at last to the
 /// dead-letter queue (architecture §9).

@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 /// First attempts of one target: they wait in memory, are under way, or end with a dead letter. The intake journal holds their
 /// deliveries.

@@ -1,6 +1,7 @@
 import Accounting
 import RetryControl
 import SansIO
+import StorePorts
 
 /// The short time in which a few free places for attempts wait for others.
 enum BatchPause {

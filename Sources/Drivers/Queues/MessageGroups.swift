@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 extension Queue {
     /// The group of a message; nil for a message of a standard queue without one.

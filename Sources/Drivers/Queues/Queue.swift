@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StorePorts
 
 /// A queue as the catalog knows it.
 public struct Queue: Sendable, Equatable {

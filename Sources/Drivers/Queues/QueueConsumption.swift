@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 /// What happened to messages in a queue after they came there.
 public struct QueueConsumption {

@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StorePorts
 
 /// Queues that move to another cell with their account.
 extension QueueDriver {

@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 /// The receipts of earlier receives, by the ids that their clients gave them (spec: control §13.3).
 ///

@@ -1,6 +1,7 @@
 import Accounting
 import EventModel
 import SansIO
+import StorePorts
 
 /// A change of one attribute: a new value, or nil for the default.
 public typealias QueueAttributeChange = (name: String, value: String?)

@@ -1,5 +1,5 @@
 import EventModel
-import SansIO
+import StorePorts
 
 extension QueueDriver {
     /// The messages in the queues of each account, whether they are visible or not. Accounts without messages are left out.

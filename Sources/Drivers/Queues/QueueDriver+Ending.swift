@@ -1,3 +1,4 @@
+import HeapModule
 import SansIO
 
 /// When the waits of receives end.
@@ -15,20 +16,20 @@ struct WaitEnds {
     private var ends = Heap<End>()
 
     /// The earliest end.
-    var first: Timestamp? { ends.first?.time }
+    var first: Timestamp? { ends.min?.time }
 
     mutating func add(_ waiter: UInt64, at time: Timestamp) { ends.insert(End(time: time, waiter: waiter)) }
 
     /// Removes the earliest end if its time has come, and returns the number of the receive.
     mutating func takeFirst(at now: Timestamp) -> UInt64? {
-        guard let first = ends.first, first.time <= now else { return nil }
-        return ends.removeFirst()?.waiter
+        guard let first = ends.min, first.time <= now else { return nil }
+        return ends.popMin()?.waiter
     }
 
     /// Forgets the receives that were answered, if they are more than those that wait.
     mutating func forgetAnswered(_ isWaiting: (UInt64) -> Bool, count: Int) {
         guard ends.count > 2 * count + 64 else { return }
-        ends = Heap(ends.elements.filter { isWaiting($0.waiter) })
+        ends = Heap(ends.unordered.filter { isWaiting($0.waiter) })
     }
 }
 

@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StorePorts
 
 /// A message that waits in its queue.
 public struct QueuedMessage: Sendable, Equatable {

@@ -1,6 +1,7 @@
 import EventModel
 import Metrics
 import SansIO
+import StorePorts
 
 /// What CloudWatch shows of queues (spec: control §14).
 extension QueueDriver {

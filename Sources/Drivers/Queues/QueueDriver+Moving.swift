@@ -1,6 +1,7 @@
 import Accounting
 import EventModel
 import SansIO
+import StorePorts
 
 /// Message move tasks, which run in memory: a restart ends them, and the remaining messages stay in the source queue.
 extension QueueDriver {

@@ -1,6 +1,7 @@
 import EventModel
 import Metrics
 import SansIO
+import StorePorts
 
 /// The parameters of a receive; nil stands for the queue's own values.
 public struct QueueReceive: Sendable, Equatable {

@@ -1,6 +1,7 @@
 import Accounting
 import EventModel
 import SansIO
+import StorePorts
 
 /// A message from a sender.
 public struct OutgoingMessage: Sendable, Equatable {

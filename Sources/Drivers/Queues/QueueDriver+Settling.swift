@@ -2,6 +2,7 @@ import Accounting
 import EventModel
 import Metrics
 import SansIO
+import StorePorts
 
 extension QueueDriver {
     /// Deletes messages; completes with whether each one existed.

@@ -1,6 +1,8 @@
 import Accounting
 import EventModel
+import HeapModule
 import SansIO
+import StorePorts
 
 /// The size of a queue, or of several.
 public struct QueueFigures: Sendable, Equatable {
@@ -84,13 +86,13 @@ struct LargestQueues {
     /// Takes the size of a queue during a sweep.
     mutating func see(_ queue: UInt64, _ size: QueueSize) {
         candidates.insert(Candidate(bytes: size.bytes, queue: queue, oldest: size.oldest))
-        guard candidates.count > Self.limit, let least = candidates.removeFirst() else { return }
+        guard candidates.count > Self.limit, let least = candidates.popMin() else { return }
         oldestRefused = [oldestRefused, least.oldest].compactMap(\.self).min()
     }
 
     /// Names the largest queues that the sweep has seen.
     mutating func choose() {
-        let chosen = Set(candidates.elements.map(\.queue))
+        let chosen = Set(candidates.unordered.map(\.queue))
         // Queues that were created during the sweep keep their names while there is room.
         named = chosen.union(named.subtracting(chosen).sorted().prefix(Self.limit - chosen.count))
         oldestOfOthers = oldestRefused

@@ -1,5 +1,5 @@
 import Accounting
-import SansIO
+import StorePorts
 
 extension QueueDriver {
     /// Asks whether a FIFO queue takes messages now, and counts those that it takes.

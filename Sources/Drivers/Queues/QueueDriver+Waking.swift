@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 extension QueueDriver {
     /// Completes with how many messages a receive may take. If the estimate is at the limit, it counts the messages in flight.

@@ -2,6 +2,7 @@ import Accounting
 import EventModel
 import Metrics
 import SansIO
+import StorePorts
 
 /// The queues of a node: their catalog and their messages (spec: control §13).
 ///

@@ -1,5 +1,5 @@
 import Accounting
-import SansIO
+import StorePorts
 
 /// Why the queue driver refused an operation or failed.
 public enum QueueFault: Error, Sendable, Equatable {

@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StorePorts
 
 /// A message move task as clients see it (spec: control §13.4).
 public struct QueueMoveTask: Sendable, Equatable {

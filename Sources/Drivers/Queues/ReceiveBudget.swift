@@ -1,6 +1,8 @@
 import Accounting
+import DequeModule
 import EventModel
 import SansIO
+import StorePorts
 
 /// Bounds the messages that the receives of one account read at a time, and lets other work run between large results.
 final class ReceiveBudget {
@@ -12,8 +14,8 @@ final class ReceiveBudget {
 
     private let clock: any ClockPort
     private var reservedBytes: Int = 0
-    private var reads: WaitingLine<(bytes: Int, run: (Bool) -> Void)> = WaitingLine()
-    private var results: WaitingLine<() -> Void> = WaitingLine()
+    private var reads: Deque<(bytes: Int, run: (Bool) -> Void)> = Deque()
+    private var results: Deque<() -> Void> = Deque()
     private var isStarting: Bool = false
     private var isPausing: Bool = false
 
@@ -60,7 +62,7 @@ final class ReceiveBudget {
 
     /// Drops the reads that wait, and handles the results while the store is still open.
     func shutDown() {
-        reads = WaitingLine()
+        reads = Deque()
         while let handle = results.popFirst() { handle() }
     }
 }

@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 /// A queue's entry in the catalog, for tools that read a store without running a node.
 public struct StoredQueue: Sendable {

@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 /// Stores the time of the node now and then, so that the next process goes on with it, whatever the wall clock shows by then.
 final class ClockMarks {

@@ -1,7 +1,7 @@
 import Delivery
 import EventModel
 import Queues
-import SansIO
+import StorePorts
 
 /// Emptying a node before maintenance.
 extension EventRouter {

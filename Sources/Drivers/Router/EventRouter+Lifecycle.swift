@@ -3,6 +3,7 @@ import EventModel
 import Queues
 import SansIO
 import Scheduler
+import StorePorts
 
 extension EventRouter {
     /// What the router found when it started.

@@ -1,4 +1,5 @@
 import AccessPolicy
+import Authorization
 import EventModel
 import SansIO
 

@@ -1,6 +1,6 @@
 import Delivery
 import EventModel
-import SansIO
+import StorePorts
 
 extension EventRouter {
     /// The number of events that wait for buses of remote cells, in memory and on disk, by the account of the bus. An event

@@ -1,4 +1,5 @@
 import Accounting
+import Authorization
 import Cluster
 import Delivery
 import EventModel
@@ -7,6 +8,7 @@ import Queues
 import SansIO
 import Scheduler
 import Schedules
+import StorePorts
 
 /// The router of a cell: takes events into buses, finds the matching rules and delivers the events to their targets.
 ///

@@ -1,4 +1,5 @@
 import Accounting
+import Authorization
 import Cluster
 import Delivery
 import EventModel
@@ -7,6 +8,7 @@ import Queues
 import SansIO
 import Scheduler
 import Schedules
+import StorePorts
 
 /// What the parts of a router share: catalog, policies, store, clock and counters.
 final class RouterContext {

@@ -1,6 +1,6 @@
 import Accounting
 import Delivery
-import SansIO
+import StorePorts
 
 /// Something that an operator may want to read in the log.
 public enum RouterNotice: Sendable {

@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 /// Follows what happens to the wall clock and to the database of time zones, also while the node is down.
 final class ClockWatch {

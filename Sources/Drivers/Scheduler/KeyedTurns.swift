@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 /// Lets changes of the same thing wait for each other. Changes of different things do not wait.
 final class KeyedTurns {

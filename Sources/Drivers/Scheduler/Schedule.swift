@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StorePorts
 
 /// A schedule as its owner described it.
 public struct Schedule: Sendable, Equatable {

@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StorePorts
 
 extension ScheduleDriver {
     /// What becomes of a schedule's entry.

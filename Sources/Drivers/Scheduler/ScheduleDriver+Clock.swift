@@ -1,5 +1,6 @@
 import SansIO
 import Schedules
+import StorePorts
 
 extension ScheduleDriver {
     private static let reviewLimit = 256

@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StorePorts
 
 /// The deletion of groups, in the background.
 extension ScheduleDriver {

@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StorePorts
 
 extension ScheduleDriver {
     private typealias Place = ScheduleGroups.Place

@@ -1,5 +1,5 @@
 import EventModel
-import SansIO
+import StorePorts
 
 extension ScheduleDriver {
     /// The most entries that one read of the store returns.

@@ -1,6 +1,7 @@
 import EventModel
 import SansIO
 import Schedules
+import StorePorts
 
 extension ScheduleDriver {
     private static let readLimit = 1_024

@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StorePorts
 
 /// Everything that an account has here, for its move to another cell. The schedules of the account stand still meanwhile.
 extension ScheduleDriver {

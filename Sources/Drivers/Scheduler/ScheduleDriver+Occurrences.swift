@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 extension ScheduleDriver {
     /// Schedules whose occurrences are made durable and noted together.

@@ -1,6 +1,7 @@
 import EventModel
 import SansIO
 import Schedules
+import StorePorts
 
 /// How the driver behaves.
 public struct ScheduleSettings: Sendable, Equatable {

@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StorePorts
 
 /// What the schedules of an account take. Those of rules do not count.
 struct ScheduleTotals: Equatable {

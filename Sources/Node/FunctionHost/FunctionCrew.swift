@@ -1,11 +1,11 @@
 import Foundation
 import NIOCore
 import NIOPosix
-import SansIO
+import NodeSettings
 import Transport
 
 /// The workers of one `busbar function run`, each with a copy of the program.
-final class FunctionCrew: Sendable {
+package final class FunctionCrew: Sendable {
     private let group: MultiThreadedEventLoopGroup
     private let servers: [HTTPServer]
     private let workers: NIOLoopBound<[FunctionWorker]>
@@ -27,7 +27,7 @@ final class FunctionCrew: Sendable {
     }
 
     /// Opens a Runtime API for each worker, and starts the programs. `group` must have one thread.
-    static func start(
+    package static func start(
         _ job: FunctionJob,
         _ settings: AWSSettings,
         concurrency: Int,
@@ -86,14 +86,14 @@ final class FunctionCrew: Sendable {
     }()
 
     /// Ends the workers when they have finished their events, or at once.
-    func stop(atOnce: Bool) {
+    package func stop(atOnce: Bool) {
         workers.eventLoop.execute { [workers] in
             for worker in workers.value { worker.stop(atOnce: atOnce) }
         }
     }
 
     /// Waits until all workers have ended; returns what made one give up, or nil.
-    func end() async -> String? {
+    package func end() async -> String? {
         let reasons = (try? await ended.get()) ?? []
         for server in servers { await server.shutdown(within: .milliseconds(100)) }
         try? await node.eventLoop.flatSubmit { [node] in node.value.close() }.get()

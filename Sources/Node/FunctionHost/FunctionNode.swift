@@ -1,5 +1,6 @@
 import EventModel
 import NIOCore
+import NodeSettings
 import SansIO
 import SigV4
 import TLS
@@ -91,13 +92,4 @@ final class FunctionNode {
     func cancel(_ token: HTTPExchangeToken) { client.cancel(token) }
 
     func close() -> EventLoopFuture<Void> { client.close(within: .seconds(1)) }
-}
-
-extension TLSContext {
-    /// A context for these URLs. If none needs TLS, no authorities are needed either: small containers have none.
-    static func forClient(of urls: [String], authority: String? = nil) throws -> TLSContext {
-        let isPlain = urls.allSatisfy { $0.lowercased().hasPrefix("http://") }
-        let plain = TLSConfiguration(certificateChainFile: nil, privateKeyFile: nil)
-        return try TLSContext(role: .client, configuration: isPlain ? plain : .web(authorityFile: authority))
-    }
 }

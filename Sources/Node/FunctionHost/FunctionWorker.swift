@@ -6,15 +6,31 @@ import SansIO
 import Transport
 
 /// What the workers of one `busbar function run` have in common.
-struct FunctionJob: Sendable {
-    var name: String
-    var command: [String]
+package struct FunctionJob: Sendable {
+    package var name: String
+    package var command: [String]
     /// The variables of the program, without the address of its Runtime API.
-    var environment: [String: String]
-    var timeout: Duration
-    var handler: String?
+    package var environment: [String: String]
+    package var timeout: Duration
+    package var handler: String?
     /// Tells something to the person who runs the command.
     var say: @Sendable (String) -> Void
+
+    package init(
+        name: String,
+        command: [String],
+        environment: [String: String],
+        timeout: Duration,
+        handler: String? = nil,
+        say: @escaping @Sendable (String) -> Void
+    ) {
+        self.name = name
+        self.command = command
+        self.environment = environment
+        self.timeout = timeout
+        self.handler = handler
+        self.say = say
+    }
 }
 
 /// One copy of a function's program, with the Runtime API of AWS Lambda that it speaks.

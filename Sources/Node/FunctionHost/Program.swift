@@ -2,7 +2,7 @@ import Foundation
 import Glibc
 
 /// A program in a process group of its own, so that it ends together with what it started, and with this process.
-final class Program: Sendable {
+package final class Program: Sendable {
     /// How a program ended, in words.
     typealias End = String
 
@@ -13,7 +13,7 @@ final class Program: Sendable {
     private let identifier: pid_t
 
     /// The name of this host. Foundation would ask the name servers for it.
-    static var hostName: String {
+    package static var hostName: String {
         var name = [CChar](repeating: 0, count: 256)
         _ = gethostname(&name, 255)
         return String(decoding: name.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self)

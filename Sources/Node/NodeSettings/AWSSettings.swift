@@ -1,29 +1,40 @@
 import Foundation
 
 /// The access key, region and endpoint of a caller, from the variables and files that AWS's tools use.
-struct AWSSettings: Sendable {
-    struct Missing: Error, CustomStringConvertible {
-        let description: String
+package struct AWSSettings: Sendable {
+    package struct Missing: Error, CustomStringConvertible {
+        package let description: String
+
+        package init(description: String) {
+            self.description = description
+        }
     }
 
     /// The message about an endpoint that is no URL. It does not show the endpoint, which may contain a password.
-    static let wrongEndpoint = "the endpoint is no address of a node, which looks like http://127.0.0.1:8080"
+    package static let wrongEndpoint = "the endpoint is no address of a node, which looks like http://127.0.0.1:8080"
 
     /// What the command line says; nil leaves it to variables and files.
-    struct Choice {
-        var profile: String?
-        var region: String?
-        var endpoint: String?
-        var authority: String?
+    package struct Choice {
+        package var profile: String?
+        package var region: String?
+        package var endpoint: String?
+        package var authority: String?
+
+        package init(profile: String? = nil, region: String? = nil, endpoint: String? = nil, authority: String? = nil) {
+            self.profile = profile
+            self.region = region
+            self.endpoint = endpoint
+            self.authority = authority
+        }
     }
 
-    var accessKeyID: String
-    var secret: String
-    var sessionToken: String?
-    var region: String
-    var endpoint: String
+    package var accessKeyID: String
+    package var secret: String
+    package var sessionToken: String?
+    package var region: String
+    package var endpoint: String
     /// PEM file of the authorities to trust; nil for the system's.
-    var authority: String?
+    package var authority: String?
 
     /// - Parameters:
     ///   - choice: what the command line says.
@@ -31,7 +42,7 @@ struct AWSSettings: Sendable {
     ///   - service: the service, as in the name of the variable with its endpoint.
     ///   - read: returns the text of a file; nil if there is none.
     /// - Throws: ``Missing`` if something cannot be found, or a file cannot be read.
-    init(
+    package init(
         _ choice: Choice,
         environment: [String: String],
         service: String = "LAMBDA",

@@ -1,9 +1,9 @@
 import Accounting
+import Authorization
 import EventModel
-import Router
 
 /// Accounts as single facts, each under words that name it, to find what two lists of accounts differ in.
-struct AccountFacts {
+package struct AccountFacts {
     enum Fact: Equatable {
         case account(organization: String?, paths: [String], quotas: [Quota: Int])
         case principal(PrincipalDeclaration)
@@ -13,7 +13,7 @@ struct AccountFacts {
 
     private(set) var facts: [String: Fact] = [:]
 
-    init(_ accounts: [NodeConfiguration.Account]) {
+    package init(_ accounts: [NodeConfiguration.Account]) {
         for account in accounts {
             let name = "account \(account.id)"
             facts[name] = .account(
@@ -39,7 +39,7 @@ struct AccountFacts {
     }
 
     /// The changes that lead to other facts, one line each. Secrets do not appear in them.
-    func changes(to others: AccountFacts) -> [String] {
+    package func changes(to others: AccountFacts) -> [String] {
         let removed = facts.keys.filter { others.facts[$0] == nil }.map { "\($0): removed" }
         let others = others.facts.compactMap { name, fact -> String? in
             guard let former = facts[name] else { return "\(name): added" }

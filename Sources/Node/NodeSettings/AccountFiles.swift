@@ -3,17 +3,17 @@ import Foundation
 
 /// The accounts, users, roles and access keys in force, by the file that declares them: the configuration file or the identity
 /// file. Each file is updated on its own, so that a mistake in one of them does not keep back the other.
-struct AccountFiles: Sendable {
+package struct AccountFiles: Sendable {
     /// The accounts of both files.
-    private(set) var accounts: [NodeConfiguration.Account]
+    package private(set) var accounts: [NodeConfiguration.Account]
     private let file: String
     /// The accounts of the configuration file, and those of the identity file.
-    private(set) var written: [NodeConfiguration.Account]
-    private(set) var sealed: [NodeConfiguration.Account]
-    private(set) var identities: NodeConfiguration.Identities?
+    package private(set) var written: [NodeConfiguration.Account]
+    package private(set) var sealed: [NodeConfiguration.Account]
+    package private(set) var identities: NodeConfiguration.Identities?
 
     /// Starts with what a node has read from `file` when it started.
-    init(_ configuration: NodeConfiguration, file: String) {
+    package init(_ configuration: NodeConfiguration, file: String) {
         self.file = file
         accounts = configuration.accounts
         written = configuration.fileAccounts
@@ -29,14 +29,14 @@ struct AccountFiles: Sendable {
     ///   - covers: whether the node's certificate covers an account.
     ///   - prepare: called before the identity file is read. It may replace the file, and returns more refusals.
     /// - Returns: everything that was refused, whatever part of the configuration file it is about.
-    mutating func update(
+    package mutating func update(
         _ reading: ConfigurationFile.Reading?,
         environment: [String: String],
         covers: (AccountID) -> Bool,
-        prepare: (AccountFiles) -> [ReloadReport.Refusal] = { _ in [] }
-    ) -> [ReloadReport.Refusal] {
+        prepare: (AccountFiles) -> [ReloadRefusal] = { _ in [] }
+    ) -> [ReloadRefusal] {
         let former = (written: AccountFacts(written), sealed: AccountFacts(sealed))
-        var refused: [ReloadReport.Refusal] = []
+        var refused: [ReloadRefusal] = []
         if let reading {
             refused += updateWritten(reading, covers)
             if reading.isSound("identities"), reading.namesAccounts { identities = reading.configuration.identities }
@@ -54,7 +54,7 @@ struct AccountFiles: Sendable {
     private mutating func updateWritten(
         _ reading: ConfigurationFile.Reading,
         _ covers: (AccountID) -> Bool
-    ) -> [ReloadReport.Refusal] {
+    ) -> [ReloadRefusal] {
         let listing = AccountListing(reading.tree, isComplete: reading.isSound("accounts"))
         // These are named with their entries below.
         var problems = reading.problems.filter { !$0.isRepetition }
@@ -66,12 +66,12 @@ struct AccountFiles: Sendable {
     private mutating func updateSealed(
         _ environment: [String: String],
         _ covers: (AccountID) -> Bool
-    ) -> [ReloadReport.Refusal] {
+    ) -> [ReloadRefusal] {
         guard let identities else {
             sealed = []
             return []
         }
-        var refused: [ReloadReport.Refusal] = []
+        var refused: [ReloadRefusal] = []
         var sealing: SealingKey?
         if identities.sealingKeyFile != nil || identities.sealingKeyVariable != nil {
             do {
@@ -120,7 +120,7 @@ struct AccountFiles: Sendable {
     private mutating func separate(
         _ writtenBefore: AccountFacts,
         _ sealedBefore: AccountFacts
-    ) -> [ReloadReport.Refusal] {
+    ) -> [ReloadRefusal] {
         let shared = AccountFacts(written).shared(with: AccountFacts(sealed))
         let inSealed = shared.filter { sealedBefore.facts[$0] != nil && writtenBefore.facts[$0] == nil }
         written = written.without(inSealed)
@@ -137,7 +137,7 @@ struct AccountFiles: Sendable {
         _ file: String,
         _ listing: AccountListing,
         reason: (FileRemark) -> String
-    ) -> [ReloadReport.Refusal] {
+    ) -> [ReloadRefusal] {
         guard !problems.isEmpty else { return [] }
         let subjects = listing.subjects
         return problems.map { problem in

@@ -1,7 +1,7 @@
 import AccessPolicy
+import Authorization
 import EventModel
 import Foundation
-import Router
 
 enum AccountReader {
     static func account(
@@ -162,7 +162,7 @@ extension NodeConfiguration {
     /// both.
     ///
     /// - Throws: ``ConfigurationFile/Invalid`` with every problem of the file.
-    mutating func addIdentities(environment: [String: String]) throws {
+    package mutating func addIdentities(environment: [String: String]) throws {
         guard let identities else { return }
         // A new member of a cell gets the file from the others when it becomes active.
         if cellMembers != nil, !FileManager.default.fileExists(atPath: identities.file) { return }
@@ -207,7 +207,7 @@ extension NodeConfiguration {
 
 extension [NodeConfiguration.Account] {
     /// What is declared twice, one line each, phrased to follow the word `accounts`.
-    var duplicates: [String] {
+    package var duplicates: [String] {
         var lines: [String] = []
         var ids: Set<AccountID> = []
         var names: Set<String> = []

@@ -1,5 +1,5 @@
+import Authorization
 import EventModel
-import Router
 
 /// Decides which accounts, users, roles and access keys of a file are in force after a reload.
 ///

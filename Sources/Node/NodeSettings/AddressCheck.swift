@@ -3,9 +3,9 @@ import NIOCore
 import NIOPosix
 
 /// Finds listeners whose address this machine does not have. No port is taken that a running node may have.
-enum AddressCheck {
+package enum AddressCheck {
     /// One line for each mistake, with its place in the file.
-    static func problems(of reading: ConfigurationFile.Reading) -> [String] {
+    package static func problems(of reading: ConfigurationFile.Reading) -> [String] {
         let tree = reading.tree
         var places = (tree["listeners"]?.list ?? []).enumerated().map {
             ("listeners[\($0.offset)]", $0.element["host"])
@@ -22,7 +22,7 @@ enum AddressCheck {
     }
 
     /// One line for each listener that cannot listen, because another process does.
-    static func takenPorts(of listeners: [NodeConfiguration.Listener]) -> [String] {
+    package static func takenPorts(of listeners: [NodeConfiguration.Listener]) -> [String] {
         listeners.compactMap { listener -> String? in
             let bootstrap = ServerBootstrap(group: group).serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             do {

@@ -1,25 +1,25 @@
 /// What a user of the admin API may do.
-enum AdminRole: String, CaseIterable, Sendable {
+package enum AdminRole: String, CaseIterable, Sendable {
     /// Reads status, metrics and policies, but no events.
     case viewer
     case `operator`
 }
 
 /// An entry of `admin.users`.
-struct AdminUser: Equatable, Sendable {
-    var name: String
-    var role: AdminRole
-    var tokenFile: String?
+package struct AdminUser: Equatable, Sendable {
+    package var name: String
+    package var role: AdminRole
+    package var tokenFile: String?
     /// URI and DNS names; a verified client certificate with one of them authenticates the user.
-    var certificates: [String] = []
+    package var certificates: [String] = []
 }
 
 /// Who may use the admin API, and under which host names.
-struct AdminAccess: Equatable, Sendable {
+package struct AdminAccess: Equatable, Sendable {
     /// Nil if authentication is off.
-    var users: [AdminUser]?
+    package var users: [AdminUser]?
     /// Additional names that the `Host` header may have, in lower case.
-    var allowedHosts: [String] = []
+    package var allowedHosts: [String] = []
 
     /// Each request with a token reads the token files of all users.
     static let maximumUsers: Int = 100
@@ -27,7 +27,7 @@ struct AdminAccess: Equatable, Sendable {
 
 extension AdminAccess {
     /// Reads `users` and `allowedHosts` of the section `admin`. Users without a valid name or role are left out.
-    init(_ admin: ConfigurationReader) {
+    package init(_ admin: ConfigurationReader) {
         for host in admin.items("allowedHosts") {
             guard HostCheck.isHostName(host.text) else {
                 let text = "must be host names without scheme, port or wildcard, not '\(host.text)'"
@@ -82,7 +82,7 @@ extension AdminAccess {
 
 extension NodeConfiguration {
     /// How the admin listener is exposed, for the log and for `busbar config check`; nil if it is protected.
-    var adminWarning: String? {
+    package var adminWarning: String? {
         guard let admin else { return nil }
         guard let users = adminAccess.users else {
             return "the admin API has no authentication: every process that can connect to it can read all events and "

@@ -1,12 +1,12 @@
 import Glibc
 
 /// A file with bearer tokens for the admin API, one per line. Nodes accept each of them, and commands send the first.
-enum AdminTokenFile {
+package enum AdminTokenFile {
     private static let maximumBytes: Int = 4_096
     private static let lengths: ClosedRange<Int> = 32...512
 
     /// Reads the tokens for a node, which reads them repeatedly and must not block on a pipe.
-    static func read(_ path: String) throws(TextFile.Failure) -> [String] {
+    package static func read(_ path: String) throws(TextFile.Failure) -> [String] {
         var status = stat()
         if stat(path, &status) == 0, status.st_mode & S_IFMT != S_IFREG || status.st_size > maximumBytes {
             throw TextFile.Failure(description: "it must be a regular file of at most \(maximumBytes) bytes")
@@ -15,7 +15,7 @@ enum AdminTokenFile {
     }
 
     /// At least one token. Empty lines and lines that begin with `#` are skipped. Errors never quote the text.
-    static func tokens(in text: String) throws(TextFile.Failure) -> [String] {
+    package static func tokens(in text: String) throws(TextFile.Failure) -> [String] {
         let advice = "`openssl rand -hex 32` generates one"
         var tokens: [String] = []
         for (index, line) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {

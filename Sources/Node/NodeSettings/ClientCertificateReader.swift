@@ -1,4 +1,5 @@
-import Router
+import Authorization
+import TLS
 import Transport
 
 extension ConfigurationReader {

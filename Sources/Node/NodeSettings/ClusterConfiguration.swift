@@ -5,22 +5,22 @@ import Transport
 
 extension NodeConfiguration {
     /// How a node talks to remote cells.
-    struct Cluster: Sendable {
+    package struct Cluster: Sendable {
         /// The trust domain of accepted certificates, in lower case, e.g. `example.com`.
-        var trustDomain: String
-        var peers: Peers
+        package var trustDomain: String
+        package var peers: Peers
         /// How nodes find each other; without it, only ``cells`` are known.
-        var gossip: Gossip?
+        package var gossip: Gossip?
         /// The uplink of an edge; nil for a cell that others can reach.
-        var uplink: Uplink?
+        package var uplink: Uplink?
         /// Cells that are known without gossip.
-        var cells: [Cell] = []
+        package var cells: [Cell] = []
 
-        var role: Role { uplink == nil ? .core : .edge }
+        package var role: Role { uplink == nil ? .core : .edge }
     }
 
     /// The role of a cell in the cluster.
-    enum Role: String, Sendable, CaseIterable {
+    package enum Role: String, Sendable, CaseIterable {
         /// Other nodes can dial the cell.
         case core
         /// The cell only dials out. Remote cells send events to it through its uplinks.
@@ -28,13 +28,13 @@ extension NodeConfiguration {
     }
 
     /// The peer listener and the certificate of this node.
-    struct Peers: Sendable {
+    package struct Peers: Sendable {
         /// The listener that other nodes dial; nil for an edge.
-        var listener: Listener?
+        package var listener: Listener?
         /// The address that other nodes get; nil for the listener's own.
-        var advertiseHost: String?
+        package var advertiseHost: String?
         /// The port that other nodes get; nil for the listener's own.
-        var advertisePort: Int?
+        package var advertisePort: Int?
         /// PEM files: the chain, leaf first; its key; the roots; revocation lists.
         var certificate: String
         var key: String
@@ -46,85 +46,85 @@ extension NodeConfiguration {
         var revocationStaleness = Duration.seconds(7 * 86_400)
         /// Whether a chain without a current revocation list is refused.
         var requiresRevocationLists = false
-        var limits = HTTPServerConfiguration.peers
+        package var limits = HTTPServerConfiguration.peers
         /// How long an event may wait for a bus of a remote cell.
-        var retention = Duration.seconds(86_400)
+        package var retention = Duration.seconds(86_400)
         /// How long a caller of PutEvents waits for a bus of a remote cell.
-        var putTimeout = Duration.seconds(5)
+        package var putTimeout = Duration.seconds(5)
         /// How long an account counts as new after it came to this cell.
-        var newAccountTime = Duration.seconds(600)
+        package var newAccountTime = Duration.seconds(600)
         /// Events per second that remote cells may send in the name of one account; nil for no limit.
-        var accountEventsPerSecond: Int?
+        package var accountEventsPerSecond: Int?
         /// The queues towards remote cells.
-        var queues = PeerQueues()
+        package var queues = PeerQueues()
         /// How often the files are checked for changes.
-        var reloadInterval = Duration.seconds(10)
+        package var reloadInterval = Duration.seconds(10)
     }
 
-    struct Gossip: Sendable {
+    package struct Gossip: Sendable {
         /// The timings for a kind of network.
-        enum Preset: String, Sendable, CaseIterable {
+        package enum Preset: String, Sendable, CaseIterable {
             case lan
             case wan
             case local
         }
 
-        var host: String
+        package var host: String
         /// 0 lets the system choose.
-        var port: Int
+        package var port: Int
         /// The IP address that other nodes get; nil for the socket's own.
-        var advertiseHost: String?
+        package var advertiseHost: String?
         /// The port that other nodes get; nil for the socket's own.
-        var advertisePort: Int?
-        var preset = Preset.lan
+        package var advertisePort: Int?
+        package var preset = Preset.lan
         /// The file with the keys that encrypt datagrams, the key in use first.
-        var keyRing: String
+        package var keyRing: String
         /// Peer listeners of the nodes to ask at the start; host names are allowed.
-        var seeds: [NodeEndpoint] = []
+        package var seeds: [NodeEndpoint] = []
     }
 
     /// Settings of the queues towards remote cells; nil where the file has none.
-    struct PeerQueues: Sendable {
+    package struct PeerQueues: Sendable {
         /// What happens to an event for a remote cell while the queue is full.
-        enum Overflow: String, Sendable, CaseIterable {
+        package enum Overflow: String, Sendable, CaseIterable {
             case refuseNew
             case dropOldest
             case dropNewest
         }
 
         /// The most events that may wait in the queue of one rule's target.
-        var queueEvents: Int?
+        package var queueEvents: Int?
         /// The most bytes of these events, in megabytes of 1,048,576.
-        var queueMegabytes: Int?
-        var whenFull: Overflow?
+        package var queueMegabytes: Int?
+        package var whenFull: Overflow?
         /// Events per second from the backlog after an outage.
-        var drainEventsPerSecond: Int?
+        package var drainEventsPerSecond: Int?
         /// When events are compressed.
-        var compression: ForwarderSettings.Compression?
+        package var compression: ForwarderSettings.Compression?
     }
 
     /// The uplinks of an edge.
-    struct Uplink: Sendable {
+    package struct Uplink: Sendable {
         /// Defaults of an edge for settings that neither `uplink` nor `peers` has.
-        static let queueEvents = 5_000_000
-        static let queueMegabytes = 8_192
-        static let drainEventsPerSecond = 1_000
+        package static let queueEvents = 5_000_000
+        package static let queueMegabytes = 8_192
+        package static let drainEventsPerSecond = 1_000
 
         /// Peer listeners to dial; each gets an uplink.
-        var seeds: [NodeEndpoint]
+        package var seeds: [NodeEndpoint]
         /// Settings that override those of `peers`.
-        var queues = PeerQueues()
+        package var queues = PeerQueues()
     }
 
     /// A cell that is known without gossip.
-    struct Cell: Sendable {
+    package struct Cell: Sendable {
         var name: String
-        var accounts: [AccountID]
-        var nodes: [CellNode]
+        package var accounts: [AccountID]
+        package var nodes: [CellNode]
     }
 
-    struct CellNode: Sendable {
-        var identity: NodeIdentity
-        var endpoint: NodeEndpoint
+    package struct CellNode: Sendable {
+        package var identity: NodeIdentity
+        package var endpoint: NodeEndpoint
     }
 }

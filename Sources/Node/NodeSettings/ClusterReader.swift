@@ -342,7 +342,7 @@ extension String {
 
 extension NodeEndpoint {
     /// Reads `HOST:PORT`, with brackets around an IPv6 address; nil for any other text.
-    init?(text: String) {
+    package init?(text: String) {
         guard let colon = text.lastIndex(of: ":"), let port = UInt16(text[text.index(after: colon)...]), port > 0 else {
             return nil
         }

@@ -1,8 +1,9 @@
+import TLS
 import Transport
 
 extension ConfigurationFile.Reading {
     /// Whether a section at the top of the file has no mistake. One that is missing may be there under a mistyped key.
-    func isSound(_ section: String) -> Bool {
+    package func isSound(_ section: String) -> Bool {
         !problems.contains { $0.path.isWithin(section) } && (tree[section] != nil || !hasUnknownKey(in: ""))
     }
 
@@ -21,7 +22,7 @@ extension ConfigurationFile.Reading {
     }
 
     /// The files of the node's certificate for peers; nil when `peers` does not name them all, or might under a mistyped key.
-    var certificateFiles: CertificateFiles? {
+    package var certificateFiles: CertificateFiles? {
         guard !hasUnknownKey(in: "peers") else { return nil }
         let problems = ConfigurationReader.Problems(folder: folder)
         guard let peers = ConfigurationReader(root, path: "", problems: problems).nested("peers"),

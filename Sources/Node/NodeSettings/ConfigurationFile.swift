@@ -6,29 +6,35 @@ import Scheduler
 import Transport
 import Yams
 
-enum ConfigurationFile {
+package enum ConfigurationFile {
     /// Every problem of a file.
-    struct Invalid: Error, CustomStringConvertible {
-        let file: String
-        let problems: [String]
-        var description: String {
+    package struct Invalid: Error, CustomStringConvertible {
+        package let file: String
+        package let problems: [String]
+
+        package init(file: String, problems: [String]) {
+            self.file = file
+            self.problems = problems
+        }
+        package var description: String {
             "\(file) cannot be used:\n" + problems.map { "  - \(TerminalText.escaped($0))" }.joined(separator: "\n")
         }
     }
 
-    static func load(_ file: String) throws -> NodeConfiguration {
+    package static func load(_ file: String) throws -> NodeConfiguration {
         try open(file, ProcessInfo.processInfo.environment).configuration
     }
 
     /// As ``load(_:)``. The problems are those that do not keep the node from starting everywhere: it lacks an address of this
     /// machine, or cannot work with others. Variables may also be in the file from which systemd gives them to the node.
-    static func check(_ file: String) throws -> (configuration: NodeConfiguration, problems: [String]) {
+    package static func check(_ file: String) throws -> (configuration: NodeConfiguration, problems: [String]) {
         let reading = try open(file, TenantFiles.environment(ProcessInfo.processInfo.environment, beside: file))
         return (reading.configuration, AddressCheck.problems(of: reading) + reading.configuration.obstacles)
     }
 
     /// As ``load(_:)``, but the identity file is not read, and may be missing.
-    static func loadWithoutIdentities(_ file: String, environment: [String: String]) throws -> NodeConfiguration {
+    package static func loadWithoutIdentities(_ file: String, environment: [String: String]) throws -> NodeConfiguration
+    {
         try sound(try text(file), file: file, environment: environment).configuration
     }
 
@@ -38,7 +44,7 @@ enum ConfigurationFile {
         return reading
     }
 
-    static func text(_ file: String) throws -> String {
+    package static func text(_ file: String) throws -> String {
         do {
             return try TextFile.read(file)
         } catch {
@@ -59,11 +65,11 @@ enum ConfigurationFile {
     }
 
     /// What a file says, with its mistakes. Settings with a mistake have their defaults in the configuration.
-    struct Reading {
-        var configuration: NodeConfiguration
-        var problems: [FileRemark]
+    package struct Reading {
+        package var configuration: NodeConfiguration
+        package var problems: [FileRemark]
         var root: Node
-        var tree: FileNode
+        package var tree: FileNode
         /// Where the relative paths of the file start.
         var folder: FileFolder
     }
@@ -71,7 +77,7 @@ enum ConfigurationFile {
     /// Reads a file even if it has mistakes.
     ///
     /// - Throws: ``Invalid`` when it is empty, is not YAML, or has a key twice.
-    static func read(_ text: String, file: String, environment: [String: String]) throws -> Reading {
+    package static func read(_ text: String, file: String, environment: [String: String]) throws -> Reading {
         let node: Node?
         do {
             node = try YAMLText.compose(text)

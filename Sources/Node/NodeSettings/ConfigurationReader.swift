@@ -3,8 +3,8 @@ import Foundation
 import Yams
 
 /// Reads a YAML mapping strictly: unknown keys and keys without a value are problems, and every problem is noted with its line.
-final class ConfigurationReader {
-    final class Problems {
+package final class ConfigurationReader {
+    package final class Problems {
         /// Where relative paths of the file start.
         let folder: FileFolder
         /// Every problem that does not only follow from another one.
@@ -18,7 +18,7 @@ final class ConfigurationReader {
         private var all: [FileRemark] = []
         private var told: Set<String> = []
 
-        init(folder: FileFolder) { self.folder = folder }
+        package init(folder: FileFolder) { self.folder = folder }
 
         fileprivate func add(_ remark: FileRemark) {
             // A section can have several readers.
@@ -32,7 +32,7 @@ final class ConfigurationReader {
     private let mapping: Node.Mapping?
     private var known: [String] = []
 
-    init(_ node: Node, path: String, problems: Problems) {
+    package init(_ node: Node, path: String, problems: Problems) {
         self.node = node
         self.path = path
         self.problems = problems
@@ -130,7 +130,7 @@ final class ConfigurationReader {
     }
 
     /// Whether the file has a value for a key, valid or not.
-    func has(_ key: String) -> Bool { value(key) != nil }
+    package func has(_ key: String) -> Bool { value(key) != nil }
 
     func string(_ key: String) -> String? {
         guard let value = value(key) else { return nil }
@@ -183,7 +183,7 @@ final class ConfigurationReader {
         }
     }
 
-    func integer(_ key: String, in range: ClosedRange<Int>) -> Int? {
+    package func integer(_ key: String, in range: ClosedRange<Int>) -> Int? {
         guard let value = value(key) else { return nil }
         switch WholeNumber(value) {
         case .number(let number) where range.contains(number): return number
@@ -215,11 +215,11 @@ final class ConfigurationReader {
         return nil
     }
 
-    func nested(_ key: String) -> ConfigurationReader? {
+    package func nested(_ key: String) -> ConfigurationReader? {
         value(key).map { ConfigurationReader($0, path: name(key), problems: problems) }
     }
 
-    func list(_ key: String) -> [ConfigurationReader] {
+    package func list(_ key: String) -> [ConfigurationReader] {
         guard let value = value(key) else { return [] }
         guard let sequence = value.sequence else {
             note("must be a list, in which each entry begins with a dash", at: value, key: key)

@@ -5,7 +5,7 @@ import Synchronization
 
 /// An access key in a file of AWS's tools, such as `~/.aws/credentials`. The file is read again from time to time, because
 /// temporary credentials expire, and whoever renews them replaces the whole file.
-final class CredentialsFile: Sendable {
+package final class CredentialsFile: Sendable {
     private struct State {
         var credentials: NodeConfiguration.Service.Credentials
         var lookedAt: Timestamp
@@ -20,13 +20,16 @@ final class CredentialsFile: Sendable {
     private let looking = Mutex(())
 
     /// Starts with what the file contained when the configuration was read.
-    init(_ place: NodeConfiguration.Service.CredentialsPlace, _ credentials: NodeConfiguration.Service.Credentials) {
+    package init(
+        _ place: NodeConfiguration.Service.CredentialsPlace,
+        _ credentials: NodeConfiguration.Service.Credentials
+    ) {
         self.place = place
         state = Mutex(State(credentials: credentials, lookedAt: .zero))
     }
 
     /// What the last look found. If that was long ago, another thread looks again, because a disk may hang.
-    func credentials(at time: Timestamp) -> NodeConfiguration.Service.Credentials {
+    package func credentials(at time: Timestamp) -> NodeConfiguration.Service.Credentials {
         let (credentials, isOld) = state.withLock { state in
             let isOld = time < state.lookedAt || time - state.lookedAt >= Self.lookInterval
             if isOld { state.lookedAt = time }
@@ -47,7 +50,7 @@ final class CredentialsFile: Sendable {
 
 extension NodeConfiguration.Service {
     /// Where a file of AWS's tools has an access key.
-    struct CredentialsPlace: Equatable, Sendable {
+    package struct CredentialsPlace: Equatable, Sendable {
         var file: String
         var profile: String
 

@@ -4,13 +4,13 @@ import TLS
 
 extension NodeConfiguration {
     /// How the node calls HTTP endpoints that accounts choose.
-    struct Endpoints: Sendable {
+    package struct Endpoints: Sendable {
         /// Networks that may be reached although they are private, and over plain HTTP.
-        var allowedNetworks: [AddressRange] = []
+        package var allowedNetworks: [AddressRange] = []
         /// PEM file of the authorities to trust; nil for the system's.
-        var authorities: String?
+        package var authorities: String?
         /// Encrypts the secrets of connections; without it, accounts can have none.
-        var sealing: SealingKey?
+        package var sealing: SealingKey?
     }
 }
 

@@ -4,12 +4,12 @@ import Yams
 /// Where the relative paths of a configuration file start: in the folder of the file.
 ///
 /// Where something exists at the path from the working directory, that is used, because earlier versions knew no other place.
-struct FileFolder: Equatable, Sendable {
+package struct FileFolder: Equatable, Sendable {
     private let folder: String
     private let working: String
 
     /// The folder of a file. A pipe has none, so that its paths start in the working directory.
-    init(of file: String, working: String = FileManager.default.currentDirectoryPath) {
+    package init(of file: String, working: String = FileManager.default.currentDirectoryPath) {
         self.working = working
         let path = Self.join(working, file)
         let type = try? FileManager.default.attributesOfItem(atPath: path)[.type] as? FileAttributeType
@@ -30,7 +30,7 @@ struct FileFolder: Equatable, Sendable {
 
     /// The absolute paths that a text may mean: two if something is in the folder of the file, and something else in the working
     /// directory.
-    func paths(_ text: String) -> [String] {
+    package func paths(_ text: String) -> [String] {
         let (former, present) = (Self.join(working, text), Self.join(folder, text))
         guard isFormer(text), FileManager.default.fileExists(atPath: present) else { return [path(text)] }
         let ends = [present, former].map { URL(fileURLWithPath: $0).resolvingSymlinksInPath().path }

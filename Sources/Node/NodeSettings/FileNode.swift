@@ -2,10 +2,10 @@ import EventModel
 import Yams
 
 /// Something to say about a place in a file: a mistake or a warning.
-struct FileRemark: Equatable, Sendable, CustomStringConvertible {
+package struct FileRemark: Equatable, Sendable, CustomStringConvertible {
     var line: Int? = nil
     /// The place, such as `accounts[0].users[1].name`; empty for the whole file.
-    var path: String
+    package var path: String
     /// A text that follows the path.
     var text: String
     /// Whether the place is a key that the configuration does not have. Another key may have been meant.
@@ -17,7 +17,7 @@ struct FileRemark: Equatable, Sendable, CustomStringConvertible {
     /// Whether an earlier entry of the file has the same name. A reload names both entries.
     var isRepetition = false
 
-    var description: String {
+    package var description: String {
         "\(line.map { "line \($0): " } ?? "")\(path.isEmpty ? "the file" : path) \(text)"
     }
 }
@@ -51,7 +51,7 @@ extension [FileRemark] {
 }
 
 /// A value of a YAML or JSON file with its line: what a reload needs to name entries and to compare settings.
-struct FileNode: Sendable {
+package struct FileNode: Sendable {
     enum Content: Sendable {
         case nothing
         case text(String)
@@ -80,7 +80,7 @@ struct FileNode: Sendable {
         }
     }
 
-    subscript(key: String) -> FileNode? {
+    package subscript(key: String) -> FileNode? {
         guard case .mapping(let members) = content else { return nil }
         return members.first { $0.key == key }?.value
     }

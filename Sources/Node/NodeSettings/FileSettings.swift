@@ -1,8 +1,8 @@
 /// The settings of a configuration file by their place, such as `store.journalLimitMegabytes`, without the accounts.
 ///
 /// It knows nothing about single keys, so that it also finds changes of keys that are added to the configuration later.
-struct FileSettings: Equatable, Sendable {
-    var values: [String: [String]] = [:]
+package struct FileSettings: Equatable, Sendable {
+    package var values: [String: [String]] = [:]
 
     init() {}
 
@@ -27,14 +27,14 @@ struct FileSettings: Equatable, Sendable {
     }
 
     /// The places whose value differs, in order. A place that only one of the files has differs too.
-    func changes(to others: FileSettings) -> [String] {
+    package func changes(to others: FileSettings) -> [String] {
         Set(values.keys).union(others.values.keys).filter { values[$0] != others.values[$0] }.sorted()
     }
 }
 
 extension String {
     /// Whether this place of a file is another one or within it.
-    func isWithin(_ place: String) -> Bool {
+    package func isWithin(_ place: String) -> Bool {
         guard hasPrefix(place) else { return false }
         let next = dropFirst(place.count).first
         return next == nil || next == "." || next == "["

@@ -7,16 +7,16 @@ import SansIO
 ///
 /// A datagram names its key by number, so keys can change without a pause: first every node gets the new key, then every node
 /// uses it, and then every node removes the old one.
-struct GossipKeyRing: Equatable, Sendable {
+package struct GossipKeyRing: Equatable, Sendable {
     /// Why a ring cannot be used or changed.
-    struct Failure: Error, CustomStringConvertible {
-        let description: String
+    package struct Failure: Error, CustomStringConvertible {
+        package let description: String
     }
 
-    struct Key: Hashable, Sendable {
-        let bytes: [UInt8]
+    package struct Key: Hashable, Sendable {
+        package let bytes: [UInt8]
         /// Identifies the key in datagrams and for people: the first bytes of a digest of the key.
-        let number: UInt32
+        package let number: UInt32
 
         init(bytes: [UInt8]) {
             self.bytes = bytes
@@ -25,13 +25,13 @@ struct GossipKeyRing: Equatable, Sendable {
             number = digest.prefix(4).reduce(0) { $0 << 8 | UInt32($1) }
         }
 
-        var name: String { Self.name(number) }
+        package var name: String { Self.name(number) }
 
-        static func name(_ number: UInt32) -> String { Hexadecimal.text(number) }
+        package static func name(_ number: UInt32) -> String { Hexadecimal.text(number) }
     }
 
     /// The keys that decrypt datagrams; the first one encrypts them. There is at least one.
-    private(set) var keys: [Key]
+    package private(set) var keys: [Key]
     /// A rotation needs two keys; the others leave room for interrupted rotations.
     static let maximumKeys = 8
 
@@ -55,7 +55,7 @@ struct GossipKeyRing: Equatable, Sendable {
         }
     }
 
-    static func load(_ file: String) throws(Failure) -> GossipKeyRing {
+    package static func load(_ file: String) throws(Failure) -> GossipKeyRing {
         let text: String
         do throws(TextFile.Failure) {
             text = try TextFile.read(file)
@@ -72,7 +72,7 @@ struct GossipKeyRing: Equatable, Sendable {
     var text: String { keys.map { Hexadecimal.text($0.bytes) + "\n" }.joined() }
 
     /// Replaces a ring file atomically, and waits until it is on the disk. Only its owner may read it.
-    func save(_ file: String) throws(Failure) {
+    package func save(_ file: String) throws(Failure) {
         let place = URL(fileURLWithPath: file)
         let new = place.path + ".new"
         unlink(new)
@@ -100,7 +100,7 @@ struct GossipKeyRing: Equatable, Sendable {
     }
 
     /// Adds a key that decrypts datagrams but does not encrypt them yet. A known key stays as it is.
-    mutating func add(_ bytes: [UInt8]) throws(Failure) {
+    package mutating func add(_ bytes: [UInt8]) throws(Failure) {
         let key = Key(bytes: bytes)
         guard bytes.count == 32 else { throw Failure(description: "a key has 32 bytes") }
         if keys.contains(key) { return }
@@ -111,7 +111,7 @@ struct GossipKeyRing: Equatable, Sendable {
     }
 
     /// Makes a key of the ring the one that encrypts.
-    mutating func use(_ number: UInt32) throws(Failure) {
+    package mutating func use(_ number: UInt32) throws(Failure) {
         guard let index = keys.firstIndex(where: { $0.number == number }) else {
             throw Failure(description: "the ring has no key \(Key.name(number))")
         }
@@ -119,7 +119,7 @@ struct GossipKeyRing: Equatable, Sendable {
     }
 
     /// Removes a key that is not in use. Removing an unknown key has no effect.
-    mutating func remove(_ number: UInt32) throws(Failure) {
+    package mutating func remove(_ number: UInt32) throws(Failure) {
         guard keys[0].number != number else {
             throw Failure(description: "the key \(Key.name(number)) is in use")
         }
@@ -127,7 +127,7 @@ struct GossipKeyRing: Equatable, Sendable {
     }
 
     /// A key from 64 hexadecimal digits; nil for any other text.
-    static func key(hexadecimal text: some StringProtocol) -> Key? {
+    package static func key(hexadecimal text: some StringProtocol) -> Key? {
         guard let bytes = Hexadecimal.bytes(text), bytes.count == 32 else { return nil }
         return Key(bytes: bytes)
     }

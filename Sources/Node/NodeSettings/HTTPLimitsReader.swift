@@ -1,4 +1,4 @@
-import SansIO
+import HTTP2
 import Transport
 
 /// Reads the limits of a listener: `limits.http` for the API and the admin address, `peers.limits` for other nodes. The keys

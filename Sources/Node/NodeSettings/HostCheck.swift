@@ -2,20 +2,25 @@ import Glibc
 import SansIO
 
 /// Refuses requests that a web page makes a browser send: across origins, or to a name that was rebound to loopback.
-struct HostCheck: Sendable {
+package struct HostCheck: Sendable {
     /// The host of the listener, as configured.
-    let listener: String
-    var allowedHosts: [String] = []
+    package let listener: String
+    package var allowedHosts: [String] = []
+
+    package init(listener: String, allowedHosts: [String] = []) {
+        self.listener = listener
+        self.allowedHosts = allowedHosts
+    }
 
     /// The host name of this machine, in lower case.
-    static let machine: String = {
+    package static let machine: String = {
         var name = [CChar](repeating: 0, count: 256)
         gethostname(&name, name.count - 1)
         return String(decoding: name.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
             .lowercased()
     }()
 
-    static func isLoopback(_ host: String) -> Bool {
+    package static func isLoopback(_ host: String) -> Bool {
         if host.lowercased() == "localhost" || host == "::1" { return true }
         return host.isAddress && (host.hasPrefix("127.") || host.hasPrefix("::ffff:127."))
     }
@@ -25,7 +30,7 @@ struct HostCheck: Sendable {
     }
 
     /// Why a request is refused; nil if it is not.
-    func refusal(of request: HTTPRequest) -> String? {
+    package func refusal(of request: HTTPRequest) -> String? {
         let authority = request.header("host")?.lowercased() ?? ""
         // With TLS, a browser has checked the name against the certificate. Browsers never omit the header.
         let isOwn = request.connection.isSecure || authority.isEmpty || isOwn(authority)

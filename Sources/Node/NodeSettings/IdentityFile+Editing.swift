@@ -1,18 +1,18 @@
 import AccessPolicy
+import Authorization
 import EventModel
 import Foundation
-import Router
 import SansIO
 
 extension IdentityFile {
     /// What a command names: an account itself, or one of its users or roles.
-    struct Subject: Sendable {
-        var account: AccountID
+    package struct Subject: Sendable {
+        package var account: AccountID
         /// Nil for the account itself.
-        var principal: (kind: PrincipalDeclaration.Kind, path: String, name: String)?
+        package var principal: (kind: PrincipalDeclaration.Kind, path: String, name: String)?
 
         /// Reads twelve digits or the ARN of a root, user or role.
-        init(_ text: String) throws {
+        package init(_ text: String) throws {
             let wrong = Failure(
                 description: "'\(text)' is neither an account's twelve digits nor the ARN of a principal"
             )
@@ -44,7 +44,7 @@ extension IdentityFile {
     }
 
     /// Creates an account, or replaces its organization.
-    mutating func putAccount(_ account: AccountID, organization: Organization?) {
+    package mutating func putAccount(_ account: AccountID, organization: Organization?) {
         if let index = try? index(of: account) {
             accounts[index].organization = organization
         } else {
@@ -55,7 +55,7 @@ extension IdentityFile {
     }
 
     /// Sets quotas of an account, or removes those that are nil.
-    mutating func setQuotas(_ changes: [(name: String, value: Int?)], of account: AccountID) throws {
+    package mutating func setQuotas(_ changes: [(name: String, value: Int?)], of account: AccountID) throws {
         let index = try index(of: account)
         var quotas = accounts[index].quotas ?? [:]
         for (name, value) in changes {
@@ -66,7 +66,7 @@ extension IdentityFile {
     }
 
     /// Creates a principal, or replaces everything of an existing one except its keys.
-    mutating func put(_ principal: Principal, in account: AccountID) throws {
+    package mutating func put(_ principal: Principal, in account: AccountID) throws {
         try Self.check(principal)
         let index = try index(of: account)
         if let place = accounts[index].principals.firstIndex(where: {
@@ -107,7 +107,7 @@ extension IdentityFile {
     }
 
     /// Removes an account, or a principal with its keys.
-    mutating func remove(_ subject: Subject) throws {
+    package mutating func remove(_ subject: Subject) throws {
         let index = try index(of: subject.account)
         guard let wanted = subject.principal else {
             accounts.remove(at: index)
@@ -134,7 +134,7 @@ extension IdentityFile {
     }
 
     /// Creates an access key of an account or a user. The secret is returned once and only kept encrypted.
-    mutating func createKey(for subject: Subject, sealing: SealingKey) throws -> (id: String, secret: String) {
+    package mutating func createKey(for subject: Subject, sealing: SealingKey) throws -> (id: String, secret: String) {
         let made = try Self.makeKey(sealing: sealing, now: CivilTime(Timestamp.system).iso8601)
         try add(made.key, to: subject)
         // Do not write a file that the node could not read, for example with secrets sealed by different keys.
@@ -157,7 +157,7 @@ extension IdentityFile {
     }
 
     /// Changes the key with that id; returning nil removes it.
-    mutating func changeKey(_ id: String, _ change: (Key) -> Key?) throws {
+    package mutating func changeKey(_ id: String, _ change: (Key) -> Key?) throws {
         for account in accounts.indices {
             if Self.change(&accounts[account].keys, id, change) { return }
             for principal in accounts[account].principals.indices {
@@ -167,7 +167,7 @@ extension IdentityFile {
         throw Failure(description: "there is no key \(id)")
     }
 
-    mutating func changeKey(_ id: String, isActive: Bool) throws {
+    package mutating func changeKey(_ id: String, isActive: Bool) throws {
         try changeKey(id) { key in
             var key = key
             key.active = isActive
@@ -189,11 +189,11 @@ extension IdentityFile {
     }
 }
 
-enum RandomText {
-    static let identifier = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"
-    static let secret = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
+package enum RandomText {
+    package static let identifier = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"
+    package static let secret = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
 
-    static func make(_ count: Int, of alphabet: String) -> String {
+    package static func make(_ count: Int, of alphabet: String) -> String {
         var generator = SystemRandomNumberGenerator()
         let letters = Array(alphabet)
         return String((0..<count).map { _ in letters[Int.random(in: 0..<letters.count, using: &generator)] })

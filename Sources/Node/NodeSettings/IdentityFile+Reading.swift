@@ -1,6 +1,6 @@
 import AccessPolicy
+import Authorization
 import EventModel
-import Router
 
 extension IdentityFile {
     /// The accounts with decrypted secrets.
@@ -9,7 +9,7 @@ extension IdentityFile {
     ///   - sealing: the key that decrypts the secrets; only needed when there are keys.
     ///   - problems: gets a line for every problem.
     /// - Returns: the accounts that can be used.
-    func accounts(sealing: SealingKey?, problems: inout [String]) -> [NodeConfiguration.Account] {
+    package func accounts(sealing: SealingKey?, problems: inout [String]) -> [NodeConfiguration.Account] {
         var remarks: [FileRemark] = []
         let found = accounts(sealing: sealing, remarks: &remarks)
         problems += remarks.map { "identities: \($0.text)" }
@@ -87,7 +87,7 @@ extension IdentityFile {
 
 extension IdentityFile.Principal {
     /// Warnings about policies that are valid but may not do what their author wants.
-    var advice: [String] {
+    package var advice: [String] {
         var lines: [String] = []
         func read(_ text: String?, _ attachment: PolicyDocument.Attachment, _ name: String) {
             guard let text, let document = try? PolicyDocument(parsing: text, attachment: attachment) else { return }

@@ -1,56 +1,86 @@
 import EventModel
 import Foundation
-import Router
 
 /// The file of accounts, users, roles and keys that `busbar account`, `principal` and `key` edit and a node reads.
-struct IdentityFile: Codable, Equatable, Sendable {
+package struct IdentityFile: Codable, Equatable, Sendable {
     /// An access key with its encrypted secret.
-    struct Key: Codable, Equatable, Sendable {
-        var id: String
+    package struct Key: Codable, Equatable, Sendable {
+        package var id: String
         var sealed: String
-        var active: Bool
-        var created: String
+        package var active: Bool
+        package var created: String
     }
 
-    struct Organization: Codable, Equatable, Sendable {
-        var id: String
-        var paths: [String]
+    package struct Organization: Codable, Equatable, Sendable {
+        package var id: String
+        package var paths: [String]
+
+        package init(id: String, paths: [String]) {
+            self.id = id
+            self.paths = paths
+        }
     }
 
-    struct Principal: Codable, Equatable, Sendable {
-        var kind: String
-        var name: String
-        var path: String
-        var tags: [String: String]
-        var policies: [String]
-        var boundary: String?
-        var trust: String?
-        var keys: [Key]
+    package struct Principal: Codable, Equatable, Sendable {
+        package var kind: String
+        package var name: String
+        package var path: String
+        package var tags: [String: String]
+        package var policies: [String]
+        package var boundary: String?
+        package var trust: String?
+        package var keys: [Key]
+
+        package init(
+            kind: String,
+            name: String,
+            path: String,
+            tags: [String: String],
+            policies: [String],
+            boundary: String? = nil,
+            trust: String? = nil,
+            keys: [Key]
+        ) {
+            self.kind = kind
+            self.name = name
+            self.path = path
+            self.tags = tags
+            self.policies = policies
+            self.boundary = boundary
+            self.trust = trust
+            self.keys = keys
+        }
     }
 
     /// An account. Its own keys act as its root.
-    struct Account: Codable, Equatable, Sendable {
-        var id: String
+    package struct Account: Codable, Equatable, Sendable {
+        package var id: String
         /// A name for people; nil without one.
         var name: String?
-        var organization: Organization?
-        var keys: [Key]
-        var principals: [Principal]
+        package var organization: Organization?
+        package var keys: [Key]
+        package var principals: [Principal]
         /// The quotas by name; nil when the account has none of its own.
         var quotas: [String: Int]?
     }
 
-    struct Failure: Error, CustomStringConvertible {
-        let description: String
+    package struct Failure: Error, CustomStringConvertible {
+        package let description: String
+
+        package init(description: String) {
+            self.description = description
+        }
     }
 
     /// The most keys of a principal: two, so that one can replace the other while both work.
     static let keysPerPrincipal = 2
 
     var version = 1
-    var accounts: [Account] = []
+    package var accounts: [Account] = []
 
-    static func load(_ path: String) throws -> IdentityFile {
+    package init() {}
+
+    package static func load(_ path: String) throws -> IdentityFile {
         try decode(try read(path), path)
     }
 
@@ -108,7 +138,7 @@ struct IdentityFile: Codable, Equatable, Sendable {
     ///   - change: the change; if it throws, nothing is written.
     /// - Returns: the result of `change`.
     /// - Throws: ``Failure``, or the error of `change`.
-    static func edit<Value>(
+    package static func edit<Value>(
         _ path: String,
         ownerOf model: String? = nil,
         _ change: (inout IdentityFile) throws -> Value
@@ -128,7 +158,7 @@ struct IdentityFile: Codable, Equatable, Sendable {
     ///   - file: the new content.
     ///   - former: the path at which the former file is from then on.
     /// - Throws: ``Failure``; then the file is as it was.
-    static func replace(_ path: String, with file: IdentityFile, keeping former: String) throws {
+    package static func replace(_ path: String, with file: IdentityFile, keeping former: String) throws {
         try withLock(path, ownerOf: nil) { access in
             if access != nil { try replace(former, with: try read(path), access) }
             try replace(path, with: try file.encoded, access)
@@ -181,7 +211,7 @@ struct IdentityFile: Codable, Equatable, Sendable {
     ///   - path: the new file; nothing may exist at this path.
     ///   - identities: the identity file.
     /// - Throws: ``Failure``.
-    static func makeSealingKey(_ path: String, for identities: String) throws {
+    package static func makeSealingKey(_ path: String, for identities: String) throws {
         var access = FileAccess(of: identities)
         access?.mode = 0o600
         let text = try SealingKey.generate() + "\n"
@@ -236,7 +266,7 @@ extension IdentityFile.Principal {
 
     /// Refuses a boundary that is null or whose key is misspelt: taken for none, it would let the principal do everything that its
     /// policies allow.
-    init(from decoder: any Decoder) throws {
+    package init(from decoder: any Decoder) throws {
         let names = try decoder.container(keyedBy: FileKey.self).allKeys.map(\.stringValue)
         if let name = names.sorted().first(where: { CodingKeys(stringValue: $0) == nil }) {
             let text = "\(name.shownKey) is not a known key"
@@ -278,5 +308,11 @@ private struct FileAccess {
     /// Applies the access to an open file; false when the system does not allow it.
     func apply(to descriptor: Int32) -> Bool {
         fchown(descriptor, owner, group) == 0 && fchmod(descriptor, mode) == 0
+    }
+}
+
+extension IdentityFile.Principal {
+    package func arn(in account: IdentityFile.Account) -> String {
+        "arn:aws:iam::\(account.id):\(kind)\(path)\(name)"
     }
 }

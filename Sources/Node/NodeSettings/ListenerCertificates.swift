@@ -1,17 +1,20 @@
+import TLS
 import Transport
 
 /// The certificates of the API listeners, reloaded when their files change. Listeners with the same files share them.
-struct ListenerCertificates: Sendable {
+package struct ListenerCertificates: Sendable {
     /// How often the files are checked.
-    static let lookInterval: Duration = .seconds(10)
+    package static let lookInterval: Duration = .seconds(10)
 
     /// One for each set of files, in the order of the listeners.
-    private(set) var stores: [CertificateStore] = []
+    package private(set) var stores: [CertificateStore] = []
+
+    package init() {}
 
     /// The TLS context of a listener; nil for plain text.
     ///
     /// - Throws: ``TLSError`` that names the unusable file.
-    mutating func context(for tls: TLSConfiguration?) throws -> TLSContext? {
+    package mutating func context(for tls: TLSConfiguration?) throws -> TLSContext? {
         guard let tls else { return nil }
         let files = tls.certificateFiles
         var store = stores.first { $0.files == files }
@@ -44,7 +47,7 @@ extension TLSConfiguration {
 extension NodeConfiguration {
     /// The files that a listener with these files has now: its revocation lists may be others, the rest changes only with a
     /// restart. Listeners that differ only in their lists may share a store, so the lists of all of them count.
-    func listenerFiles(replacing files: CertificateFiles) -> CertificateFiles {
+    package func listenerFiles(replacing files: CertificateFiles) -> CertificateFiles {
         var lists: [String]?
         for candidate in (listeners + [admin].compactMap { $0 }).compactMap({ $0.tls?.certificateFiles }) {
             var former = files

@@ -29,7 +29,7 @@ struct ListenerCheck {
 
 extension NodeConfiguration {
     /// The listeners of all kinds.
-    var allListeners: [Listener] { ListenerCheck(self).listeners.map { $0.listener } }
+    package var allListeners: [Listener] { ListenerCheck(self).listeners.map { $0.listener } }
 }
 
 extension NodeConfiguration.Listener {
@@ -44,7 +44,7 @@ extension NodeConfiguration.Listener {
 
 extension ConfigurationReader {
     /// A host's name or an IP address. `portKey` stands beside this key and has the port.
-    func host(_ key: String, portKey: String = "port") -> String? {
+    package func host(_ key: String, portKey: String = "port") -> String? {
         guard let text = string(key) else { return nil }
         if text.isAddress { return text }
         if let endpoint = NodeEndpoint(text: text) {

@@ -1,114 +1,153 @@
 import Accounting
+import Authorization
 import EmbeddedStore
 import EventModel
 import Logging
 import Router
 import Scheduler
+import TLS
 import Transport
 
 /// The configuration of a node.
-struct NodeConfiguration: Sendable {
-    struct Listener: Sendable {
-        var host: String
+package struct NodeConfiguration: Sendable {
+    package struct Listener: Sendable {
+        package var host: String
         /// 0 lets the system choose.
-        var port: Int
-        var tls: TLSConfiguration?
+        package var port: Int
+        package var tls: TLSConfiguration?
+
+        package init(host: String, port: Int, tls: TLSConfiguration? = nil) {
+            self.host = host
+            self.port = port
+            self.tls = tls
+        }
     }
 
-    struct Key: Sendable, CustomStringConvertible {
-        var id: String
-        var secret: String
+    package struct Key: Sendable, CustomStringConvertible {
+        package var id: String
+        package var secret: String
+
+        package init(id: String, secret: String) {
+            self.id = id
+            self.secret = secret
+        }
 
         /// Without the secret, because descriptions of what contains a key may get into a log.
-        var description: String { id }
+        package var description: String { id }
     }
 
-    struct Account: Sendable {
-        var id: AccountID
+    package struct Account: Sendable {
+        package var id: AccountID
         /// Keys of the account itself, which act as its root.
-        var keys: [Key]
-        var organizationID: String?
-        var organizationPaths: [String] = []
-        var principals: [Principal] = []
+        package var keys: [Key]
+        package var organizationID: String?
+        package var organizationPaths: [String] = []
+        package var principals: [Principal] = []
         /// Whether the account declares roles that are not in ``principals``, because a reload has refused them.
-        var hasRefusedRoles = false
-        var quotas: [Quota: Int] = [:]
+        package var hasRefusedRoles = false
+        package var quotas: [Quota: Int] = [:]
+
+        package init(
+            id: AccountID,
+            keys: [Key],
+            organizationID: String? = nil,
+            organizationPaths: [String] = [],
+            principals: [Principal] = [],
+            hasRefusedRoles: Bool = false,
+            quotas: [Quota: Int] = [:]
+        ) {
+            self.id = id
+            self.keys = keys
+            self.organizationID = organizationID
+            self.organizationPaths = organizationPaths
+            self.principals = principals
+            self.hasRefusedRoles = hasRefusedRoles
+            self.quotas = quotas
+        }
     }
 
-    struct Principal: Sendable {
-        var declaration: PrincipalDeclaration
-        var keys: [Key]
+    package struct Principal: Sendable {
+        package var declaration: PrincipalDeclaration
+        package var keys: [Key]
         /// URI and DNS names; a client certificate with one of them proves the user.
-        var certificates: [String] = []
+        package var certificates: [String] = []
     }
 
     /// The file that `busbar account`, `principal` and `key` edit, and the key that encrypts its secrets.
-    struct Identities: Sendable {
-        var file: String
-        var sealingKeyFile: String?
-        var sealingKeyVariable: String?
+    package struct Identities: Sendable {
+        package var file: String
+        package var sealingKeyFile: String?
+        package var sealingKeyVariable: String?
+
+        package init(file: String, sealingKeyFile: String? = nil, sealingKeyVariable: String? = nil) {
+            self.file = file
+            self.sealingKeyFile = sealingKeyFile
+            self.sealingKeyVariable = sealingKeyVariable
+        }
     }
 
-    enum LogFormat: String, Sendable, CaseIterable {
+    package enum LogFormat: String, Sendable, CaseIterable {
         case text
         case json
     }
 
-    var cell = "main"
+    package var cell = "main"
     /// The members of the cell; nil for a lone node.
-    var cellMembers: CellSettings?
-    var node = "node-1"
-    var dataDirectory = "/var/lib/busbar"
-    var listeners: [Listener] = []
+    package var cellMembers: CellSettings?
+    package var node = "node-1"
+    package var dataDirectory = "/var/lib/busbar"
+    package var listeners: [Listener] = []
     /// The listener of `/livez`, `/readyz` and `/metrics`; nil to serve them on the API listeners.
-    var admin: Listener?
+    package var admin: Listener?
     /// A listener that serves only these three paths; nil for none.
-    var monitoring: Listener?
-    var adminAccess: AdminAccess = AdminAccess()
-    var accounts: [Account] = []
+    package var monitoring: Listener?
+    package var adminAccess: AdminAccess = AdminAccess()
+    package var accounts: [Account] = []
     /// The part of ``accounts`` that the configuration file declares, and the part that the identity file declares.
-    var fileAccounts: [Account] = []
-    var identityAccounts: [Account] = []
+    package var fileAccounts: [Account] = []
+    package var identityAccounts: [Account] = []
     /// Every setting as the file has it, to find those that change later.
-    var settings = FileSettings()
+    package var settings = FileSettings()
     /// The file with more accounts and principals, or nil.
-    var identities: Identities?
+    package var identities: Identities?
     /// How to call HTTP endpoints that accounts choose.
-    var endpoints = Endpoints()
+    package var endpoints = Endpoints()
     /// The services of AWS that are elsewhere.
-    var services: [Service] = []
+    package var services: [Service] = []
     /// The functions that HTTP URLs run.
-    var functions: [FunctionURL] = []
+    package var functions: [FunctionURL] = []
     /// How to talk to remote cells; nil for a node without a cluster.
-    var cluster: Cluster?
-    var quotas = Quotas()
-    var schedules = ScheduleSettings()
+    package var cluster: Cluster?
+    package var quotas = Quotas()
+    package var schedules = ScheduleSettings()
     /// How long events are gathered before they are written to an archive.
-    var archiveGatheringTime = ArchiveSettings().gatheringTime
+    package var archiveGatheringTime = ArchiveSettings().gatheringTime
     /// What each account may use of the node, unless it has quotas of its own.
-    var accountQuotas: [Quota: Int] = [:]
+    package var accountQuotas: [Quota: Int] = [:]
     /// Regions that clients may name; each account has its own buses and queues in each region.
-    var regions = NodeConfiguration.commonRegions
-    var strictCompatibility = false
-    var maximumHops = 16
-    var catalogMegabytes: Int = RouterSettings().catalogBytes >> 20
-    var store: EmbeddedStoreConfiguration = {
+    package var regions = NodeConfiguration.commonRegions
+    package var strictCompatibility = false
+    package var maximumHops = 16
+    package var catalogMegabytes: Int = RouterSettings().catalogBytes >> 20
+    package var store: EmbeddedStoreConfiguration = {
         var store = EmbeddedStoreConfiguration(directory: "")
-        store.program = VersionCommand.program
+        store.program = Release.version
         return store
     }()
-    var http = HTTPServerConfiguration()
-    var audit = Audit()
+    package var http = HTTPServerConfiguration()
+    package var audit = Audit()
     /// Where the spans of traces go; nil to make none.
-    var traces: Traces?
-    var logLevel = Logger.Level.info
-    var logFormat = LogFormat.text
+    package var traces: Traces?
+    package var logLevel = Logger.Level.info
+    package var logFormat = LogFormat.text
     /// The time for requests in flight when the node stops.
-    var stopTimeout = Duration.seconds(10)
+    package var stopTimeout = Duration.seconds(10)
     /// Settings of the file that are valid but probably not intended.
-    var warnings: [String] = []
+    package var warnings: [String] = []
     /// What keeps the node from working with others, though it starts.
-    var obstacles: [String] = []
+    package var obstacles: [String] = []
+
+    package init() {}
 }
 
 extension NodeConfiguration {

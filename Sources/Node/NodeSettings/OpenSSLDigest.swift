@@ -5,13 +5,15 @@ import SigV4
 ///
 /// The caller guarantees 32 bytes at `result` (``SigV4Digest``); the pointers are not kept. OpenSSL fails only without memory. The
 /// process ends then, because a signature must not be compared with a hash that does not exist.
-struct OpenSSLDigest: SigV4Digest {
-    func sha256(_ message: UnsafeRawBufferPointer, into result: UnsafeMutableRawBufferPointer) {
+package struct OpenSSLDigest: SigV4Digest {
+
+    package init() {}
+    package func sha256(_ message: UnsafeRawBufferPointer, into result: UnsafeMutableRawBufferPointer) {
         let done = busbar_sha256(message.baseAddress, message.count, result.baseAddress)
         precondition(done == 1, "OpenSSL cannot compute SHA-256")
     }
 
-    func hmacSHA256(
+    package func hmacSHA256(
         key: UnsafeRawBufferPointer,
         message: UnsafeRawBufferPointer,
         into result: UnsafeMutableRawBufferPointer
@@ -28,7 +30,7 @@ struct OpenSSLDigest: SigV4Digest {
 }
 
 extension OpenSSLDigest {
-    static func sha256(_ message: [UInt8]) -> [UInt8] {
+    package static func sha256(_ message: [UInt8]) -> [UInt8] {
         var result = [UInt8](repeating: 0, count: 32)
         _ = SHA256(message, message.count, &result)
         return result

@@ -3,10 +3,11 @@ import Foundation
 import Membership
 import PeerProtocol
 import SansIO
+import TLS
 import Transport
 
 extension NodeConfiguration.Peers {
-    var certificateFiles: CertificateFiles {
+    package var certificateFiles: CertificateFiles {
         CertificateFiles(
             certificateChainFile: certificate,
             privateKeyFile: key,
@@ -16,7 +17,7 @@ extension NodeConfiguration.Peers {
     }
 
     /// The requirements for certificates of other nodes.
-    var certificatePolicy: CertificatePolicy {
+    package var certificatePolicy: CertificatePolicy {
         var policy = CertificatePolicy.member
         policy.clockSkew = clockSkew
         policy.maximumRevocationStaleness = revocationStaleness
@@ -120,5 +121,5 @@ struct PeerCertificateCheck {
 }
 
 extension Timestamp {
-    static var system: Timestamp { Timestamp(milliseconds: Int64(Date().timeIntervalSince1970 * 1_000)) }
+    package static var system: Timestamp { Timestamp(milliseconds: Int64(Date().timeIntervalSince1970 * 1_000)) }
 }

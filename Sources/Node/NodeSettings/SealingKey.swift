@@ -6,7 +6,7 @@ import TLS
 ///
 /// A sealed secret is the base64 text of a version byte, a nonce of 12 bytes, the encrypted secret and a tag of 16 bytes. The
 /// access key's id is authenticated, too, so that a sealed secret does not open for another access key.
-struct SealingKey: Sendable {
+package struct SealingKey: Sendable {
     struct Failure: Error, CustomStringConvertible {
         let description: String
     }
@@ -24,7 +24,7 @@ struct SealingKey: Sendable {
     }
 
     /// Reads a key from a file or from an environment variable.
-    init(file: String?, variable: String?, environment: [String: String]) throws {
+    package init(file: String?, variable: String?, environment: [String: String]) throws {
         if let file {
             let text: String
             do {
@@ -44,7 +44,7 @@ struct SealingKey: Sendable {
     }
 
     /// Creates a new key, as hexadecimal digits.
-    static func generate() throws -> String {
+    package static func generate() throws -> String {
         Hexadecimal.text(try random(32))
     }
 
@@ -55,7 +55,7 @@ struct SealingKey: Sendable {
         return bytes
     }
 
-    func seal(_ secret: String, keyID: String) throws -> String {
+    package func seal(_ secret: String, keyID: String) throws -> String {
         let nonce = try Self.random(AEADKey.nonceBytes)
         var message = Array(secret.utf8)
         guard let key = AEADKey(bytes), key.seal(&message, nonce: nonce, associated: Array(keyID.utf8)) else {
@@ -67,7 +67,7 @@ struct SealingKey: Sendable {
     /// Decrypts the secret of an access key.
     ///
     /// - Throws: ``Failure`` when it was sealed with another key, or when the text was changed.
-    func open(_ sealed: String, keyID: String) throws -> String {
+    package func open(_ sealed: String, keyID: String) throws -> String {
         let start = 1 + AEADKey.nonceBytes
         guard let data = Data(base64Encoded: sealed), data.first == Self.version,
             data.count > start + AEADKey.tagBytes, let key = AEADKey(bytes)

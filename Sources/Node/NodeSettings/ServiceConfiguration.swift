@@ -5,29 +5,29 @@ import SansIO
 
 extension NodeConfiguration {
     /// Where services of an account are that this cell does not have: at AWS, or at something with AWS's interface.
-    struct Service: Equatable, Sendable, CustomStringConvertible {
-        struct Credentials: Equatable, Sendable, CustomStringConvertible {
-            var id: String
-            var secret: String
-            var sessionToken: String?
+    package struct Service: Equatable, Sendable, CustomStringConvertible {
+        package struct Credentials: Equatable, Sendable, CustomStringConvertible {
+            package var id: String
+            package var secret: String
+            package var sessionToken: String?
             /// The file that all of it comes from; nil if the configuration has the id.
-            var place: CredentialsPlace?
+            package var place: CredentialsPlace?
 
             /// Without the secrets, because a description may get into a log.
-            var description: String { id }
+            package var description: String { id }
         }
 
-        var account: AccountID
-        var services: [String]
+        package var account: AccountID
+        package var services: [String]
         /// Empty for all regions.
-        var regions: [String] = []
-        var endpoint: String
+        package var regions: [String] = []
+        package var endpoint: String
         /// The accounts whose rules may use the entry.
-        var usedBy: [AccountID]
-        var credentials: Credentials
+        package var usedBy: [AccountID]
+        package var credentials: Credentials
 
         /// Without the credentials, because a description may get into a log.
-        var description: String { "\(services.joined(separator: ", ")) of account \(account) at \(endpoint)" }
+        package var description: String { "\(services.joined(separator: ", ")) of account \(account) at \(endpoint)" }
     }
 }
 

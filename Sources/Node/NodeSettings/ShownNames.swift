@@ -14,7 +14,7 @@ extension String {
     ///   - reason: why the file cannot be read.
     ///   - text: the path as the user wrote it, perhaps relative; nil if that is not known.
     /// - Returns: the path and the reason, or the reason alone.
-    func unreadable(_ reason: String, writtenAs text: String? = nil) -> String {
+    package func unreadable(_ reason: String, writtenAs text: String? = nil) -> String {
         isPath(writtenAs: text) ? "\(self): \(reason)" : "\(reason); a path belongs here"
     }
 

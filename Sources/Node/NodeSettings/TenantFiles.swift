@@ -1,37 +1,37 @@
+import Authorization
 import EventModel
 import Foundation
-import Router
 import TLS
 
 /// The files that declare the accounts of a node: its configuration, and the identity file that commands edit.
-struct TenantFiles {
-    typealias Failure = IdentityFile.Failure
+package struct TenantFiles {
+    package typealias Failure = IdentityFile.Failure
 
     /// A tenant as `busbar tenant list` shows it.
-    struct Tenant: Equatable {
-        var account: AccountID
-        var name: String?
-        var organization: String?
+    package struct Tenant: Equatable {
+        package var account: AccountID
+        package var name: String?
+        package var organization: String?
         /// The access keys of the account and of its users that are active.
-        var keys = 0
-        var users = 0
-        var roles = 0
+        package var keys = 0
+        package var users = 0
+        package var roles = 0
         /// Whether the configuration file declares the account, too.
         var isConfigured = false
     }
 
     /// The configuration file.
-    let path: String
+    package let path: String
     /// The configuration, without the accounts of the identity file.
-    let configuration: NodeConfiguration
-    let identities: NodeConfiguration.Identities
+    package let configuration: NodeConfiguration
+    package let identities: NodeConfiguration.Identities
     private let environment: [String: String]
 
     /// Reads a configuration file.
     ///
     /// - Throws: ``ConfigurationFile/Invalid`` with the problems of the file, or ``IdentityFile/Failure`` if the file names no
     ///   identity file.
-    init(_ path: String, environment: [String: String] = ProcessInfo.processInfo.environment) throws {
+    package init(_ path: String, environment: [String: String] = ProcessInfo.processInfo.environment) throws {
         let text: String
         do {
             text = try TextFile.read(path)
@@ -57,7 +57,7 @@ struct TenantFiles {
     }
 
     /// The path of the configuration file: the given one, or that of `BUSBAR_CONFIG`, or the only one in a folder.
-    static func path(
+    package static func path(
         _ given: String?,
         environment: [String: String] = ProcessInfo.processInfo.environment,
         folder: String = "/etc/busbar"
@@ -75,7 +75,7 @@ struct TenantFiles {
 
     /// The variables of a command, and those that systemd gives to the node from the file `NAME.env` beside `NAME.yaml`. The
     /// command's own ones win.
-    static func environment(_ own: [String: String], beside path: String) -> [String: String] {
+    package static func environment(_ own: [String: String], beside path: String) -> [String: String] {
         let file = URL(fileURLWithPath: path).deletingPathExtension().appendingPathExtension("env")
         var found: [String: String] = [:]
         for line in ((try? TextFile.read(file.path)) ?? "").split(separator: "\n") {
@@ -94,7 +94,7 @@ struct TenantFiles {
     }
 
     /// Adds an account with an access key that acts as its root. Nothing is written if the node could not use it.
-    func add(
+    package func add(
         _ account: AccountID,
         name: String?,
         organization: IdentityFile.Organization?
@@ -141,7 +141,7 @@ struct TenantFiles {
 
     /// The DNS name that the certificate needs before other cells believe that an account is in an organization; nil if it needs
     /// none.
-    func nameMissing(for organization: String, of account: AccountID) -> String? {
+    package func nameMissing(for organization: String, of account: AccountID) -> String? {
         var member = NodeConfiguration.Account(id: account, keys: [])
         member.organizationID = organization
         return certificate?.uncoveredOrganizations(of: [member]).first?.missingName
@@ -162,7 +162,7 @@ struct TenantFiles {
     }
 
     /// All tenants, in order.
-    func tenants() throws -> [Tenant] {
+    package func tenants() throws -> [Tenant] {
         var found: [AccountID: Tenant] = [:]
         for account in configuration.accounts {
             var tenant = Tenant(account: account.id, organization: account.organizationID, isConfigured: true)
@@ -188,7 +188,7 @@ struct TenantFiles {
     /// The tenant with that account.
     ///
     /// - Throws: ``IdentityFile/Failure`` if it cannot be removed.
-    func removable(_ account: AccountID) throws -> Tenant {
+    package func removable(_ account: AccountID) throws -> Tenant {
         let tenants = try tenants()
         guard let tenant = tenants.first(where: { $0.account == account }) else {
             throw Failure(description: "there is no tenant \(account)")
@@ -206,7 +206,7 @@ struct TenantFiles {
     }
 
     /// Removes an account from the identity file.
-    func remove(_ account: AccountID) throws {
+    package func remove(_ account: AccountID) throws {
         try IdentityFile.edit(identities.file) { try $0.remove(IdentityFile.Subject(account.description)) }
     }
 }
@@ -222,7 +222,7 @@ extension TenantFiles {
     }
 
     /// Checks whether an account can move to another cell.
-    func checkDeparture(of account: AccountID) throws {
+    package func checkDeparture(of account: AccountID) throws {
         guard !configuration.accounts.contains(where: { $0.id == account }) else {
             throw Failure(
                 description: "\(path) declares account \(account), and only accounts of the identity file can move. "
@@ -233,7 +233,7 @@ extension TenantFiles {
     }
 
     /// Checks whether the node can host an account that comes from another cell.
-    func checkArrival(of account: AccountID) throws {
+    package func checkArrival(of account: AccountID) throws {
         guard certificate?.covers(account) != false else {
             throw Failure(description: "the certificate of the cell does not cover account \(account)")
         }
@@ -242,7 +242,7 @@ extension TenantFiles {
     }
 
     /// Checks whether this process can change the identity file.
-    func checkWriting() throws {
+    package func checkWriting() throws {
         do {
             try IdentityFile.edit(identities.file) { _ in }
         } catch {
@@ -254,7 +254,7 @@ extension TenantFiles {
     }
 
     /// An account as JSON, in which its secrets are readable.
-    func exported(_ account: AccountID) throws -> [UInt8] {
+    package func exported(_ account: AccountID) throws -> [UInt8] {
         let sealing = try sealingKey()
         let file = try IdentityFile.load(identities.file)
         let found = try file.accounts[file.index(of: account)]
@@ -263,7 +263,7 @@ extension TenantFiles {
     }
 
     /// Adds an account of another cell, and seals its secrets.
-    func take(_ bytes: [UInt8], of account: AccountID) throws {
+    package func take(_ bytes: [UInt8], of account: AccountID) throws {
         let sealing = try sealingKey()
         let open = try JSONDecoder().decode(IdentityFile.Account.self, from: Data(bytes))
         guard open.id == account.description else { throw Failure(description: "these identities are of \(open.id)") }
@@ -281,7 +281,7 @@ extension TenantFiles {
     }
 
     /// Removes an account from the identity file, if it is there.
-    func removeIfPresent(_ account: AccountID) throws {
+    package func removeIfPresent(_ account: AccountID) throws {
         guard try IdentityFile.load(identities.file).accounts.contains(where: { $0.id == account.description }) else {
             return
         }
@@ -308,5 +308,5 @@ extension IdentityFile.Account {
 }
 
 extension TenantFiles.Tenant: Comparable {
-    static func < (left: TenantFiles.Tenant, right: TenantFiles.Tenant) -> Bool { left.account < right.account }
+    package static func < (left: TenantFiles.Tenant, right: TenantFiles.Tenant) -> Bool { left.account < right.account }
 }

@@ -1,9 +1,9 @@
 /// Makes text safe for a terminal. Tenants choose much of what commands and logs show, and must not be able to move the cursor,
 /// forge a line or reorder one.
-enum TerminalText {
+package enum TerminalText {
     /// The text with control characters, line breaks and bidirectional controls written as JSON escapes. Compact JSON keeps its
     /// value, because it has these characters only in strings. Escaping twice changes nothing.
-    static func escaped(_ text: String) -> String {
+    package static func escaped(_ text: String) -> String {
         guard text.unicodeScalars.contains(where: isUnsafe) else { return text }
         var output = ""
         for scalar in text.unicodeScalars {
@@ -19,18 +19,18 @@ enum TerminalText {
     }
 
     /// JSON with any formatting as one safe line with the same value. Tabs and line breaks occur only between tokens.
-    static func json(_ bytes: some Sequence<UInt8>) -> String {
+    package static func json(_ bytes: some Sequence<UInt8>) -> String {
         escaped(String(decoding: bytes.map { $0 == 0x09 || $0 == 0x0A || $0 == 0x0D ? 0x20 : $0 }, as: UTF8.self))
     }
 
     /// The lines of a text whose line breaks are intended.
-    static func lines(_ text: String) -> [String] {
+    package static func lines(_ text: String) -> [String] {
         var lines = text.utf8.split(separator: 0x0A, omittingEmptySubsequences: false)
         if lines.last?.isEmpty == true { lines.removeLast() }
         return lines.map { String(decoding: $0, as: UTF8.self) }
     }
 
-    static func isUnsafe(_ scalar: Unicode.Scalar) -> Bool {
+    package static func isUnsafe(_ scalar: Unicode.Scalar) -> Bool {
         switch scalar.value {
         case 0...0x1F, 0x7F...0x9F, 0x061C, 0x200E, 0x200F, 0x2028...0x202E, 0x2066...0x2069: true
         default: false
@@ -39,6 +39,6 @@ enum TerminalText {
 }
 
 /// Prints one escaped line. It shadows the standard library's function in this module, so no command can forget to escape.
-func print(_ items: Any..., separator: String = " ", terminator: String = "\n") {
+package func print(_ items: Any..., separator: String = " ", terminator: String = "\n") {
     Swift.print(TerminalText.escaped(items.map { "\($0)" }.joined(separator: separator)), terminator: terminator)
 }

@@ -3,10 +3,10 @@ import Foundation
 import Glibc
 
 /// Reads texts as people save them: with a byte-order mark, with the line ends of Windows, or through a pipe.
-enum TextFile {
+package enum TextFile {
     /// Why a text cannot be read. The words never repeat what is in the file, because that may be a secret.
-    struct Failure: Error, Equatable, CustomStringConvertible {
-        let description: String
+    package struct Failure: Error, Equatable, CustomStringConvertible {
+        package let description: String
     }
 
     /// Larger files are refused, because no text that a person saves is that large.
@@ -15,7 +15,7 @@ enum TextFile {
     /// Reads a file, a pipe or a device such as `/dev/stdin`.
     ///
     /// - Returns: the text without its byte-order mark, in which every line ends with a line feed.
-    static func read(_ path: String) throws(Failure) -> String { try text(try bytes(path)) }
+    package static func read(_ path: String) throws(Failure) -> String { try text(try bytes(path)) }
 
     private static func bytes(_ path: String) throws(Failure) -> [UInt8] {
         var descriptor = open(path, O_RDONLY | O_CLOEXEC)
@@ -79,12 +79,12 @@ enum TextFile {
 
 extension String {
     /// The text as a secret or a key: files and variables often end it with a line feed.
-    var asSecret: String { trimmingCharacters(in: .whitespacesAndNewlines) }
+    package var asSecret: String { trimmingCharacters(in: .whitespacesAndNewlines) }
 }
 
 extension JSONError {
     /// The reason with the line of a text that is not JSON.
-    func words(in text: [UInt8]) -> String {
+    package func words(in text: [UInt8]) -> String {
         "\(reason.rawValue) in line \(text.prefix(offset).count { $0 == 0x0A } + 1)"
     }
 }

@@ -1,17 +1,13 @@
 import Foundation
-import Glibc
-import Logging
-import NIOCore
-import Router
 import SansIO
 
 extension NodeConfiguration {
     /// Where the spans of traces go.
-    struct Traces: Sendable {
+    package struct Traces: Sendable {
         /// The request without its body.
-        var request: HTTPClientRequest
+        package var request: HTTPClientRequest
         /// The name of the service that the spans have.
-        var service = "busbar"
+        package var service = "busbar"
     }
 }
 
@@ -53,34 +49,5 @@ enum TraceReader {
         var traces = NodeConfiguration.Traces(request: request)
         traces.service = service ?? traces.service
         return traces
-    }
-}
-
-extension SpanExporter {
-    /// Lets a router make spans and sends them; nil if the configuration names no collector.
-    static func start(
-        _ configuration: NodeConfiguration,
-        for router: EventRouter,
-        eventLoop: any EventLoop,
-        log: Logger
-    ) -> SpanExporter? {
-        guard let traces = configuration.traces, let client = router.clients?.configured else { return nil }
-        let exporter = SpanExporter(
-            traces.request,
-            SpanResource(service: traces.service, cell: configuration.cell, node: configuration.node),
-            client: client,
-            clock: router.clock,
-            side: SideWork(eventLoop: eventLoop),
-            log: log
-        )
-        router.tracer = Tracer(seed: .random(in: .min ... .max), time: now) { exporter.take($0) }
-        return exporter
-    }
-
-    /// Nanoseconds since 1970.
-    private static func now() -> Int64 {
-        var time = timespec()
-        clock_gettime(CLOCK_REALTIME, &time)
-        return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
     }
 }

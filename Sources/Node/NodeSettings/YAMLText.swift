@@ -1,16 +1,16 @@
 import Yams
 
 /// Reads YAML. What it says about mistakes has their line and never repeats the text, which may contain secrets.
-enum YAMLText {
-    struct Failure: Error, Equatable {
-        let problems: [String]
+package enum YAMLText {
+    package struct Failure: Error, Equatable {
+        package let problems: [String]
     }
 
     /// The most repeated keys of a file that are named.
     private static let maximumRepetitions = 20
 
     /// The value of a text; nil when there is none in it.
-    static func compose(_ text: String) throws(Failure) -> Node? {
+    package static func compose(_ text: String) throws(Failure) -> Node? {
         var text = text
         var repeated: [String] = []
         while true {

@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 /// The groups of a queue in memory, and whose turn it is.
 struct MemoryGroups {

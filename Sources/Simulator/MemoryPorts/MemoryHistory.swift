@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 /// A history in memory.
 public final class MemoryHistory: HistoryPort {

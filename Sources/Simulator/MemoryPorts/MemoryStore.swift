@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 /// A store in memory that replaces the embedded store in tests and simulations.
 ///

@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 extension MemoryStore {
     /// Adds events to an archive, and finishes or settles the deliveries that brought them.

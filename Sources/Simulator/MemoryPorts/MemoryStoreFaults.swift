@@ -1,5 +1,3 @@
-import SansIO
-
 /// The faults of a memory store, which a test can change at any time.
 public struct MemoryStoreFaults: Sendable, Equatable {
     /// Appends, durable sends and configuration writes fail with `full`.

@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 extension MemoryStoreState {
     mutating func send(_ send: QueueSend) -> [RepeatedMessage] {

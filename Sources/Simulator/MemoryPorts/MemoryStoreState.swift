@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 /// The content of a memory store, with the notes that lead back to the state on disk.
 ///

@@ -1,3 +1,4 @@
+import HeapModule
 import SansIO
 
 /// Events in the order of their times; events of the same time are in the order in which they were added.
@@ -84,8 +85,8 @@ public struct TimedQueue<Event> {
     /// Takes the earliest event, unless its time is after `limit`.
     @inlinable
     public mutating func take(until limit: Int64) -> (time: Int64, token: TimerToken, event: Event)? {
-        while let first = heap.first, first.time <= limit {
-            heap.removeFirst()
+        while let first = heap.min, first.time <= limit {
+            heap.removeMin()
             let token = TimerToken(number: UInt64(slots[first.slot].generation) << 32 | UInt64(first.slot))
             let event = slots[first.slot].event
             release(first.slot)
@@ -98,7 +99,7 @@ public struct TimedQueue<Event> {
     /// Removes all events and makes all earlier tokens invalid.
     @inlinable
     public mutating func removeAll() {
-        for entry in heap.elements { release(entry.slot) }
+        for entry in heap.unordered { release(entry.slot) }
         heap = Heap()
         cancelled = 0
     }
@@ -113,7 +114,7 @@ public struct TimedQueue<Event> {
     @inlinable
     mutating func compact() {
         var kept: [Entry] = []
-        for entry in heap.elements {
+        for entry in heap.unordered {
             if slots[entry.slot].event == nil { release(entry.slot) } else { kept.append(entry) }
         }
         heap = Heap(kept)

@@ -1,6 +1,8 @@
 import ArgumentParser
 import EventModel
 import Foundation
+import NodeRuntime
+import NodeSettings
 import SansIO
 
 struct ArchiveCommand: AsyncParsableCommand {

@@ -1,6 +1,7 @@
 import ArgumentParser
 import EventModel
 import Glibc
+import NodeSettings
 import SansIO
 
 struct ReplayCommand: AsyncParsableCommand {

@@ -1,5 +1,6 @@
 import ArgumentParser
 import EventModel
+import NodeSettings
 import SansIO
 
 /// Chooses the dead letters of a command.

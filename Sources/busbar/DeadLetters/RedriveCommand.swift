@@ -1,7 +1,7 @@
 import ArgumentParser
 import EventModel
 import Glibc
-import SansIO
+import NodeSettings
 
 extension DeadLetterCommand {
     struct Redrive: AsyncParsableCommand {

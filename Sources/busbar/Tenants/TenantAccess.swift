@@ -1,6 +1,8 @@
 import EventModel
 import Foundation
+import NodeSettings
 import SansIO
+import TLS
 import Transport
 
 /// What a new tenant needs to call the node.

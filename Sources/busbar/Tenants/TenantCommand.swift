@@ -1,6 +1,7 @@
 import ArgumentParser
 import EventModel
 import Foundation
+import NodeSettings
 
 struct TenantCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

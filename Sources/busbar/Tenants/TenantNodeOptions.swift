@@ -1,5 +1,7 @@
 import ArgumentParser
 import EventModel
+import NodeRuntime
+import NodeSettings
 
 /// The node whose tenants a command changes: its files, and its admin address.
 struct TenantNodeOptions: ParsableArguments {

@@ -2,7 +2,7 @@ import ArgumentParser
 import EventModel
 import Foundation
 import Glibc
-import SansIO
+import NodeSettings
 
 struct TailCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

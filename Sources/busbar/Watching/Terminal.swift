@@ -1,5 +1,6 @@
 import Foundation
 import Glibc
+import NodeSettings
 
 /// Whether a signal has asked the command to end.
 private nonisolated(unsafe) var hasToEnd: sig_atomic_t = 0

@@ -2,6 +2,7 @@ import ArgumentParser
 import EventModel
 import Foundation
 import Glibc
+import NodeSettings
 
 struct TopCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

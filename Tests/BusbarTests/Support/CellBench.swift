@@ -2,9 +2,10 @@ import Consensus
 import EventModel
 import Foundation
 import MemoryPorts
+import NodeSettings
 import SansIO
 
-@testable import busbar
+@testable import NodeRuntime
 
 /// A member's controls with answers that a test gives.
 final class ScriptedControl: CellControl {

@@ -3,9 +3,10 @@ import EventModel
 import Foundation
 import MemoryPorts
 import SansIO
+import StorePorts
 
 @testable import EmbeddedStore
-@testable import busbar
+@testable import NodeRuntime
 
 /// An active member that gives checkpoints and one that fetches them, without a network.
 final class CheckpointBench: PeerLinkPort {

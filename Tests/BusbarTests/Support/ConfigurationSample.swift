@@ -1,6 +1,6 @@
 import Foundation
 
-@testable import busbar
+@testable import NodeSettings
 
 /// An example configuration as a tree, which can be written with one ordinary mistake.
 struct ConfigurationSample {

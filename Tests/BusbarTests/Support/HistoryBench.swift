@@ -2,8 +2,10 @@ import Consensus
 import EventModel
 import Foundation
 import SansIO
+import StorePorts
 
 @testable import EmbeddedStore
+@testable import NodeRuntime
 @testable import busbar
 
 /// A backup of a cell, and the log of a member that does not run. The store is a few configuration entries.

@@ -1,8 +1,9 @@
 import EventModel
 import Foundation
+import NodeRuntime
 import Testing
 
-@testable import busbar
+@testable import NodeSettings
 
 /// A configuration file and an identity file with accounts, and what reloads of them leave in force.
 final class ReloadBench {

@@ -1,4 +1,4 @@
-import SansIO
+import HTTP2
 import Testing
 import Transport
 

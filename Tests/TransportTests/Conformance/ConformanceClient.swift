@@ -1,4 +1,4 @@
-import SansIO
+import TLS
 import Transport
 
 /// A client that writes HTTP/2 frames of a test's making and reads the server's.

@@ -1,5 +1,3 @@
-import SansIO
-
 /// An HTTP/2 frame as it came (RFC 9113 §4.1).
 struct ReceivedFrame: Equatable {
     var type: UInt8

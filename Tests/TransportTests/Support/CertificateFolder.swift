@@ -1,6 +1,7 @@
 import Foundation
 import SansIO
 import Synchronization
+import TLS
 import Transport
 
 /// A wall clock that a test sets.

@@ -1,4 +1,6 @@
+import HTTP2
 import SansIO
+import TLS
 import Transport
 
 /// An HTTP/2 client on a test's socket, for one request at a time or several.

@@ -1,6 +1,7 @@
 import NIOCore
 import NIOPosix
 import Synchronization
+import TLS
 import Transport
 
 /// A server, with or without TLS, that answers each HTTP/1.1 request with bytes that the test chooses.

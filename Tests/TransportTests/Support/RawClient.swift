@@ -1,6 +1,7 @@
 import Foundation
 import NIOCore
 import NIOPosix
+import TLS
 import Transport
 
 /// A socket that a test writes bytes to and reads bytes from, over TLS if it likes.

@@ -1,7 +1,9 @@
+import HTTP2
 import NIOCore
 import NIOPosix
 import SansIO
 import Synchronization
+import TLS
 import Transport
 
 /// A peer whose every move a test decides: TLS and an HTTP/2 session, and nothing above them.

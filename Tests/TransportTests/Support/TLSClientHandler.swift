@@ -1,6 +1,7 @@
 import NIOCore
 import SansIO
 import Synchronization
+import TLS
 import Transport
 
 /// What a client's handshake came to.

@@ -1,5 +1,5 @@
 import NIOCore
-import SansIO
+import TLS
 import Transport
 
 /// Two ends of a TLS connection without a socket.

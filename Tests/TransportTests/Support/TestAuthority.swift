@@ -1,6 +1,7 @@
 import COpenSSL
 import Foundation
 import SansIO
+import TLS
 import Transport
 
 /// A certificate authority in memory, which issues whatever a test asks for, forgeries included.

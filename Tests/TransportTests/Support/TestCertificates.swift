@@ -1,4 +1,5 @@
 import Foundation
+import TLS
 import Transport
 
 /// Certificates that `certs/make-dev-certs` made for this run of the tests, in a directory of their own.

@@ -1,6 +1,7 @@
 import NIOCore
 import NIOPosix
 import SansIO
+import TLS
 
 @testable import Transport
 

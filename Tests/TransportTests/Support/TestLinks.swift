@@ -1,6 +1,7 @@
 import NIOCore
 import NIOPosix
 import SansIO
+import TLS
 import Transport
 
 /// Links on an event loop of their own thread, for tests that run elsewhere.

@@ -1,3 +1,4 @@
+import HTTP2
 import Transport
 
 /// Times for tests: between two steps of a test that shares its threads with long others, half a minute may pass.

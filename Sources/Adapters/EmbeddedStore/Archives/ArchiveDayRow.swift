@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 /// The summary of one day of an archive. It is written together with the blocks that it counts, so it is right after a crash too.
 struct ArchiveDayRow: Equatable {

@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 /// Archives as rows.
 extension RocksEngine {

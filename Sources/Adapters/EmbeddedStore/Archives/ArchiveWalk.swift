@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StorePorts
 
 /// The blocks of a page, as they are in their rows.
 struct PackedPage: Sendable {

@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 /// Deliveries whose events are in archives, and of which the journal may have no note yet. Confined to the RocksDB thread.
 ///

@@ -1,5 +1,6 @@
 import CZstd
 import SansIO
+import StorePorts
 
 /// An ``ArchiveBlock`` as a row: its events, compressed together.
 ///

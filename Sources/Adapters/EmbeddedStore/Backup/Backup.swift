@@ -1,5 +1,5 @@
 import Glibc
-import SansIO
+import StorePorts
 
 /// A backup that ``EmbeddedStore/backUp(to:as:including:completion:)`` made.
 public struct Backup: Sendable {

@@ -1,6 +1,7 @@
 import EventModel
 import Glibc
 import SansIO
+import StorePorts
 
 /// What a backup consists of, as its file `manifest.json` tells. The manifest is written last.
 public struct BackupManifest: Sendable, Equatable {

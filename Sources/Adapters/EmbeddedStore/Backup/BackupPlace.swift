@@ -1,5 +1,5 @@
 import Glibc
-import SansIO
+import StorePorts
 
 /// The directory that a backup becomes. The backup is written beside it, under another name, and gets its name at the end, so
 /// that a backup with its name is whole.

@@ -1,5 +1,5 @@
 import Glibc
-import SansIO
+import StorePorts
 
 /// Copies the store while it is in use (architecture §10). Runs on a thread of its own.
 ///

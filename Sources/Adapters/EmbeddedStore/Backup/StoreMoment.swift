@@ -1,6 +1,7 @@
 import CRocksDB
 import Glibc
 import SansIO
+import StorePorts
 
 /// What the store consists of at one moment, for a copy.
 struct StoreMoment: Sendable {

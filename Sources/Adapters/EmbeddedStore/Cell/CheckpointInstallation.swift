@@ -1,5 +1,5 @@
 import Glibc
-import SansIO
+import StorePorts
 
 extension StandbyStore {
     /// Replaces the store in a data directory by a checkpoint, which is removed.

@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 /// Lets the threads of a store wait until a cell has committed their changes.
 ///

@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 /// The way of a store's changes through the log of a cell into the store's files. Both threads of the store use it.
 ///

@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 /// The store of a standby: it repeats the changes of the active member, so that ``EmbeddedStore`` can open its directory as
 /// after a crash, once the store is closed. Confined to one thread.

@@ -1,5 +1,5 @@
 import Glibc
-import SansIO
+import StorePorts
 
 /// Makes a checkpoint, which has the format of a backup. It needs little room, because most files are hard links.
 ///

@@ -1,5 +1,4 @@
 import Glibc
-import SansIO
 
 /// The file of the history that gets the new blocks. Its index is in memory until it is complete.
 struct GrowingHistoryFile {

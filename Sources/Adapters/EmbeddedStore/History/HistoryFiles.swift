@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 /// The files of a node's history of events, beside the store and no part of it.
 ///

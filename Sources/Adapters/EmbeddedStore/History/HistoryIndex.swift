@@ -1,6 +1,5 @@
 import Checksums
 import Glibc
-import SansIO
 
 /// The index at the end of a complete file of the history.
 ///

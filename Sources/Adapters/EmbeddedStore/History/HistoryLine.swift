@@ -1,5 +1,6 @@
 import Glibc
 import SansIO
+import StorePorts
 
 /// The files of one part of the history. The newest one grows; the others are complete, and have an index.
 struct HistoryLine {

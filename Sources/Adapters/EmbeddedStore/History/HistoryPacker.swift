@@ -1,6 +1,5 @@
 import CZstd
 import Checksums
-import SansIO
 
 /// Compresses blocks of the history, and expands them.
 ///

@@ -1,5 +1,5 @@
 import Glibc
-import SansIO
+import StorePorts
 
 /// A search in files of the history, which needs no lock: nothing changes in them but their end, and they may be gone.
 struct HistorySearch: Sendable {

@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 /// The scrub's thread: reads the files of an open store at a limited rate, so that corruption is found while a replica or a backup
 /// still has the data. Between reads, it keeps compactions away from corrupt tables.

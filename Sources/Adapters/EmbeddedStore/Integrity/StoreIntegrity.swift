@@ -1,5 +1,5 @@
 import Glibc
-import SansIO
+import StorePorts
 
 /// A corrupt or missing file of the store.
 public struct Corruption: Sendable, Equatable {

@@ -1,5 +1,5 @@
 import CStore
-import SansIO
+import StorePorts
 
 /// Limits the rate of a verification: gets the size of each read, may block, and returns false to cancel.
 typealias ReadPacer = (Int) -> Bool

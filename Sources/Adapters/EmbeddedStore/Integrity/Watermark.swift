@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 /// Records how far an append-only file was durable. Without it, a corrupt or missing end looks like a write that a crash interrupted.
 ///

@@ -1,5 +1,5 @@
 import Glibc
-import SansIO
+import StorePorts
 
 /// Builds a database that RocksDB accepts, with every row that can be read in a corrupt one. The original is not changed.
 ///

@@ -1,6 +1,6 @@
 import CRocksDB
 import Glibc
-import SansIO
+import StorePorts
 
 /// Changes the MANIFEST of a closed clone of the database. The MANIFEST lists the tables with their families and levels.
 struct ManifestRepair {

@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 /// Derives the indexes, groups and counts of one queue from the contents and states of its messages; see ``RowRebuild``.
 final class QueueRebuild {

@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 /// What a check or a repair of a store has found.
 public struct RepairReport: Sendable, Equatable {

@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 /// Makes the families agree again after rows were lost, and counts the losses.
 ///

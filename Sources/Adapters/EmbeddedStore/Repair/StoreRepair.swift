@@ -1,5 +1,6 @@
 import Glibc
 import SansIO
+import StorePorts
 
 /// Checks and repairs the store of a stopped node.
 ///

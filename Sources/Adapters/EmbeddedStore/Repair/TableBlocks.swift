@@ -1,5 +1,4 @@
 import CStore
-import SansIO
 
 /// Reads the data blocks of a table from its start, for a table that RocksDB cannot open because its index or footer is lost.
 ///

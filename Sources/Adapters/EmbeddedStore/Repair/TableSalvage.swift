@@ -1,6 +1,6 @@
 import CStore
 import Glibc
-import SansIO
+import StorePorts
 
 /// Reads the intact blocks of a corrupt table.
 final class TableSalvage {

@@ -1,4 +1,4 @@
-import SansIO
+import HTTP2
 
 /// The limits and deadlines of an ``HTTPSClient``.
 public struct HTTPSClientSettings: Sendable {

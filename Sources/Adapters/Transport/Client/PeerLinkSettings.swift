@@ -1,5 +1,4 @@
 import HTTP2
-import SansIO
 
 /// The limits and deadlines of ``PeerLinks``.
 public struct PeerLinkSettings: Sendable, Hashable {

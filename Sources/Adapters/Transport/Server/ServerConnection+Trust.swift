@@ -1,6 +1,5 @@
 import HTTP2
 import NIOCore
-import SansIO
 import TLS
 
 extension ServerConnection {

@@ -1,5 +1,4 @@
 import EventModel
-import SansIO
 
 /// What a node remembers to decide which certificate has the right to a name.
 struct NameState: Sendable {

@@ -1,5 +1,4 @@
 import EventModel
-import SansIO
 
 /// Which accounts of a node count now.
 struct HostedAccounts: Equatable, Sendable {

@@ -1,3 +1,4 @@
+import HeapModule
 import SansIO
 
 /// The timers of the instance, by time and then in the order of scheduling. Timers are never removed: one that is not
@@ -57,7 +58,7 @@ struct TimerHeap: Sendable {
 
     var count: Int { entries.count }
 
-    var earliest: Int64? { entries.first?.at }
+    var earliest: Int64? { entries.min?.at }
 
     mutating func schedule(_ kind: Kind, at: Int64) {
         nextOrder += 1
@@ -66,7 +67,7 @@ struct TimerHeap: Sendable {
 
     /// Removes and returns the earliest timer if it is due.
     mutating func popDue(_ now: Int64) -> Kind? {
-        guard let first = entries.first, first.at <= now else { return nil }
-        return entries.removeFirst()?.kind
+        guard let first = entries.min, first.at <= now else { return nil }
+        return entries.popMin()?.kind
     }
 }

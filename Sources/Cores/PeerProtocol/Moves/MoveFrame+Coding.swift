@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StorePorts
 
 extension MoveFrame {
     private enum Kind: UInt8 {

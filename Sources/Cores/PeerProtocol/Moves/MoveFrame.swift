@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StorePorts
 
 /// A request of the cell that an account leaves to the cell that it moves to.
 ///

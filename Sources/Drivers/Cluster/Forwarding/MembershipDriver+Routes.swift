@@ -1,6 +1,5 @@
 import EventModel
 import Membership
-import SansIO
 
 /// Routes that gossip announces.
 extension MembershipDriver: RouteDirectory {

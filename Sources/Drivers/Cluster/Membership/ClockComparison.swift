@@ -1,6 +1,5 @@
 import EventModel
 import Membership
-import SansIO
 
 /// Which clocks are wrong, as one node sees it.
 ///

@@ -1,6 +1,7 @@
 import Delivery
 import EventModel
 import SansIO
+import StorePorts
 
 /// Events of one archive that are written together.
 final class ArchiveBatch {

@@ -1,5 +1,6 @@
 import Delivery
 import SansIO
+import StorePorts
 
 /// Gathers the events of archives for a while, and writes those of an archive together: that takes less space and less work.
 ///

@@ -1,6 +1,7 @@
 import Accounting
 import EventModel
 import SansIO
+import StorePorts
 
 /// The archives of a router: what they hold, how long, and whether there is room for more.
 ///

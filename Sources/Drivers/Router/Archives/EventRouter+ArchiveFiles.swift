@@ -1,6 +1,7 @@
 import Accounting
 import EventModel
 import SansIO
+import StorePorts
 
 /// Events that leave an archive or come into it as lines of JSON, without any bus.
 extension EventRouter {

@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StorePorts
 
 /// Archives (spec: control §4.7, patterns §7).
 extension EventRouter {

@@ -1,5 +1,6 @@
 import Delivery
 import SansIO
+import StorePorts
 
 /// Events that an archive may have already: a write that has failed may have taken effect, and an earlier version of the program may
 /// have left deliveries in the journal whose events were written.

@@ -1,5 +1,4 @@
 import EventModel
-import SansIO
 
 /// Changes of buses (spec: control §4.1).
 extension Catalog {

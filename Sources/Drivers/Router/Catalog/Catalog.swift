@@ -1,6 +1,7 @@
 import EventModel
 import SansIO
 import Scheduler
+import StorePorts
 
 /// The catalog of accounts, buses, rules and targets, kept in memory and in the store.
 ///

@@ -1,5 +1,5 @@
 import EventModel
-import SansIO
+import StorePorts
 
 /// One change of one catalog entity, written to the store and then applied in memory; nil removes the entity.
 public enum CatalogDelta: Sendable, Equatable {

@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 /// Why the catalog refuses a change or a question.
 public enum CatalogError: Error, Equatable, Sendable {

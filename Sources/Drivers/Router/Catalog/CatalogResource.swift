@@ -1,5 +1,4 @@
 import EventModel
-import SansIO
 
 /// The key of a resource that belongs to an account and has no bus, such as a connection.
 public struct ResourceKey: Hashable, Sendable {

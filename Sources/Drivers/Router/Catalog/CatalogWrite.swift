@@ -1,6 +1,6 @@
 import EventModel
 import EventPattern
-import SansIO
+import StorePorts
 
 /// The encoded records of one change of the catalog.
 struct CatalogWrite {

@@ -1,5 +1,4 @@
 import EventModel
-import SansIO
 
 extension Rule {
     /// Refuses a change of a rule that a service manages (spec: control §3.6). `isForced` tells that its owner insists.

@@ -1,5 +1,4 @@
 import EventModel
-import SansIO
 
 /// A resource of EventBridge that carries tags.
 public enum TaggedResource: Sendable, Equatable {

@@ -1,6 +1,5 @@
 import EventModel
 import EventTransform
-import SansIO
 
 /// The way from a dead letter back to its target.
 extension DeadLetters {

@@ -1,6 +1,6 @@
 import EventModel
-import SansIO
 import Scheduler
+import StorePorts
 
 /// Dead letters of schedules. Their occurrences happen again, by today's definition of the schedule.
 extension DeadLetters {

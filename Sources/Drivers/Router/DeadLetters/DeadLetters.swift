@@ -4,6 +4,7 @@ import EventModel
 import Queues
 import SansIO
 import Scheduler
+import StorePorts
 
 /// The dead letters of this cell, for operators: they are found, shown, sent to their targets again, and removed.
 ///

@@ -1,6 +1,7 @@
 import EventModel
 import Queues
 import SansIO
+import StorePorts
 
 /// What to do with some dead letters of a queue. Whoever asks goes on with the next page.
 public struct LetterRequest: Sendable {

@@ -1,6 +1,7 @@
 import EventModel
 import Queues
 import SansIO
+import StorePorts
 
 /// A dead letter in its queue.
 public struct StoredLetter: Sendable {

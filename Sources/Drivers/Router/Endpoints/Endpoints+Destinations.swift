@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StorePorts
 
 /// Changes of API destinations (spec: control §4.9).
 extension Endpoints {

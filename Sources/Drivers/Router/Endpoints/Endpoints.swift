@@ -1,5 +1,5 @@
 import EventModel
-import SansIO
+import StorePorts
 
 /// The connections and API destinations of a router: their operations, their credentials and their rates
 /// (spec: control §4.8, §4.9, §11).

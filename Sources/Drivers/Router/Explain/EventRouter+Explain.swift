@@ -1,6 +1,6 @@
+import Authorization
 import EventModel
 import Queues
-import SansIO
 
 /// A question to the current policies: may this principal do this action on that resource?
 public struct AccessQuestion: Sendable, Equatable {

@@ -1,7 +1,6 @@
 import Cluster
 import EventModel
 import PeerProtocol
-import SansIO
 
 extension EventRouter {
     /// The most questions to remote cells in one walk.

@@ -1,9 +1,9 @@
+import Authorization
 import Delivery
 import EventModel
 import EventPattern
 import PeerProtocol
 import Queues
-import SansIO
 
 /// Walks a hypothetical event through policies, rules and targets, across accounts, without delivering it.
 ///

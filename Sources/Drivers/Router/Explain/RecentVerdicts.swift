@@ -3,6 +3,7 @@ import Delivery
 import EventModel
 import PeerProtocol
 import SansIO
+import StorePorts
 
 /// The latest failure for each bus of a remote cell.
 struct RecentVerdicts {

@@ -2,6 +2,7 @@ import Accounting
 import Delivery
 import EventModel
 import SansIO
+import StorePorts
 
 extension TargetRevision {
     /// The name of the rule of accepted invocations. No rule can have it.

@@ -1,6 +1,7 @@
 import AccessPolicy
 import EventModel
 import SansIO
+import StorePorts
 
 /// Why a function cannot be changed or invoked.
 public enum FunctionFault: Error, Equatable, Sendable {

@@ -1,5 +1,4 @@
 import EventModel
-import SansIO
 
 /// One event for a function, on its way to a worker.
 public struct Invocation: Sendable, Equatable {

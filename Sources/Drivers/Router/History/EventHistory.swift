@@ -3,6 +3,7 @@ import EventModel
 import EventPattern
 import Queues
 import SansIO
+import StorePorts
 
 /// Writes down what becomes of each event, for `busbar explain`.
 ///

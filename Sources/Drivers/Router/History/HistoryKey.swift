@@ -1,5 +1,4 @@
 import EventModel
-import SansIO
 
 /// The keys by which blocks of the history are found.
 public enum HistoryKey {

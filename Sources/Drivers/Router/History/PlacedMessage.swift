@@ -1,6 +1,7 @@
 import EventModel
 import Queues
 import SansIO
+import StorePorts
 
 /// The message of a delivery in the queue that had it last: that of the target, or a dead-letter queue.
 struct PlacedMessage: Sendable, Equatable {

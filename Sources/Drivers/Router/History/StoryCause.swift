@@ -1,7 +1,6 @@
 import Cluster
 import EventModel
 import EventPattern
-import SansIO
 
 /// Finds the most probable answer to "I published it, and nothing arrived".
 ///

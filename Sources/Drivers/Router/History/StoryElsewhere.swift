@@ -1,7 +1,6 @@
 import Cluster
 import EventModel
 import PeerProtocol
-import SansIO
 
 /// Asks the cells that have taken an event in what became of it there.
 struct StoryElsewhere {

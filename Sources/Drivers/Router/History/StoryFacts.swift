@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StorePorts
 
 /// The facts that the history has on one event.
 struct StoryFacts {

@@ -1,6 +1,6 @@
+import Authorization
 import EventModel
 import PeerProtocol
-import SansIO
 
 /// Tells another cell what became of an event that it has sent here, if the owner of the bus lets the sender know its rules.
 struct StoryForPeer {

@@ -1,5 +1,6 @@
 import Delivery
 import SansIO
+import StorePorts
 
 /// What the history gets of deliveries.
 extension TargetDispatcher {

@@ -3,6 +3,7 @@ import Delivery
 import EventModel
 import PeerProtocol
 import SansIO
+import StorePorts
 
 enum IntakeVerdict {
     /// The event is in its batch, and in its bus once the batch is durable.

@@ -2,6 +2,7 @@ import Cluster
 import EventModel
 import PeerProtocol
 import SansIO
+import StorePorts
 
 /// PutEvents to buses of remote cells: an entry is sent at once, and the caller gets the remote answer (spec: control §7.4).
 extension EventRouter {

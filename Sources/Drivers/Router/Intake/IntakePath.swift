@@ -1,7 +1,7 @@
 import Accounting
+import Authorization
 import EventModel
 import PeerProtocol
-import SansIO
 
 /// The sender of events to a bus, as policies see it.
 struct EventSender {

@@ -1,4 +1,5 @@
 import Accounting
+import Authorization
 import Delivery
 import EventModel
 import SansIO

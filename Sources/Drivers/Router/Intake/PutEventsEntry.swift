@@ -1,6 +1,8 @@
 import Accounting
+import Authorization
 import EventModel
 import SansIO
+import StorePorts
 
 /// One entry of PutEvents as the client sent it.
 public struct PutEventsEntry: Sendable, Equatable {

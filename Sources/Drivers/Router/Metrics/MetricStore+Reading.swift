@@ -1,6 +1,7 @@
 import EventModel
 import Metrics
 import SansIO
+import StorePorts
 
 extension MetricStore {
     /// A subject that had figures lately.

@@ -2,6 +2,7 @@ import EventModel
 import Metrics
 import Queues
 import SansIO
+import StorePorts
 
 /// Keeps the figures of CloudWatch in the store: each minute for 15 days.
 ///

@@ -1,6 +1,7 @@
 import EventModel
 import Metrics
 import SansIO
+import StorePorts
 
 /// Writes the figures of one minute to the rows of their accounts. One durable write serves many accounts.
 final class MetricWrite {

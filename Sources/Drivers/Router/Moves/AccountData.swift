@@ -3,6 +3,7 @@ import EventModel
 import Queues
 import SansIO
 import Scheduler
+import StorePorts
 
 /// What an account has in the store of this cell.
 struct AccountData {

@@ -3,6 +3,7 @@ import Cluster
 import EventModel
 import PeerProtocol
 import SansIO
+import StorePorts
 
 /// Moves one account from this cell to another one. ``MoveDeparture`` decides, and this class acts.
 final class AccountDeparture {

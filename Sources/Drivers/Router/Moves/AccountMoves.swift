@@ -6,6 +6,7 @@ import PeerProtocol
 import Queues
 import SansIO
 import Scheduler
+import StorePorts
 
 /// Keeps the users, roles and access keys of accounts, in production in the identity file.
 ///

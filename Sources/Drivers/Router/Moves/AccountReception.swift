@@ -5,6 +5,7 @@ import PeerProtocol
 import Queues
 import SansIO
 import Scheduler
+import StorePorts
 
 /// Takes in one account that comes from another cell. ``MoveArrival`` decides, and this class acts.
 final class AccountReception {

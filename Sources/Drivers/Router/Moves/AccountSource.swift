@@ -3,6 +3,7 @@ import PeerProtocol
 import Queues
 import SansIO
 import Scheduler
+import StorePorts
 
 /// Reads everything that an account has in this cell, piece by piece. The account must be paused and at rest.
 final class AccountSource {

@@ -1,6 +1,5 @@
 import EventModel
 import PeerProtocol
-import SansIO
 
 /// How far the move of an account is, as the store keeps it.
 public enum MoveRecord: Equatable, Sendable {

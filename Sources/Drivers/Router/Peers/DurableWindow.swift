@@ -1,5 +1,6 @@
 import PeerProtocol
 import SansIO
+import StorePorts
 
 /// Makes the duplicate window durable, so that a cell accepts no delivery twice after a crash (architecture §2).
 ///

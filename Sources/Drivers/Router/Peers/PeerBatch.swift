@@ -1,9 +1,11 @@
 import Accounting
+import Authorization
 import Delivery
 import EventModel
 import Membership
 import PeerProtocol
 import SansIO
+import StorePorts
 
 /// One frame in the receiver, answered when every entry has its verdict. For a question, the verdicts tell what would happen to
 /// the events, and no event is taken in.

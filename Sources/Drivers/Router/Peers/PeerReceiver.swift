@@ -4,6 +4,7 @@ import EventModel
 import Membership
 import PeerProtocol
 import SansIO
+import StorePorts
 
 /// Takes in events of remote cells (architecture §7), from requests and from uplinks.
 ///

@@ -1,6 +1,5 @@
 import Delivery
 import PeerProtocol
-import SansIO
 
 /// How a router exchanges events with remote cells.
 public struct PeerSettings: Sendable {

@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 /// The rows of the duplicate window in the retry queue, by owner. When there are too many, the largest owner loses rows first.
 struct WindowRows {

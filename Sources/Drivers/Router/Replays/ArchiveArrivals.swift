@@ -1,5 +1,6 @@
 import Delivery
 import SansIO
+import StorePorts
 
 /// Finds out whether an archive has everything that was accepted before a replay.
 ///

@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StorePorts
 
 /// A replay: the events that an archive has of a period come to a bus again (spec: patterns §7.4).
 public struct Replay: Sendable, Equatable {

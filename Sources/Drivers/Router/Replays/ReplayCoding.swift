@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StorePorts
 
 /// Replays as entries of the store.
 enum ReplayCoding {

@@ -1,7 +1,7 @@
 import Cluster
 import EventModel
 import PeerProtocol
-import SansIO
+import StorePorts
 
 /// Sends the events of a replay to a bus of a remote cell.
 ///

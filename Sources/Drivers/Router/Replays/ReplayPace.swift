@@ -1,5 +1,3 @@
-import SansIO
-
 /// How long replays pause between two parts, so that they use only what live events leave.
 struct ReplayPace {
     /// The present pause; zero while there are no live events.

@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 /// A page of an archive whose events are put, up to a place.
 struct ReplayPage {

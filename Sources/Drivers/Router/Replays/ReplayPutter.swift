@@ -1,9 +1,11 @@
 import Accounting
+import Authorization
 import Delivery
 import EventModel
 import PeerProtocol
 import RetryControl
 import SansIO
+import StorePorts
 
 /// Some events of a page that were put to the bus, and are not durable yet.
 struct ReplayPart {

@@ -1,5 +1,7 @@
+import DequeModule
 import EventModel
 import SansIO
+import StorePorts
 
 /// A replay at work: reads the pages of an archive, and puts their events to the bus.
 final class ReplayRun {
@@ -32,7 +34,7 @@ final class ReplayRun {
     private var former: ReplayPlace?
     /// Up to where they are durable.
     private var durable: ReplayPlace?
-    private var writes = WaitingLine<Write>()
+    private var writes = Deque<Write>()
     private var openWrites = 0
     /// Bytes of the parts that are being written.
     private(set) var writingBytes = 0
@@ -289,7 +291,7 @@ extension ReplayRun {
 
     /// Goes back to the last place before which everything is durable.
     private func startOver(after reason: String) {
-        writes = WaitingLine()
+        writes = Deque()
         cursor = replays[address]?.cursor
         (open, former) = (nil, durable)
         (failure, isAtEnd, isWaitingForWrites) = (nil, false, false)

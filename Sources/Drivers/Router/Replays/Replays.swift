@@ -1,5 +1,7 @@
+import DequeModule
 import EventModel
 import SansIO
+import StorePorts
 
 /// The replays of a cell.
 ///
@@ -9,7 +11,7 @@ public final class Replays {
     private final class Line: TurnTaker {
         let account: AccountID
         var credit = 0
-        var runs = WaitingLine<ReplayRun>()
+        var runs = Deque<ReplayRun>()
 
         init(_ account: AccountID) { self.account = account }
     }

@@ -1,5 +1,5 @@
+import Authorization
 import EventModel
-import SansIO
 import Scheduler
 
 /// Checks of the targets of schedules.

@@ -1,6 +1,7 @@
 import EventModel
 import SansIO
 import Scheduler
+import StorePorts
 
 extension EventRouter: ScheduleRunner {
     /// Makes occurrences durable; see ``ScheduleRunner/run(_:completion:)``.

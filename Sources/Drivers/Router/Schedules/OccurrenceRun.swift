@@ -1,8 +1,10 @@
 import Accounting
+import Authorization
 import Delivery
 import EventModel
 import SansIO
 import Scheduler
+import StorePorts
 
 /// Makes the occurrences of one call of ``EventRouter/run(_:completion:)`` durable.
 ///

@@ -1,6 +1,7 @@
 import EventModel
 import SansIO
 import Scheduler
+import StorePorts
 
 /// Gives the schedules of rules to the schedule driver.
 ///

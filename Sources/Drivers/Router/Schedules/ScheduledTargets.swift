@@ -2,6 +2,7 @@ import Delivery
 import EventModel
 import SansIO
 import Scheduler
+import StorePorts
 
 /// Keeps the target revisions of schedules.
 ///

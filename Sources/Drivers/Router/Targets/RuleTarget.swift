@@ -1,9 +1,11 @@
 import Accounting
+import Authorization
 import Delivery
 import EventModel
 import EventTransform
 import RetryControl
 import SansIO
+import StorePorts
 
 /// A target revision with its parsed definition: what every target kind needs for deliveries.
 final class RuleTarget {

@@ -1,9 +1,11 @@
 import Accounting
+import Authorization
 import Delivery
 import EventModel
 import EventTransform
 import Queues
 import SansIO
+import StorePorts
 
 extension TargetDispatcher {
     /// Moves deliveries to the target's dead-letter queue (spec: patterns §5.5).

@@ -1,6 +1,6 @@
 import Delivery
 import EventModel
-import SansIO
+import StorePorts
 
 /// Room in queues that refuse events when they are full.
 extension TargetDispatcher {

@@ -3,6 +3,7 @@ import Delivery
 import EventModel
 import RetryControl
 import SansIO
+import StorePorts
 
 /// Brings deliveries to their targets by target kind, and keeps the target revisions that deliveries still need.
 final class TargetDispatcher {

@@ -2,6 +2,7 @@ import Delivery
 import EventModel
 import RetryControl
 import SansIO
+import StorePorts
 
 /// A target kind: what an ARN leads to, and how events get to it.
 ///

@@ -2,6 +2,7 @@ import Delivery
 import EventModel
 import EventTransform
 import SansIO
+import StorePorts
 
 /// The payload of a delivery.
 struct TargetPayload {

@@ -1,3 +1,5 @@
+import EventModel
+
 /// A step of an event's way, as a part of its trace.
 public struct Span: Sendable, Equatable {
     /// How a step relates to others; the numbers are those of OpenTelemetry.

@@ -2,6 +2,7 @@ import Accounting
 import Delivery
 import EventModel
 import SansIO
+import StorePorts
 
 /// Makes the spans of events whose trace the caller records: one for each intake, its match, and each attempt of a delivery.
 ///
@@ -192,5 +193,24 @@ extension IntakeRefusal {
         case .tooComplex: "matching the event takes too many comparisons"
         case .unreadable: "the event cannot be read"
         }
+    }
+}
+
+extension StoredEvent {
+    /// The trace of a stored event; nil unless it is sampled.
+    ///
+    /// Most events have no trace header, which this finds out without reading any text.
+    package static func sampledTrace(of bytes: [UInt8]) -> TraceContext? {
+        guard bytes.count >= 4 else { return nil }
+        var position = 2
+        for _ in 0..<bytes[1] {
+            guard position + 2 <= bytes.count else { return nil }
+            position += 2 + (Int(bytes[position]) << 8 | Int(bytes[position + 1]))
+        }
+        guard position + 2 <= bytes.count else { return nil }
+        let length = Int(bytes[position]) << 8 | Int(bytes[position + 1])
+        guard length > 0, position + 2 + length <= bytes.count else { return nil }
+        let header = String(decoding: bytes[(position + 2)..<(position + 2 + length)], as: UTF8.self)
+        return TraceContext(header: header).flatMap { $0.isSampled ? $0 : nil }
     }
 }

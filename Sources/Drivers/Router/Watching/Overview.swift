@@ -1,6 +1,7 @@
 import Delivery
 import EventModel
 import SansIO
+import StorePorts
 
 /// What the buses of one or more accounts have done since the process started.
 public struct Workload: Sendable, Equatable {

@@ -2,6 +2,7 @@ import EventModel
 import Foundation
 import Logging
 import NIOPosix
+import NodeSettings
 import SansIO
 import Synchronization
 
@@ -14,7 +15,7 @@ final class AdminGate: Sendable {
         var user: String?
 
         var response: HTTPResponse {
-            var response = AdminEndpoints.json(["error": .string(text)], status: status)
+            var response = AdminResponse.json(["error": .string(text)], status: status)
             if status == 401 { response.headers.append(HTTPField("www-authenticate", #"Bearer realm="busbar""#)) }
             return response
         }

@@ -1,4 +1,5 @@
 import EventModel
+import NodeSettings
 import SansIO
 
 /// The role that each route of the admin API requires. Whatever is not listed requires an operator.
@@ -38,7 +39,7 @@ enum AdminRoutes {
     static func role(for request: HTTPRequest) -> AdminRole {
         guard let entry = entry(for: request) else { return .operator }
         // Listing the queues and counting their letters shows no events.
-        if entry == "POST /dead-letters", let body = MaintenanceEndpoints.body(of: request),
+        if entry == "POST /dead-letters", let body = request.jsonBody,
             body["action"] == nil || body["action"]?.string == "count"
         {
             return .viewer

@@ -1,13 +1,14 @@
 import EventModel
 import Router
 import SansIO
+import StorePorts
 
 /// `/archives/export` and `/archives/import`, which `busbar archive` asks. Events are lines of JSON; the first line of a body
 /// is an object about the others.
-struct ArchiveEndpoints {
+package struct ArchiveEndpoints {
     let router: EventRouter
     /// The content type of JSON Lines. As with JSON, a page in a browser cannot send it to another origin.
-    static let linesType = "application/x-ndjson"
+    package static let linesType = "application/x-ndjson"
 
     /// Answers a POST for one of the two paths; false for any other request.
     func answer(_ request: HTTPRequest, _ reply: any HTTPReply) -> Bool {
@@ -33,7 +34,7 @@ struct ArchiveEndpoints {
     }
 
     private func export(_ request: HTTPRequest, _ reply: any HTTPReply) {
-        let body = MaintenanceEndpoints.body(of: request) ?? [:]
+        let body = request.jsonBody ?? [:]
         let time = { (name: String) in body[name]?.integer.map { Timestamp(milliseconds: Int64($0)) } }
         let address: ArchiveAddress
         do throws(ReplayFault) {
@@ -91,7 +92,7 @@ struct ArchiveEndpoints {
         ) { result in
             switch result {
             case .failure(let fault): MaintenanceEndpoints.refuse(fault.text, reply)
-            case .success(let count): reply.send(AdminEndpoints.json(["events": .integer(count)]))
+            case .success(let count): reply.send(AdminResponse.json(["events": .integer(count)]))
             }
         }
     }

@@ -1,5 +1,6 @@
-import AWSAPI
+import AWSWire
 import EventModel
+import EventsAPI
 import Router
 import SansIO
 
@@ -21,7 +22,7 @@ struct ReplayEndpoint {
             return true
         }
         do throws(ReplayFault) {
-            let (replay, address) = try read(MaintenanceEndpoints.body(of: request))
+            let (replay, address) = try read(request.jsonBody)
             router.replays.start(replay, at: address) { result in
                 switch result {
                 case .success: show(address, reply)
@@ -108,7 +109,7 @@ struct ReplayEndpoint {
         view["reason"] = replay.reason.map(JSONValue.string)
         view["time"] = replay.lastReplayed.map { .string(CivilTime($0).iso8601) }
         if replay.request.isDryRun { view["matches"] = .array(router.matches(of: replay).map(\.json)) }
-        reply.send(AdminEndpoints.json(view))
+        reply.send(AdminResponse.json(view))
     }
 }
 

@@ -1,7 +1,8 @@
-import AWSAPI
+import AWSWire
 import Dispatch
 import Logging
 import NIOCore
+import NodeSettings
 import SansIO
 
 /// Writes the audit log on a thread of its own. It belongs to the shard.

@@ -1,7 +1,7 @@
 import Consensus
 import EventModel
 import NIOCore
-import SansIO
+import NodeSettings
 import TLS
 import Transport
 

@@ -4,15 +4,16 @@ import Foundation
 import Logging
 import NIOCore
 import NIOPosix
-import SansIO
+import NodeSettings
+import StorePorts
 import Transport
 
 /// Makes a lone node of the last member of a cell, whose configuration names no members any more.
-enum CellDeparture {
+package enum CellDeparture {
     /// Applies what is left of the log, and removes it.
     ///
     /// - Throws: ``StartFailure`` when the cell has other members, because they would go on without this node.
-    static func run(_ configuration: NodeConfiguration) async throws {
+    package static func run(_ configuration: NodeConfiguration) async throws {
         if let place = CellDirectory.damagedLog(in: configuration.dataDirectory) {
             let text: Logger.Message = """
                 this node could not use the log of its cell. Its store may lack the latest changes, and its identity file may \

@@ -1,9 +1,8 @@
 import Foundation
 import Glibc
-import SansIO
 
 /// What a data directory contains for a cell of several nodes, besides the store.
-struct CellDirectory: Sendable {
+package struct CellDirectory: Sendable {
     let data: String
     /// The random number of this member; see ``CellMember/id``.
     let id: UInt64
@@ -18,9 +17,9 @@ struct CellDirectory: Sendable {
     /// The names of the nodes that the first member of a cell adds.
     var invited: String { path + "/invited" }
 
-    static func path(in data: String) -> String { data + "/cell" }
+    package static func path(in data: String) -> String { data + "/cell" }
 
-    static func exists(in data: String) -> Bool {
+    package static func exists(in data: String) -> Bool {
         FileManager.default.fileExists(atPath: path(in: data) + "/member")
     }
 
@@ -74,7 +73,7 @@ struct CellDirectory: Sendable {
     func writeCheckpointIndex(_ index: UInt64) throws { try Self.write("\(index)", to: path + "/checkpoint-index") }
 
     /// Where the latest checkpoint ends that began to replace the store; zero if none did.
-    static func checkpointIndex(in data: String) -> UInt64 {
+    package static func checkpointIndex(in data: String) -> UInt64 {
         (try? String(contentsOfFile: path(in: data) + "/checkpoint-index", encoding: .utf8)).flatMap { UInt64($0) } ?? 0
     }
 
@@ -93,20 +92,20 @@ struct CellDirectory: Sendable {
     private static let damagedName = "cell.damaged"
 
     /// Where the log is that belonged to the store and was put aside; nil if there is none, or if the store was replaced since.
-    static func damagedLog(in data: String) -> String? {
+    package static func damagedLog(in data: String) -> String? {
         let place = "\(data)/\(damagedName)"
         let exists = FileManager.default.fileExists(atPath:)
         return exists(place) && !exists(place + "/store-replaced") ? place : nil
     }
 
     /// Notes that a checkpoint or a backup has replaced the store. A failure only leads to a needless warning.
-    static func noteReplacedStore(in data: String) {
+    package static func noteReplacedStore(in data: String) {
         if let place = damagedLog(in: data) { try? write("", to: place + "/store-replaced") }
     }
 
     /// Gives the directory another name, in place of an earlier one with that name. Returns the new path.
     @discardableResult
-    static func move(in data: String, to name: String) throws -> String {
+    package static func move(in data: String, to name: String) throws -> String {
         let (path, place) = (path(in: data), "\(data)/\(name)")
         try? FileManager.default.removeItem(atPath: place)
         guard rename(path, place) == 0 else { throw StartFailure(description: "\(path) cannot be renamed") }

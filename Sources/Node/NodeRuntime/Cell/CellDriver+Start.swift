@@ -4,7 +4,8 @@ import Foundation
 import Logging
 import NIOCore
 import NIOPosix
-import SansIO
+import NodeSettings
+import StorePorts
 import Transport
 
 extension CellDriver {

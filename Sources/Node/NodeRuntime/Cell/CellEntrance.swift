@@ -2,7 +2,9 @@ import Consensus
 import EmbeddedStore
 import Logging
 import NIOCore
+import NodeSettings
 import SansIO
+import StorePorts
 import TLS
 import Transport
 

@@ -3,7 +3,9 @@ import EmbeddedStore
 import Foundation
 import Logging
 import NIOCore
+import NodeSettings
 import SansIO
+import StorePorts
 
 /// The point of the log at which a checkpoint ends, as the active member tells it.
 struct CellCheckpointEnd: Codable, Sendable {

@@ -1,5 +1,6 @@
 import Consensus
 import Foundation
+import NodeSettings
 import SansIO
 
 /// What a member says of itself to the others.

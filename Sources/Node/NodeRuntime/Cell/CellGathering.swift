@@ -1,6 +1,7 @@
 import Consensus
 import EventModel
 import Logging
+import NodeSettings
 import SansIO
 
 /// Asks the other members until it is clear how this one begins. Belongs to the event loop of the cell.

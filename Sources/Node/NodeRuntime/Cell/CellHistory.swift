@@ -3,15 +3,16 @@ import EmbeddedStore
 import EventModel
 import Glibc
 import SansIO
+import StorePorts
 
 /// The log of a cell on the disk of a member that does not run, to repeat what a backup or the store lacks. The log does not change.
-final class CellHistory {
+package final class CellHistory {
     /// How far the changes were repeated.
-    struct Reach: Equatable {
+    package struct Reach: Equatable {
         /// When the last changes were made, to the second.
-        var time: Timestamp
+        package var time: Timestamp
         /// Whether the log has no later ones.
-        var isEnd: Bool
+        package var isEnd: Bool
     }
 
     private let path: String
@@ -25,7 +26,7 @@ final class CellHistory {
     ///
     /// - Parameter given: the directory of the log, or a data directory that has one.
     /// - Throws: `failed` when there is no log or its node runs, `corrupt` when the log is damaged.
-    init(at given: String) throws(StoreError) {
+    package init(at given: String) throws(StoreError) {
         let places = ["", "/log", "/cell/log"].map { given + $0 }
         guard let path = places.first(where: { FilePart.size(of: $0 + "/state") != nil }) else {
             let what = "name the data directory of a node of the cell, or the directory cell/log in it"
@@ -76,7 +77,8 @@ final class CellHistory {
     ///   - time: changes after this time are not wanted.
     /// - Returns: the place, for ``repeatChanges(from:until:in:)``.
     /// - Throws: `failed` when the log does not continue the backup, or when the time is before it.
-    func place(of backup: BackupManifest, until time: Timestamp?) throws(StoreError) -> BackupManifest.LogPlace {
+    package func place(of backup: BackupManifest, until time: Timestamp?) throws(StoreError) -> BackupManifest.LogPlace
+    {
         guard let place = backup.log else {
             let text = "the backup was made of a lone node, so no log of a cell continues it: restore it without --log"
             throw StoreError(.failed, text)
@@ -128,12 +130,12 @@ final class CellHistory {
     }
 
     /// The point up to which the store of the member has everything.
-    var base: LogBase { log.base }
+    package var base: LogBase { log.base }
     /// The last entry.
-    var lastIndex: UInt64 { log.lastIndex }
+    package var lastIndex: UInt64 { log.lastIndex }
 
     /// Repeats all changes after the base in the store of the member.
-    func repeatAfterBase(in store: StandbyStore) throws(StoreError) {
+    package func repeatAfterBase(in store: StandbyStore) throws(StoreError) {
         _ = try readChanges(from: log.base.index + 1, upTo: log.lastIndex) { change throws(StoreError) in
             try store.apply(change)
             return true
@@ -141,7 +143,7 @@ final class CellHistory {
     }
 
     /// Repeats the changes that follow a backup in its store, up to the first mark that is later than `time`.
-    func repeatChanges(
+    package func repeatChanges(
         from place: BackupManifest.LogPlace,
         until time: Timestamp?,
         in store: StandbyStore

@@ -1,5 +1,6 @@
 import Consensus
 import Logging
+import NodeSettings
 import SansIO
 
 /// Adds nodes to the cell while this member is active. Belongs to the event loop of the cell.

@@ -1,20 +1,21 @@
 import Logging
 import NIOCore
+import NodeSettings
 import ServiceLifecycle
 import Transport
 import UnixSignals
 
 /// A member of a cell of several nodes, from start to stop.
-struct CellProcess {
+package struct CellProcess {
     private let configuration: NodeConfiguration
     private let file: String?
 
-    init(_ configuration: NodeConfiguration, file: String?) {
+    package init(_ configuration: NodeConfiguration, file: String?) {
         self.configuration = configuration
         self.file = file
     }
 
-    func run() async throws {
+    package func run() async throws {
         let settings = LogSettings(configuration)
         let log = NodeProcess.logger(configuration, settings)
         FileDescriptorLimit.raise()

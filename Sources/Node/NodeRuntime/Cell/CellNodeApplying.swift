@@ -3,6 +3,7 @@ import EmbeddedStore
 import NIOCore
 import NIOPosix
 import SansIO
+import StorePorts
 
 /// The store of a standby on a thread of its own.
 final class StandbyThread: @unchecked Sendable {

@@ -1,6 +1,6 @@
 import Consensus
 import NIOCore
-import SansIO
+import NodeSettings
 
 /// What operators can ask of a member. Belongs to the shard.
 final class CellNodeControl: CellControl {

@@ -4,8 +4,9 @@ import EventModel
 import Logging
 import NIOCore
 import NIOPosix
-import SansIO
+import NodeSettings
 import ServiceLifecycle
+import TLS
 import Transport
 
 /// One member of a cell: its listeners, its event loops, and what it does in each role.

@@ -1,5 +1,4 @@
 import Consensus
-import SansIO
 
 /// What the state of the members means for the cell. Only the active member knows enough to tell.
 extension CellStatus {

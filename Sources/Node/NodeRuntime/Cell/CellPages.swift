@@ -1,5 +1,6 @@
 import Consensus
 import EventModel
+import NodeSettings
 import SansIO
 
 /// What each member of a cell answers itself on the admin address. Belongs to the shard.
@@ -43,8 +44,8 @@ final class CellPages {
         let status = control.status
         let path = request.target.prefix { $0 != "?" }
         switch (request.method, path) {
-        case ("GET", "/cell"): reply.send(AdminEndpoints.json(status.json))
-        case ("GET", "/cell/members") where status.isActive: reply.send(AdminEndpoints.json(status.json))
+        case ("GET", "/cell"): reply.send(AdminResponse.json(status.json))
+        case ("GET", "/cell/members") where status.isActive: reply.send(AdminResponse.json(status.json))
         case ("POST", "/cell/members") where status.isActive: changeMembers(request, status, reply)
         case ("POST", "/cell/hand-over") where status.isActive: handOver(request, status, reply)
         case ("GET", _), ("HEAD", _): return answerHealth(path, status, reply)
@@ -56,10 +57,10 @@ final class CellPages {
     private func answerHealth(_ path: Substring, _ status: CellStatus, _ reply: any HTTPReply) -> Bool {
         guard ["/livez", "/readyz", "/metrics"].contains(path), !isServing() else { return false }
         switch path {
-        case "/livez": reply.send(AdminEndpoints.text(200, "ok\n"))
+        case "/livez": reply.send(AdminResponse.text(200, "ok\n"))
         case "/readyz":
             let reason = status.reasonNotReady
-            reply.send(AdminEndpoints.text(reason == nil ? 200 : 503, (reason ?? "ok") + "\n"))
+            reply.send(AdminResponse.text(reason == nil ? 200 : 503, (reason ?? "ok") + "\n"))
         default:
             var page = MetricsPage()
             page.add(status)
@@ -71,7 +72,7 @@ final class CellPages {
     }
 
     private func changeMembers(_ request: HTTPRequest, _ status: CellStatus, _ reply: any HTTPReply) {
-        let body = MaintenanceEndpoints.body(of: request)
+        let body = request.jsonBody
         if let name = body?["remove"]?.string, body?.members.count == 1 { return remove(name, status, reply) }
         if let member = body?["add"]?.object, body?.members.count == 1, let name = member["name"]?.string,
             let address = member["address"]?.string
@@ -116,7 +117,7 @@ final class CellPages {
     }
 
     private func handOver(_ request: HTTPRequest, _ status: CellStatus, _ reply: any HTTPReply) {
-        guard let body = MaintenanceEndpoints.body(of: request),
+        guard let body = request.jsonBody,
             body.members.isEmpty || body.members.count == 1 && body["to"]?.string != nil
         else {
             return MaintenanceEndpoints.refuse(#"the body must be {"to": NAME} or {}, sent as application/json"#, reply)
@@ -149,12 +150,12 @@ final class CellPages {
     /// Answers when a change is done, or after a while that it is under way. A new member may have to fetch everything first.
     private func completion(_ done: String, _ begun: String, _ reply: any HTTPReply) -> (String?) -> Void {
         let timer = clock.schedule(after: Self.patience) {
-            reply.send(AdminEndpoints.json(["done": false, "text": .string(begun)]))
+            reply.send(AdminResponse.json(["done": false, "text": .string(begun)]))
         }
         return { [clock] problem in
             clock.cancel(timer)
             if let problem { return MaintenanceEndpoints.refuse(problem, status: 409, reply) }
-            reply.send(AdminEndpoints.json(["done": true, "text": .string(done)]))
+            reply.send(AdminResponse.json(["done": true, "text": .string(done)]))
         }
     }
 }

@@ -3,6 +3,7 @@ import Foundation
 import NIOCore
 import PeerProtocol
 import SansIO
+import StorePorts
 import Transport
 
 /// Answers on the peer listener: members of the cell always, other cells while this member is active. Belongs to the shard.

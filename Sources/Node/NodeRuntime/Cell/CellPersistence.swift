@@ -1,5 +1,6 @@
 import EmbeddedStore
 import SansIO
+import StorePorts
 
 /// Has the store of the active member put its files on disk from time to time, so that the log can become shorter. Belongs to the
 /// event loop of the cell.

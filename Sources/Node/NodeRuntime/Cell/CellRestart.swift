@@ -8,7 +8,7 @@ import TLS
 /// whose `cell.members` have come or gone as what it has become.
 ///
 /// The process keeps its number, so whoever started it notices nothing. All files are closed, and with them the locks go.
-enum CellRestart {
+package enum CellRestart {
     /// Why a member begins anew.
     enum Reason: Sendable, Equatable, CustomStringConvertible {
         /// Another member is active, or none is any more.
@@ -102,7 +102,7 @@ enum CellRestart {
     }
 
     /// Gives the process its usual name in `ps` and `top` again, which is that of the link to its own program after a restart.
-    static func restoreName() {
+    package static func restoreName() {
         guard getenv(History.variable) != nil, let program = CommandLine.arguments.first else { return }
         let name = (program as NSString).lastPathComponent
         guard let file = FileHandle(forWritingAtPath: "/proc/self/comm") else { return }

@@ -1,9 +1,11 @@
 import Consensus
 import EmbeddedStore
 import EventModel
+import HTTP2
 import Logging
 import NIOCore
 import NIOPosix
+import NodeSettings
 import SansIO
 import TLS
 import Transport

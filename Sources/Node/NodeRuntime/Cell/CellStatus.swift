@@ -1,4 +1,5 @@
 import Consensus
+import NodeSettings
 import SansIO
 
 /// What a member of a cell tells of itself and the others.

@@ -1,5 +1,6 @@
 import EmbeddedStore
 import SansIO
+import StorePorts
 
 /// Fetches a checkpoint from the active member, in pieces. A transfer that broke goes on where it ended.
 ///

@@ -1,6 +1,6 @@
 import EmbeddedStore
 import Foundation
-import SansIO
+import StorePorts
 
 /// The directory where a member puts a checkpoint that it fetches. Its methods wait for the disk.
 struct CheckpointFolder: Sendable {

@@ -1,6 +1,7 @@
 import EmbeddedStore
 import Foundation
 import SansIO
+import StorePorts
 
 /// Gives checkpoints of the active member's store to members that are too far behind. Belongs to the shard.
 ///
@@ -178,6 +179,6 @@ final class CheckpointSource {
     }
 
     private static func refuse(_ status: Int, _ text: String, _ reply: any HTTPReply) {
-        reply.send(AdminEndpoints.text(status, text + "\n"))
+        reply.send(AdminResponse.text(status, text + "\n"))
     }
 }

@@ -1,8 +1,8 @@
 import Glibc
-import SansIO
+import StorePorts
 
 /// Reads and writes parts of files.
-enum FilePart {
+package enum FilePart {
     /// Reads exactly `count` bytes.
     static func read(_ path: String, from offset: Int, count: Int) throws(StoreError) -> [UInt8] {
         let file = try open(path, O_RDONLY)
@@ -37,7 +37,7 @@ enum FilePart {
     }
 
     /// The size of a file; nil if there is none.
-    static func size(of path: String) -> Int? {
+    package static func size(of path: String) -> Int? {
         var facts = stat()
         return stat(path, &facts) == 0 && facts.st_mode & S_IFMT == S_IFREG ? Int(facts.st_size) : nil
     }

@@ -1,45 +1,58 @@
 import EventModel
 import Foundation
-import SansIO
+import NodeSettings
+import StorePorts
 
 /// Keeps the identity file of the active member and the copy in the cell's store the same. Works with files, so it runs beside
 /// the event loops.
 ///
 /// When the two differ, the file counts if this member had the present copy before, because then only the file has changed since.
 /// Otherwise, another member has changed the copy, and the copy counts.
-struct IdentityExchange: Sendable {
+package struct IdentityExchange: Sendable {
     /// What has come of comparing the two.
-    struct Outcome: Sendable {
+    package struct Outcome: Sendable {
         /// What the copy must be from now on.
         var next: SharedIdentities
         /// The changes of the store that this takes.
         var changes: [ConfigurationChange] = []
         /// Says that the file was replaced; nil if it was not.
-        var replacement: String?
+        package var replacement: String?
         /// Why file and copy stay different; nil if they do not.
-        var problem: String?
+        package var problem: String?
 
         /// Says in the report of a reload why the members do not have the same.
-        func refusal(_ problem: String, file: String) -> ReloadReport.Refusal {
+        func refusal(_ problem: String, file: String) -> ReloadRefusal {
             .init(file: file, reason: "\(IdentityExchange.refusalWords): \(problem)")
         }
     }
 
     /// The identity file and its sealing key; nil if the configuration names none.
-    var identities: NodeConfiguration.Identities?
+    package var identities: NodeConfiguration.Identities?
     /// The accounts that the configuration file declares.
-    var declared: [AccountID]
-    var dataDirectory: String
-    var environment: [String: String]
+    package var declared: [AccountID]
+    package var dataDirectory: String
+    package var environment: [String: String]
+
+    package init(
+        identities: NodeConfiguration.Identities? = nil,
+        declared: [AccountID],
+        dataDirectory: String,
+        environment: [String: String]
+    ) {
+        self.identities = identities
+        self.declared = declared
+        self.dataDirectory = dataDirectory
+        self.environment = environment
+    }
 
     /// The file with the versions of the copy that the identity file continues. It is in the data directory, and not with the log
     /// of the cell, because a node may leave the cell and come back later.
     private var marker: String { dataDirectory + "/identities.version" }
     private static let suffix = ".before-takeover"
-    static let refusalWords = "the other members of the cell do not get this version"
+    package static let refusalWords = "the other members of the cell do not get this version"
 
     /// Compares the identity file with the copy, and replaces the file if the copy counts.
-    func settle(_ copy: SharedIdentities) -> Outcome {
+    package func settle(_ copy: SharedIdentities) -> Outcome {
         var outcome = Outcome(next: copy)
         outcome.next.declared = declared.map(\.description).sorted()
         do {

@@ -1,7 +1,7 @@
 import Consensus
 import EmbeddedStore
 import Glibc
-import SansIO
+import StorePorts
 import Synchronization
 
 /// The files of a cell's log in a real directory.

@@ -1,5 +1,6 @@
 import Router
 import SansIO
+import StorePorts
 
 /// Asks the other members of a cell for what their histories have on events. Belongs to the shard.
 ///

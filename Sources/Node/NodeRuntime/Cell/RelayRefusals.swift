@@ -1,4 +1,5 @@
 import AWSAPI
+import AWSWire
 import EventModel
 import SansIO
 
@@ -31,7 +32,7 @@ enum RelayRefusal {
 
 /// Writes the answers of a member that cannot have a request answered, in the form that the client understands.
 final class RelayRefusals {
-    private let calls = APIRefusals()
+    private let calls = APIRefusals(APIServices.outlines)
     private var generator: SeededGenerator
 
     /// - Parameter seed: seeds the ids of requests.
@@ -44,8 +45,8 @@ final class RelayRefusals {
     ) -> HTTPResponse {
         let error = refusal.error
         // The admin endpoints may be on the API listener, too.
-        guard listener == .api, APIRefusals.isCall(request) else {
-            return AdminEndpoints.json(["error": .string(error.message)], status: error.kind.status)
+        guard listener == .api, calls.isCall(request) else {
+            return AdminResponse.json(["error": .string(error.message)], status: error.kind.status)
         }
         return calls.response(error, to: request, requestID: EventID.make(using: &generator))
     }

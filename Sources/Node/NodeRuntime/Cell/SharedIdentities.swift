@@ -1,12 +1,13 @@
 import EmbeddedStore
 import Foundation
-import SansIO
+import NodeSettings
+import StorePorts
 import Synchronization
 
 /// The copy of the identity file that the members of a cell share, in the configuration entries of their store.
 ///
 /// Each account has an entry of its own, so that a change of one account is small. The secrets in it are sealed, as in the file.
-struct SharedIdentities: Equatable, Sendable {
+package struct SharedIdentities: Equatable, Sendable {
     /// Names this version of the copy. No other version ever has the same name. Nil while there is no copy.
     var version: String?
     /// The accounts of the identity file as JSON, by their number.
@@ -14,7 +15,7 @@ struct SharedIdentities: Equatable, Sendable {
     /// The accounts that the configuration file of the member declares that was active last, in order. They are not shared.
     var declared: [String] = []
 
-    static let prefix = "identity/"
+    package static let prefix = "identity/"
     private static let versionKey = prefix + "version"
     private static let declaredKey = prefix + "declared"
     private static let accountPrefix = prefix + "account/"
@@ -22,7 +23,7 @@ struct SharedIdentities: Equatable, Sendable {
     init() {}
 
     /// Reads the entries whose keys begin with ``prefix``.
-    init(_ entries: [ConfigurationEntry]) {
+    package init(_ entries: [ConfigurationEntry]) {
         for entry in entries {
             let text = { String(decoding: entry.value, as: UTF8.self) }
             if entry.key == Self.versionKey {

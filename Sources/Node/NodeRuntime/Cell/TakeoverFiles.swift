@@ -2,14 +2,14 @@ import EmbeddedStore
 import EventModel
 import Foundation
 import Logging
-import SansIO
+import NodeSettings
 
 /// What a member finds in its files when it becomes active. Like a reload, it leaves out what has a mistake, and keeps what was
 /// there before.
 struct TakeoverFiles: Sendable {
     private(set) var configuration: NodeConfiguration
     private(set) var exchange: IdentityExchange.Outcome?
-    private(set) var refused: [ReloadReport.Refusal] = []
+    private(set) var refused: [ReloadRefusal] = []
     /// How the accounts of the configuration file differ from those of the former active member.
     private let difference: String?
     /// Whether there is neither an identity file nor a copy yet.
@@ -30,7 +30,7 @@ struct TakeoverFiles: Sendable {
         environment: [String: String] = ProcessInfo.processInfo.environment,
         covers: (AccountID) -> Bool
     ) {
-        var refused: [ReloadReport.Refusal] = []
+        var refused: [ReloadRefusal] = []
         var reading: ConfigurationFile.Reading?
         do {
             reading = try ConfigurationFile.read(ConfigurationFile.text(file), file: file, environment: environment)

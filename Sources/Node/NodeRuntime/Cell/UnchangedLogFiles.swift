@@ -1,6 +1,6 @@
 import Consensus
 import Foundation
-import SansIO
+import StorePorts
 
 /// The files of a log that is only read: what the log writes when it is opened stays in memory.
 final class UnchangedLogFiles: LogFilePort {

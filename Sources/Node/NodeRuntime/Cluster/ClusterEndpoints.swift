@@ -1,6 +1,7 @@
 import Cluster
 import EventModel
 import Membership
+import NodeSettings
 import Queues
 import Router
 import SansIO
@@ -33,16 +34,16 @@ final class ClusterEndpoints {
         let path = parts.first ?? ""
         do throws(Refusal) {
             switch (request.method, path) {
-            case ("GET", "/cluster"): reply.send(AdminEndpoints.json(view))
-            case ("GET", "/cluster/events"): reply.send(AdminEndpoints.json(try events(parts.dropFirst().first)))
+            case ("GET", "/cluster"): reply.send(AdminResponse.json(view))
+            case ("GET", "/cluster/events"): reply.send(AdminResponse.json(try events(parts.dropFirst().first)))
             case ("GET", _) where path.hasPrefix(Self.accountPath):
-                reply.send(AdminEndpoints.json(try account(path.dropFirst(Self.accountPath.count))))
+                reply.send(AdminResponse.json(try account(path.dropFirst(Self.accountPath.count))))
             case ("POST", "/cluster/leave"): try leave(request, reply)
-            case ("POST", "/cluster/keys"): reply.send(AdminEndpoints.json(try changeKeys(try body(request))))
-            default: reply.send(AdminEndpoints.json(["error": "there is no such page"], status: 404))
+            case ("POST", "/cluster/keys"): reply.send(AdminResponse.json(try changeKeys(try body(request))))
+            default: reply.send(AdminResponse.json(["error": "there is no such page"], status: 404))
             }
         } catch {
-            reply.send(AdminEndpoints.json(["error": .string(error.text)], status: 400))
+            reply.send(AdminResponse.json(["error": .string(error.text)], status: 400))
         }
         return true
     }
@@ -128,7 +129,7 @@ final class ClusterEndpoints {
     private func leave(_ request: HTTPRequest, _ reply: any HTTPReply) throws(Refusal) {
         _ = try body(request)
         _ = try gossip()
-        cluster.leave { reply.send(AdminEndpoints.json(["left": true])) }
+        cluster.leave { reply.send(AdminResponse.json(["left": true])) }
     }
 
     /// One step of a rotation: `{"add": HEX}`, `{"use": NUMBER}` or `{"remove": NUMBER}`.

@@ -5,10 +5,12 @@ import EventModel
 import Logging
 import Membership
 import NIOCore
+import NodeSettings
 import PeerProtocol
 import Queues
 import Router
 import SansIO
+import TLS
 import Transport
 
 /// The part of a node in the cluster: it sends events to remote cells and receives theirs, on the shard of the node.

@@ -2,6 +2,7 @@ import Cluster
 import EventModel
 import Logging
 import Membership
+import NodeSettings
 import Router
 import SansIO
 

@@ -4,6 +4,7 @@ import Logging
 import Membership
 import PeerProtocol
 import SansIO
+import TLS
 import Transport
 
 /// The claim of an edge, which the nodes that it dials pass on in gossip. Belongs to the shard of the node.

@@ -2,7 +2,9 @@ import Cluster
 import EventModel
 import Logging
 import Membership
+import NodeSettings
 import SansIO
+import TLS
 import Transport
 
 /// The part of a node in gossip: the membership protocol over the gossip socket and the peer links, on the shard of the node.
@@ -42,7 +44,7 @@ final class GossipNode {
     private static let movingTime = Duration.seconds(15)
     /// The maximum number of cached routes. Callers who put events choose the accounts, so the cache must be limited.
     private static let maximumRoutes = 4_096
-    static let version = "busbar/\(VersionCommand.program)"
+    static let version = "busbar/\(Release.version)"
 
     /// Creates everything; nothing is sent before ``start()``.
     ///

@@ -1,3 +1,4 @@
+import NodeSettings
 import TLS
 
 /// Encrypts and decrypts datagrams with the keys of a ring: AES-256-GCM.

@@ -1,7 +1,9 @@
 import EventModel
 import Logging
 import Membership
+import NodeSettings
 import SansIO
+import TLS
 import Transport
 
 /// Certificates, signatures and encryption for the membership protocol, with OpenSSL.

@@ -2,6 +2,7 @@ import EventModel
 import Queues
 import Router
 import SansIO
+import StorePorts
 
 /// `/dead-letters`, which `busbar dlq` asks: with an action, something happens to the next letters of a queue; without one, the
 /// answer has the dead-letter queues.
@@ -11,7 +12,7 @@ struct DeadLetterEndpoints {
     /// Answers a POST for the path; false for any other request.
     func answer(_ request: HTTPRequest, _ reply: any HTTPReply) -> Bool {
         guard request.method == "POST", request.target == "/dead-letters" else { return false }
-        guard let body = MaintenanceEndpoints.body(of: request) else {
+        guard let body = request.jsonBody else {
             MaintenanceEndpoints.refuse("the body must be a JSON object, sent as application/json", reply)
             return true
         }
@@ -36,7 +37,7 @@ struct DeadLetterEndpoints {
         router.deadLetters.page(page) { result in
             switch result {
             case .failure(let fault): MaintenanceEndpoints.refuse(fault.text, status: 409, reply)
-            case .success(let page): reply.send(AdminEndpoints.json(page.json))
+            case .success(let page): reply.send(AdminResponse.json(page.json))
             }
         }
         return true
@@ -54,18 +55,8 @@ struct DeadLetterEndpoints {
                 JSONValue.object(["queue": .string(queue.description), "messages": .integer(size.count)])
             }
             let isCut = queues.count > DeadLetters.mostQueues
-            reply.send(AdminEndpoints.json(["queues": .array(list), "isCut": .bool(isCut), "end": .string(end.text)]))
+            reply.send(AdminResponse.json(["queues": .array(list), "isCut": .bool(isCut), "end": .string(end.text)]))
         }
-    }
-}
-
-extension MessageKey {
-    fileprivate var text: String { "\(major).\(minor)" }
-
-    init?(text: String) {
-        let parts = text.split(separator: ".").compactMap { UInt64($0) }
-        guard parts.count == 2 else { return nil }
-        self.init(major: parts[0], minor: parts[1])
     }
 }
 

@@ -1,8 +1,8 @@
 import Logging
 import NIOCore
 import NIOPosix
+import NodeSettings
 import Router
-import SansIO
 import TLS
 import Transport
 

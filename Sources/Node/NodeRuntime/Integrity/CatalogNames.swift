@@ -1,14 +1,16 @@
 import EmbeddedStore
 import EventModel
 import Queues
-import SansIO
+import StorePorts
 
 /// The names of the queues, targets and archives in a store, for the report of a repair.
-struct CatalogNames: RepairCatalog {
+package struct CatalogNames: RepairCatalog {
     private var queues: [UInt64: StoredQueue] = [:]
     private var names: [StorePlace: String] = [:]
 
-    mutating func add(_ entry: ConfigurationEntry) {
+    package init() {}
+
+    package mutating func add(_ entry: ConfigurationEntry) {
         if let stored = StoredQueue(entry) {
             queues[stored.queue.number] = stored
             names[.queue(stored.queue.number)] = "\(stored.queue.arn)"
@@ -34,7 +36,7 @@ struct CatalogNames: RepairCatalog {
         }
     }
 
-    func name(of place: StorePlace) -> String? { names[place] }
+    package func name(of place: StorePlace) -> String? { names[place] }
 
-    func group(of content: [UInt8], in queue: UInt64) -> MessageGroup? { queues[queue]?.group(of: content) }
+    package func group(of content: [UInt8], in queue: UInt64) -> MessageGroup? { queues[queue]?.group(of: content) }
 }

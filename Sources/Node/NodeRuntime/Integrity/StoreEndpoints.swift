@@ -10,7 +10,7 @@ struct StoreEndpoints {
     /// Answers one of the two requests; false for any other.
     func answer(_ request: HTTPRequest, _ reply: any HTTPReply) -> Bool {
         switch (request.method, request.target.prefix { $0 != "?" }) {
-        case ("GET", "/store"): reply.send(AdminEndpoints.json(view))
+        case ("GET", "/store"): reply.send(AdminResponse.json(view))
         case ("POST", "/store/scrub"): scrub(request, reply)
         default: return false
         }
@@ -18,7 +18,7 @@ struct StoreEndpoints {
     }
 
     private func scrub(_ request: HTTPRequest, _ reply: any HTTPReply) {
-        guard MaintenanceEndpoints.body(of: request)?.members.isEmpty == true else {
+        guard request.jsonBody?.members.isEmpty == true else {
             return MaintenanceEndpoints.refuse("the body must be {}, sent as application/json", reply)
         }
         guard let number = integrity.requestScrub() else {
@@ -26,7 +26,7 @@ struct StoreEndpoints {
         }
         var view = view
         view["scrub"] = .integer(number)
-        reply.send(AdminEndpoints.json(view))
+        reply.send(AdminResponse.json(view))
     }
 
     /// Scrubs are numbered for each run of the program, and a member of a cell restarts when it heals.

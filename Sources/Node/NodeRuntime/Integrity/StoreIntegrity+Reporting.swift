@@ -1,6 +1,6 @@
 import EmbeddedStore
 import Logging
-import SansIO
+import NodeSettings
 
 extension StoreIntegrity {
     /// What the operator of a single node does about corruption.

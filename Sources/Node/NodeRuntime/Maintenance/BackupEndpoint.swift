@@ -1,9 +1,10 @@
-import ArgumentParser
 import EmbeddedStore
 import EventModel
 import Foundation
 import Logging
+import NodeSettings
 import SansIO
+import StorePorts
 
 /// `/backup`: POST with `{"directory": PATH}` begins a backup and answers at once, and GET tells how the latest one goes.
 final class BackupEndpoint {
@@ -29,7 +30,7 @@ final class BackupEndpoint {
 
     func answer(_ request: HTTPRequest, _ reply: any HTTPReply) {
         if request.method == "POST" {
-            guard let directory = MaintenanceEndpoints.body(of: request)?["directory"]?.string else {
+            guard let directory = request.jsonBody?["directory"]?.string else {
                 return MaintenanceEndpoints.refuse(
                     #"the body must be {"directory": PATH}, sent as application/json"#,
                     reply
@@ -41,7 +42,7 @@ final class BackupEndpoint {
             }
             begin(directory)
         }
-        reply.send(AdminEndpoints.json(view))
+        reply.send(AdminResponse.json(view))
     }
 
     private func begin(_ directory: String) {
@@ -50,7 +51,7 @@ final class BackupEndpoint {
         let origin = BackupManifest.Origin(
             cell: configuration.cell,
             node: configuration.node,
-            version: BusbarCommand.configuration.version
+            version: Release.version
         )
         store.backUp(to: directory, as: origin, including: Self.others(configuration)) { [weak self, log] result in
             self?.latest?.outcome = result

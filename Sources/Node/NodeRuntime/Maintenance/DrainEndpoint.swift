@@ -25,7 +25,7 @@ final class DrainEndpoint {
 
     func answer(_ request: HTTPRequest, _ reply: any HTTPReply) {
         if request.method == "POST" {
-            guard let drain = MaintenanceEndpoints.body(of: request)?["drain"]?.bool else {
+            guard let drain = request.jsonBody?["drain"]?.bool else {
                 return MaintenanceEndpoints.refuse(
                     #"the body must be {"drain": true} or {"drain": false}, sent as application/json"#,
                     reply
@@ -33,7 +33,7 @@ final class DrainEndpoint {
             }
             change(drain)
         }
-        reply.send(AdminEndpoints.json(Self.view(router, router.queues.messages)))
+        reply.send(AdminResponse.json(Self.view(router, router.queues.messages)))
     }
 
     private func change(_ drain: Bool) {

@@ -17,13 +17,7 @@ struct MaintenanceEndpoints {
         return true
     }
 
-    /// The JSON object of a change; nil for any other body. A page in a browser cannot send JSON to another origin.
-    static func body(of request: HTTPRequest) -> JSONObject? {
-        guard request.header("content-type") == "application/json" else { return nil }
-        return (try? JSONValue(parsing: request.body))?.object
-    }
-
     static func refuse(_ text: String, status: Int = 400, _ reply: any HTTPReply) {
-        reply.send(AdminEndpoints.json(["error": .string(text)], status: status))
+        reply.send(AdminResponse.json(["error": .string(text)], status: status))
     }
 }

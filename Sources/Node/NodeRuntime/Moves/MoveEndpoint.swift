@@ -17,10 +17,10 @@ struct MoveEndpoint {
                 MaintenanceEndpoints.refuse("the path must end with twelve digits", reply)
                 return true
             }
-            reply.send(AdminEndpoints.json(view(of: account)))
+            reply.send(AdminResponse.json(view(of: account)))
             return true
         }
-        guard let body = MaintenanceEndpoints.body(of: request), let text = body["account"]?.string,
+        guard let body = request.jsonBody, let text = body["account"]?.string,
             let account = AccountID(text)
         else {
             let text = #"the body must be {"account": ACCOUNT, "to": CELL}, sent as application/json"#
@@ -33,7 +33,7 @@ struct MoveEndpoint {
             } else {
                 try router.moves.undo(account)
             }
-            reply.send(AdminEndpoints.json(view(of: account)))
+            reply.send(AdminResponse.json(view(of: account)))
         } catch {
             MaintenanceEndpoints.refuse(error.text, status: 409, reply)
         }

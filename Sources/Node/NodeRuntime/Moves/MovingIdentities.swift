@@ -2,8 +2,8 @@ import EventModel
 import Foundation
 import NIOCore
 import NIOPosix
+import NodeSettings
 import Router
-import SansIO
 
 /// Takes the users, roles and access keys of accounts that move out of the identity file, and puts them there.
 ///

@@ -2,11 +2,13 @@ import EmbeddedStore
 import EventModel
 import Foundation
 import Logging
+import NodeSettings
 import Router
+import TLS
 import Transport
 
 /// The data directory of `busbar dev`: permanent access keys, AWS profiles, certificates.
-struct DevelopmentEnvironment: Sendable {
+package struct DevelopmentEnvironment: Sendable {
     struct Profile: Codable, Sendable {
         var name: String
         var account: String
@@ -21,10 +23,10 @@ struct DevelopmentEnvironment: Sendable {
     let tls: TLSConfiguration?
     /// Encrypts the secrets of connections.
     let sealing: SealingKey
-    var logLevel = Logger.Level.info
+    package var logLevel = Logger.Level.info
 
     /// Reads the files of an earlier start, or creates them.
-    init(directory: String, certificates: String?) throws {
+    package init(directory: String, certificates: String?) throws {
         self.directory = URL(fileURLWithPath: directory, isDirectory: true).standardizedFileURL
         try FileManager.default.createDirectory(
             at: self.directory,
@@ -77,7 +79,7 @@ struct DevelopmentEnvironment: Sendable {
     }
 
     /// The node's configuration, with loopback addresses only.
-    func configuration(port: Int) -> NodeConfiguration {
+    package func configuration(port: Int) -> NodeConfiguration {
         var configuration = NodeConfiguration()
         configuration.cell = "dev"
         configuration.node = "dev-1"
@@ -109,7 +111,7 @@ struct DevelopmentEnvironment: Sendable {
 
     private var profileDirectory: URL { directory.appendingPathComponent("aws", isDirectory: true) }
 
-    func writeProfiles(endpoint: String) throws {
+    package func writeProfiles(endpoint: String) throws {
         try FileManager.default.createDirectory(at: profileDirectory, withIntermediateDirectories: true)
         // Otherwise, version 1 of the `aws` command fetches values that begin with http://, such as the URL of a webhook.
         let config = profiles.map { profile in
@@ -130,7 +132,7 @@ struct DevelopmentEnvironment: Sendable {
     }
 
     /// The text that `busbar dev` prints when the node is ready.
-    func instructions(_ node: RunningNode) -> String {
+    package func instructions(_ node: RunningNode) -> String {
         let http = "http://127.0.0.1:\(node.listeners.servers[0].port)"
         let https =
             node.listeners.servers.count > 1
@@ -161,7 +163,7 @@ struct DevelopmentEnvironment: Sendable {
 }
 
 extension NodeConfiguration {
-    static func level(_ name: String) -> Logger.Level? {
+    package static func level(_ name: String) -> Logger.Level? {
         Logger.Level(rawValue: name)
     }
 }

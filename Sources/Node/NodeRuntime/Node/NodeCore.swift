@@ -1,13 +1,18 @@
 import AWSAPI
+import AWSWire
 import Accounting
+import Authorization
 import EmbeddedStore
 import EventModel
 import Logging
 import NIOCore
+import NodeSettings
 import Queues
+import QueuesAPI
 import Router
 import SansIO
 import SigV4
+import TLS
 import Transport
 
 /// The drivers of a node with their adapters: everything on the node's one shard.
@@ -183,27 +188,6 @@ final class NodeCore {
         return former
     }
 
-    static func keys(_ accounts: [NodeConfiguration.Account]) -> AccessKeys {
-        var keys = AccessKeys()
-        for account in accounts {
-            for key in account.keys {
-                keys[key.id] = AccessKeys.Key(
-                    credential: .init(secret: key.secret),
-                    caller: .root(of: account.id)
-                )
-            }
-            for principal in account.principals where principal.declaration.kind == .user {
-                let user = principal.declaration
-                let caller = Caller.user(user.arn(in: account.id), name: user.name, of: account.id)
-                for key in principal.keys {
-                    keys[key.id] = AccessKeys.Key(credential: .init(secret: key.secret), caller: caller)
-                }
-                for name in principal.certificates { keys.certificates[name] = caller }
-            }
-        }
-        return keys
-    }
-
     /// Recovers and resumes deliveries; succeeds when the node may serve.
     func start(_ promise: EventLoopPromise<Void>) {
         audit?.join(front, admin, configuration.audit.hasEvents ? router : nil)
@@ -272,17 +256,6 @@ final class NodeCore {
         }
         guard let cluster else { return closeStore() }
         cluster.stop(within: .seconds(1)).assumeIsolated().whenComplete { _ in closeStore() }
-    }
-}
-
-extension NodeConfiguration.Account {
-    var declaration: AccountDeclaration {
-        var declaration = AccountDeclaration(account: id)
-        declaration.organizationID = organizationID
-        declaration.organizationPaths = organizationPaths
-        declaration.principals = principals.map(\.declaration)
-        declaration.hasRefusedRoles = hasRefusedRoles
-        return declaration
     }
 }
 

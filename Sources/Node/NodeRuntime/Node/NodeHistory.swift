@@ -1,6 +1,7 @@
 import EmbeddedStore
 import Router
 import SansIO
+import StorePorts
 
 /// Connects the router's history with its files, and with those of the other members of a cell. Whoever searches files does that
 /// beside the shard.

@@ -1,11 +1,13 @@
 import Logging
 import NIOCore
 import NIOPosix
+import NodeSettings
 import SansIO
+import TLS
 import Transport
 
 /// The open listeners of a node, with the certificates that they show.
-struct NodeListeners: Sendable {
+package struct NodeListeners: Sendable {
     /// What a listener is for.
     enum Purpose: Sendable {
         case api
@@ -20,7 +22,7 @@ struct NodeListeners: Sendable {
     /// Decides who may use the admin API.
     let gate: AdminGate
     /// The API listeners, in the order of the configuration.
-    private(set) var servers: [HTTPServer] = []
+    package private(set) var servers: [HTTPServer] = []
     /// The listener of the admin endpoints, if they have their own.
     private(set) var admin: HTTPServer?
     /// The listener that serves nothing but health and metrics.

@@ -1,10 +1,11 @@
 import Logging
+import NodeSettings
 import ServiceLifecycle
 import Transport
 import UnixSignals
 
 /// A node from start to stop: the shard, the listeners, and the signals that end the process.
-struct NodeProcess {
+package struct NodeProcess {
     private let configuration: NodeConfiguration
     private let file: String?
     private let ready: @Sendable (RunningNode) async -> Void
@@ -15,7 +16,7 @@ struct NodeProcess {
     ///   - configuration: the node's configuration.
     ///   - file: the file of the configuration, which is read again on SIGHUP; nil to leave the signal alone.
     ///   - ready: called once when the node serves.
-    init(
+    package init(
         _ configuration: NodeConfiguration,
         file: String? = nil,
         ready: @escaping @Sendable (RunningNode) async -> Void = { _ in }
@@ -25,7 +26,7 @@ struct NodeProcess {
         self.ready = ready
     }
 
-    func run() async throws {
+    package func run() async throws {
         let settings = LogSettings(configuration)
         let log = Self.logger(configuration, settings)
         FileDescriptorLimit.raise()
@@ -83,8 +84,4 @@ private struct NodeService: Service {
         }
         await node.stop()
     }
-}
-
-struct StartFailure: Error, CustomStringConvertible {
-    let description: String
 }

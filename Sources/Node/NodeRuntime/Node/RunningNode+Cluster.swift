@@ -1,8 +1,10 @@
 import Logging
 import NIOCore
 import NIOPosix
+import NodeSettings
 import SansIO
 import ServiceLifecycle
+import TLS
 import Transport
 
 extension RunningNode {

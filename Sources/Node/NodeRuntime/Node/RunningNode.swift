@@ -1,16 +1,18 @@
-import AWSAPI
+import AWSWire
 import EmbeddedStore
 import Glibc
 import Logging
 import NIOCore
 import NIOPosix
-import SansIO
+import NodeSettings
+import StorePorts
+import TLS
 import Transport
 
 /// A node that serves.
-final class RunningNode: Sendable {
+package final class RunningNode: Sendable {
     let configuration: NodeConfiguration
-    let listeners: NodeListeners
+    package let listeners: NodeListeners
     /// The node's certificates for peers; nil without a cluster.
     let certificates: CertificateStore?
     let core: NIOLoopBound<NodeCore>

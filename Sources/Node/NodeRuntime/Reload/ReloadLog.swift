@@ -1,4 +1,5 @@
 import Logging
+import NodeSettings
 
 /// Writes the report of a reload to the log.
 enum ReloadLog {

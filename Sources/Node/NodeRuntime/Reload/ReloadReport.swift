@@ -1,26 +1,14 @@
 import EventModel
+import NodeSettings
 import SansIO
 
 /// What a reload has done.
-struct ReloadReport: Equatable, Sendable {
-    /// Something that was not applied, because it has a mistake.
-    struct Refusal: Equatable, Sendable, CustomStringConvertible {
-        var file: String
-        var line: Int?
-        /// The account, user, role or access key; nil when it is about something else.
-        var entry: String?
-        var reason: String
-
-        var description: String {
-            let place = line.map { "\(file) line \($0)" } ?? file
-            return "\(place): \(entry.map { "\($0): " } ?? "")\(reason)"
-        }
-    }
+package struct ReloadReport: Equatable, Sendable {
 
     var time: Timestamp
     /// What has changed, one line each.
     var applied: [String] = []
-    var refused: [Refusal] = []
+    var refused: [ReloadRefusal] = []
     /// The keys of the configuration file that have changed since the start and that only a restart applies.
     var needsRestart: [String] = []
     /// What the node becomes after this report; nil if it remains what it is.

@@ -4,7 +4,7 @@ import Schedules
 ///
 /// At most once a minute, a call looks whether files of the database have changed. The edition follows from the contents of the
 /// files, so it is the same after a restart.
-final class SystemTimeZones: TimeZones {
+package final class SystemTimeZones: TimeZones {
     private let database: ZoneDatabase
     private let now: () -> ContinuousClock.Instant
     private var lastLook: ContinuousClock.Instant?
@@ -17,7 +17,7 @@ final class SystemTimeZones: TimeZones {
     private static let maximumCached = 1_000
     private static let interval = Duration.seconds(60)
 
-    init(
+    package init(
         directory: String = ZoneDatabase.systemDirectory,
         now: @escaping () -> ContinuousClock.Instant = { ContinuousClock.now }
     ) {
@@ -25,12 +25,12 @@ final class SystemTimeZones: TimeZones {
         self.now = now
     }
 
-    var edition: String {
+    package var edition: String {
         look()
         return knownEdition
     }
 
-    func zone(_ name: String) -> ZoneTransitions? {
+    package func zone(_ name: String) -> ZoneTransitions? {
         // UTC works without a database.
         guard name != "UTC" else { return .utc }
         look()
@@ -43,7 +43,7 @@ final class SystemTimeZones: TimeZones {
         return zone
     }
 
-    func refusal(of name: String) -> String {
+    package func refusal(of name: String) -> String {
         look()
         guard hasZones else {
             return "There is no time-zone database in \(database.directory), so only UTC is known. Install it "

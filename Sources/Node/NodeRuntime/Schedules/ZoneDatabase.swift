@@ -2,7 +2,7 @@ import EmbeddedStore
 import Glibc
 
 /// The files of a time-zone database: a directory with one file for each zone.
-struct ZoneDatabase {
+package struct ZoneDatabase {
     let directory: String
 
     /// The directory that the variable `TZDIR` names, or the usual one.

@@ -1,4 +1,5 @@
 import EventModel
+import NodeSettings
 import Router
 import SansIO
 import SigV4

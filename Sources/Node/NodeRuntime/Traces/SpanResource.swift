@@ -9,6 +9,12 @@ struct SpanResource: Sendable {
     var cell: String
     var node: String
 
+    init(service: String, cell: String, node: String) {
+        self.service = service
+        self.cell = cell
+        self.node = node
+    }
+
     /// The request with these spans.
     func json(_ spans: [Span]) -> [UInt8] {
         let resource: JSONObject = [

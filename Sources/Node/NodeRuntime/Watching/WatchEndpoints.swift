@@ -9,9 +9,9 @@ struct WatchEndpoints {
     /// Answers a request for one of the two paths; false for any other request.
     func answer(_ request: HTTPRequest, _ reply: any HTTPReply) -> Bool {
         switch (request.method, request.target) {
-        case ("POST", "/overview"): overview(MaintenanceEndpoints.body(of: request) ?? [:], reply)
+        case ("POST", "/overview"): overview(request.jsonBody ?? [:], reply)
         case ("POST", "/tail"):
-            guard let body = MaintenanceEndpoints.body(of: request) else {
+            guard let body = request.jsonBody else {
                 MaintenanceEndpoints.refuse("the body must be a JSON object, sent as application/json", reply)
                 return true
             }
@@ -32,7 +32,7 @@ struct WatchEndpoints {
             return MaintenanceEndpoints.refuse("an account has twelve digits", reply)
         }
         router.overview(of: account) { [router] overview in
-            reply.send(AdminEndpoints.json(overview.json(router)))
+            reply.send(AdminResponse.json(overview.json(router)))
         }
     }
 
@@ -57,7 +57,7 @@ struct WatchEndpoints {
         }
         do throws(EventTails.Fault) {
             let id = try router.beginTail(on: address, pattern: body["pattern"]?.string)
-            reply.send(AdminEndpoints.json(["tail": .string(String(id)), "bus": .string(address.arn)]))
+            reply.send(AdminResponse.json(["tail": .string(String(id)), "bus": .string(address.arn)]))
         } catch {
             MaintenanceEndpoints.refuse(error.text, reply)
         }
@@ -73,7 +73,7 @@ struct WatchEndpoints {
         }
         router.tails.next(id, wait: .seconds(min(20, max(0, body["wait"]?.integer ?? 0)))) { page in
             let events = page.events.map { JSONValue.string(String(decoding: $0, as: UTF8.self)) }
-            reply.send(AdminEndpoints.json(["events": .array(events), "lost": .integer(page.lost)]))
+            reply.send(AdminResponse.json(["events": .array(events), "lost": .integer(page.lost)]))
         }
     }
 }

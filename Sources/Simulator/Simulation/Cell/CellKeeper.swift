@@ -1,5 +1,4 @@
 import Consensus
-import SansIO
 
 /// The operator of a cell: removes members that lost their data, and adds those that wait.
 final class CellKeeper {

@@ -1,6 +1,5 @@
 import Consensus
 import MemoryPorts
-import SansIO
 
 /// The disk under a member's log, with the faults of its machine, and the thread that synchronises the log.
 final class MemberDisk: LogFilePort {

@@ -1,5 +1,3 @@
-import SansIO
-
 extension Scenario {
     /// The members of one cell, which replicate a log.
     ///

@@ -1,5 +1,5 @@
-import Router
 import SansIO
+import StorePorts
 
 /// Which numbered events were acknowledged and which arrived, recorded outside of the cells: two bits for each event.
 final class ArrivalRecord {

@@ -7,6 +7,7 @@ import PeerProtocol
 import Queues
 import Router
 import SansIO
+import StorePorts
 
 /// Simulates an edge that accepts events while it is offline for a week. When its link is back, its backlog drains at
 /// the configured rate, and new events are sent in parallel.

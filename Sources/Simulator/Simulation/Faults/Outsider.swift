@@ -1,5 +1,3 @@
-import SansIO
-
 /// An attacker on the network without any key: it receives every datagram, and sends datagrams with any source address.
 public final class Outsider {
     private unowned let injector: FaultInjector

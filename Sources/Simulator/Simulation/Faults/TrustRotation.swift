@@ -1,5 +1,3 @@
-import SansIO
-
 /// Replaces the certificate authority of a whole world as an operator does. First every machine also trusts the next
 /// authority, then each gets a certificate from it, and then the former one is no longer trusted. Each step reaches the
 /// machines one after the other, within a third of the time for the step.

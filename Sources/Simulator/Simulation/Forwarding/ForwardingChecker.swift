@@ -1,7 +1,7 @@
 import EventModel
 import MemoryPorts
 import Router
-import SansIO
+import StorePorts
 
 /// Checks what the product promises about events between cells: no acknowledged event is lost, no event crosses to
 /// another cell without a policy, no node accepts an event twice within its duplicate window, no other node accepts it

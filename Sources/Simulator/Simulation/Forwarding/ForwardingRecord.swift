@@ -1,4 +1,4 @@
-import SansIO
+import StorePorts
 
 /// The events that were put into a world of cells and those that arrived, recorded outside of the cells.
 struct ForwardingRecord {

@@ -1,7 +1,6 @@
 import EventModel
 import Queues
 import Router
-import SansIO
 
 /// Rules and policies: the initial ones, and their changes.
 extension ForwardingWorkload {

@@ -7,6 +7,7 @@ import PeerProtocol
 import Queues
 import Router
 import SansIO
+import StorePorts
 
 /// Cells that forward events to each other, by rules and for callers; some of the events are allowed and some are not.
 ///

@@ -1,5 +1,4 @@
 import Membership
-import SansIO
 
 extension Scenario {
     /// Nodes that take part in membership and do nothing else.

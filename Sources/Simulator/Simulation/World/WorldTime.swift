@@ -1,5 +1,3 @@
-import SansIO
-
 extension Duration {
     /// The duration in whole microseconds, rounded towards zero. This is the time unit of a world.
     var microseconds: Int64 {

@@ -2,6 +2,7 @@ import Delivery
 import EventModel
 import RetryControl
 import SansIO
+import StorePorts
 
 /// An archive: the target of its managed rule.
 final class ArchiveTarget: TargetKind {

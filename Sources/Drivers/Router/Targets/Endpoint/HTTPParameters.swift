@@ -1,7 +1,6 @@
 import Delivery
 import EventModel
 import EventTransform
-import SansIO
 
 /// `HttpParameters` of a target: values for the path, the query and the headers of its requests (spec: control §4.3,
 /// patterns §4.8).

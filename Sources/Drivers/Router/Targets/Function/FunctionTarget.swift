@@ -1,6 +1,8 @@
+import Authorization
 import Delivery
 import EventModel
 import SansIO
+import StorePorts
 
 /// A function, which workers run.
 ///

@@ -1,8 +1,10 @@
+import Authorization
 import Delivery
 import EventModel
 import PeerProtocol
 import RetryControl
 import SansIO
+import StorePorts
 
 /// A bus of this cell.
 ///

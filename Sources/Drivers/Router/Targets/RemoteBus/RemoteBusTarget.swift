@@ -4,6 +4,7 @@ import EventModel
 import PeerProtocol
 import RetryControl
 import SansIO
+import StorePorts
 
 /// A bus of a remote cell (spec: patterns §6).
 ///

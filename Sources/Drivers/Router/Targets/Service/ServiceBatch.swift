@@ -1,6 +1,7 @@
 import Delivery
 import EventModel
 import SansIO
+import XMLReader
 
 /// An operation that takes several events in one call, and answers for each of them.
 struct ServiceBatch: Sendable {
@@ -103,15 +104,14 @@ struct ServiceBatch: Sendable {
 
     /// The elements of a list in JSON, or in the XML of the query protocol.
     private static func list(_ name: String, in body: [UInt8]) -> [JSONObject] {
-        guard XMLElements.isXML(body) else {
+        guard XMLElement.isXML(body) else {
             return (try? JSONValue(parsing: body))?.object?[name]?.array?.compactMap(\.object) ?? []
         }
-        let text = String(decoding: body, as: UTF8.self)
-        guard let list = XMLElements.first(name, in: text[...]) else { return [] }
-        return XMLElements.all("member", in: list).map { member in
+        guard let list = XMLElement.document(body).first(name) else { return [] }
+        return list.children.filter { $0.name == "member" }.map { member in
             var entry = JSONObject()
             for name in ["Id", "Code", "Message", "SenderFault"] {
-                entry[name] = XMLElements.first(name, in: member).map { .string(XMLElements.text($0)) }
+                entry[name] = member.first(name).map { .string($0.text) }
             }
             return entry
         }

@@ -1,6 +1,7 @@
 import Delivery
 import EventModel
 import SansIO
+import XMLReader
 
 /// An error of a service with AWS's interface, in whatever protocol it comes.
 struct ServiceError: Equatable {
@@ -20,11 +21,10 @@ struct ServiceError: Equatable {
     /// body decides, because proxies and emulators do not always keep to the protocol of the request.
     init?(_ response: HTTPResponse) {
         let header = response.headers.first { $0.name == "x-amzn-errortype" }?.value
-        if XMLElements.isXML(response.body) {
-            let text = String(decoding: response.body, as: UTF8.self)
-            guard let code = XMLElements.first("Code", in: text[...]) else { return nil }
-            let message = XMLElements.first("Message", in: text[...]) ?? ""
-            self.init(code: XMLElements.text(code), message: XMLElements.text(message))
+        if XMLElement.isXML(response.body) {
+            let document = XMLElement.document(response.body)
+            guard let code = document.first("Code") else { return nil }
+            self.init(code: code.text, message: document.first("Message")?.text ?? "")
             return
         }
         let body = (try? JSONValue(parsing: response.body))?.object

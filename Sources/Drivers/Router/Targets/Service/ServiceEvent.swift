@@ -2,6 +2,7 @@ import Delivery
 import EventModel
 import EventTransform
 import SansIO
+import StorePorts
 
 /// An event on its way to a service, with what the members of a call can contain.
 struct ServiceEvent {

@@ -1,0 +1,24 @@
+import AWSWire
+
+extension AuditRule {
+    static let functions: [String: AuditRule] = [
+        "Invoke": data,
+        "ReceiveInvocation": data,
+        "ReportInvocation": data,
+        "LeaveFunction": data,
+        "AddPermission": AuditRule(
+            .change,
+            """
+            FunctionName Qualifier StatementId Action Principal SourceArn SourceAccount PrincipalOrgID RevisionId \
+            -EventSourceToken
+            """,
+            name: "AddPermission20150331v2"
+        ),
+        "RemovePermission": AuditRule(
+            .change,
+            "FunctionName Qualifier StatementId RevisionId",
+            name: "RemovePermission20150331v2"
+        ),
+        "DeleteFunction": AuditRule(.change, "FunctionName Qualifier", name: "DeleteFunction20150331"),
+    ]
+}

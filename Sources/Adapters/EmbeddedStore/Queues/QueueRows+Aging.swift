@@ -1,0 +1,177 @@
+import SansIO
+import StorePorts
+
+/// Operations on a whole queue: they remove old messages, and count messages.
+extension RocksEngine {
+    /// The most rows that one operation counts, so that the operations of others wait for a few milliseconds only.
+    static let rowsPerPiece = 2_000
+    /// The most messages or deduplications that one operation removes, which takes longer than counting.
+    static let removalsPerPiece = 250
+    /// The number of removed messages after which the first positions of a queue move.
+    private static let removedPerPass: UInt64 = 4_096
+    /// The most deliveries that one operation removes from a retry queue. They are cheaper, because neighbours go together.
+    static let deliveriesPerPiece = 8_192
+
+    /// Removes old messages and old deduplications, at most ``removalsPerPiece`` of each.
+    ///
+    /// - Returns: the number of messages, and whether there may be more to remove.
+    func expireMessages(
+        queue: UInt64,
+        sentBefore: Timestamp,
+        now: Timestamp
+    ) throws(StoreError) -> (removed: UInt64, mayHaveMore: Bool) {
+        try flush(before: .queue(queue))
+        let remembersMore = try expireDeduplications(of: queue, now: now)
+        guard queues[queue].count > 0 else { return (0, remembersMore) }
+        var removed = try expireLine(queue, sentBefore)
+        if removed < Self.removalsPerPiece { removed += try expireOthers(queue, sentBefore, besides: removed) }
+        try flush()
+        queues.tellSize(of: queue)
+        return (removed, remembersMore || removed >= Self.removalsPerPiece)
+    }
+
+    /// Removes old messages from the line, which is in the order of sending.
+    private func expireLine(_ queue: UInt64, _ sentBefore: Timestamp) throws(StoreError) -> UInt64 {
+        let line = queues[queue].line
+        let rows = try database.rows(
+            .line,
+            from: RowKey(queue, line.first.major, line.first.minor),
+            before: RowKey(queue, .max, .max, .max)
+        )
+        var removed: UInt64 = 0
+        while rows.isValid, removed < Self.removalsPerPiece, RowKey.word(3, of: rows.key) < sentBefore.ordered {
+            let key = RowKey.message(of: rows.key)
+            let message = QueuedKey(queue: queue, key: key)
+            let sentAt = Timestamp(ordered: RowKey.word(3, of: rows.key))
+            let unread = MessageRow(unreadSentAt: sentAt, contentBytes: rows.value.count)
+            try remove(message, key < line.unread ? try messageRow(message) ?? unread : unread)
+            removed += 1
+            rows.next()
+            if batch.byteCount > 1 << 20 { try flush() }
+        }
+        try rows.check()
+        advanceLine(of: queue, to: rows)
+        return removed
+    }
+
+    /// Notes the first row of the line that is left.
+    private func advanceLine(of queue: UInt64, to rows: RocksRows) {
+        if rows.isValid {
+            queues.advance(queue, firstInLine: RowKey.message(of: rows.key), sentAt: RowKey.word(3, of: rows.key))
+        } else {
+            let line = queues[queue].line
+            queues.advance(queue, firstInLine: max(line.first, line.unread), sentAt: .max)
+        }
+    }
+
+    /// Moves the first positions of a queue past its removed rows once there are some thousand. Otherwise, a later walk would
+    /// pass all of them at once, and the operations of others would wait. Every change of the queue must be written.
+    func passRemoved(of queue: UInt64) throws(StoreError) {
+        let state = queues[queue]
+        guard state.removed >= Self.removedPerPass else { return }
+        let end = RowKey(queue, .max, .max, .max)
+        let first = state.line.first
+        let line = try database.rows(.line, from: RowKey(queue, first.major, first.minor), before: end)
+        let others = try database.rows(.age, from: RowKey(queue, state.firstSent), before: end)
+        let hidden = try hiddenRows(queue)
+        for rows in [line, others, hidden] { try rows.check() }
+        advanceLine(of: queue, to: line)
+        queues.advance(queue, firstSent: others.isValid ? RowKey.word(1, of: others.key) : .max)
+        queues.advance(queue, firstHidden: Self.hiddenPlace(of: hidden))
+        queues.notePassed(queue)
+    }
+
+    private func expireOthers(
+        _ queue: UInt64,
+        _ sentBefore: Timestamp,
+        besides others: UInt64
+    ) throws(StoreError) -> UInt64 {
+        let rows = try database.rows(
+            .age,
+            from: RowKey(queue, queues[queue].firstSent),
+            before: RowKey(queue, .max, .max, .max)
+        )
+        var removed: UInt64 = 0
+        while rows.isValid, removed + others < Self.removalsPerPiece, RowKey.word(1, of: rows.key) < sentBefore.ordered
+        {
+            let key = MessageKey(major: RowKey.word(2, of: rows.key), minor: RowKey.word(3, of: rows.key))
+            let message = QueuedKey(queue: queue, key: key)
+            if let row = try messageRow(message) {
+                try remove(message, row)
+                removed += 1
+            }
+            rows.next()
+            if batch.byteCount > 1 << 20 { try flush() }
+        }
+        try rows.check()
+        // This also tells when the oldest of the remaining messages was sent.
+        queues.advance(queue, firstSent: rows.isValid ? RowKey.word(1, of: rows.key) : .max)
+        return removed
+    }
+
+    /// Counts a queue's messages; nil if not all rows were read yet. Then the next call goes on.
+    func counts(queue: UInt64, now: Timestamp) throws(StoreError) -> QueueCounts? {
+        try flush(before: .queue(queue))
+        var counts = QueueCounts(visible: queues[queue].count, inFlight: 0, delayed: 0)
+        guard counts.visible > 0 else { return counts }
+        guard let hidden = try hidden(queue, now.ordered) else { return nil }
+        counts.inFlight = hidden.inFlight
+        counts.delayed = hidden.delayed
+        counts.visible -= min(counts.visible, counts.inFlight + counts.delayed)
+        return counts
+    }
+
+    /// The hidden messages that have rows of their own; nil if not all rows were read yet.
+    private func hidden(_ queue: UInt64, _ now: UInt64) throws(StoreError) -> HiddenMessages.Count? {
+        var known = queues.takeHidden(queue) ?? HiddenMessages(from: now)
+        if known.start > now { known = HiddenMessages(from: now) }
+        if let unread = known.unread {
+            let rows = try database.rows(
+                .visible,
+                from: RowKey(queue, unread.time, unread.major, unread.minor),
+                before: RowKey(queue, .max, .max, .max)
+            )
+            for _ in 0..<Self.rowsPerPiece where rows.isValid {
+                known.read(RowKey.word(1, of: rows.key), isReceived: rows.value.first == 1)
+                rows.next()
+            }
+            try rows.check()
+            let key = rows.isValid ? rows.key : nil
+            known.advance(to: key.map { (RowKey.word(1, of: $0), RowKey.word(2, of: $0), RowKey.word(3, of: $0)) })
+        }
+        guard known.unread == nil else {
+            queues.note(queue, hidden: known)
+            return nil
+        }
+        let (present, later) = known.hidden(at: now)
+        queues.note(queue, hidden: known)
+        var count = try hidden(queue, from: now, present)
+        count.inFlight += later.inFlight
+        count.delayed += later.delayed
+        return count
+    }
+
+    /// The messages that become visible from `now` until the end of its second. They are read, because `present` contains all
+    /// of that second. If they are too many, the result is an estimate.
+    private func hidden(
+        _ queue: UInt64,
+        from now: UInt64,
+        _ present: HiddenMessages.Count
+    ) throws(StoreError) -> HiddenMessages.Count {
+        var count = HiddenMessages.Count()
+        guard present != count else { return count }
+        let end = HiddenMessages.end(of: now)
+        let rows = try database.rows(.visible, from: RowKey(queue, now, .max, .max), before: RowKey(queue, end))
+        for _ in 0..<Self.rowsPerPiece where rows.isValid {
+            count.add(isReceived: rows.value.first == 1)
+            rows.next()
+        }
+        try rows.check()
+        guard rows.isValid else { return count }
+        let part = { (all: UInt64, read: UInt64) in max(read, all * (end - now) / 1_000) }
+        return HiddenMessages.Count(
+            inFlight: part(present.inFlight, count.inFlight),
+            delayed: part(present.delayed, count.delayed)
+        )
+    }
+}

@@ -1,0 +1,222 @@
+import AccessPolicy
+import Authorization
+import EventModel
+import Router
+
+/// Where an account is hosted, and how events are sent there.
+enum AccountLink: Equatable {
+    /// This cell hosts the account.
+    case local
+    /// A remote cell hosts it. The nodes are described in text, for example `west-1 10.0.1.1:7443 alive`.
+    case remote(cell: String, nodes: [String])
+    /// No cell is known to host it.
+    case unknown
+
+    var text: String {
+        switch self {
+        case .local: "in this cell"
+        case .remote(let cell, let nodes) where nodes.isEmpty: "cell \(cell), of which no node is known"
+        case .remote(let cell, let nodes): "cell \(cell): \(nodes.joined(separator: ", "))"
+        case .unknown: "no known cell hosts it"
+        }
+    }
+}
+
+/// The information for a map besides policies and rules.
+protocol AccountLinks {
+    func link(to account: AccountID) -> AccountLink
+
+    /// Every account that a cell hosts, sorted.
+    var knownAccounts: [AccountID] { get }
+
+    /// The name of this node's cell; nil if it has none.
+    var ownCell: String? { get }
+}
+
+extension AccountLinks {
+    var ownCell: String? { nil }
+}
+
+/// Who can reach which bus, by which statement of its policy, and over which link, as this node sees it.
+struct BusMap {
+    /// The result of the policy for a route.
+    enum Verdict: Equatable {
+        case allowed
+        /// A statement allows it if its conditions are met.
+        case conditional([String])
+        case denied
+        /// The bus is in a remote cell, whose policies this cell does not know.
+        case decidedByRemoteCell
+        /// No known cell hosts the account of the bus.
+        case unreachable
+    }
+
+    /// A route to a bus: from an account, or by a rule.
+    struct Route: Equatable {
+        var account: AccountID
+        /// The rule that forwards the events; nil for an account that puts events.
+        var rule: String?
+        var bus: BusAddress
+        var verdict: Verdict
+        /// The number of the statement that decided, from 1, with its Sid.
+        var statement: String?
+        var link: AccountLink
+    }
+
+    struct Place: Equatable {
+        var bus: BusAddress
+        /// Whether this cell hosts the account. The store keeps the buses of removed accounts.
+        var isHosted = true
+        var from: [Route] = []
+        var to: [Route] = []
+    }
+
+    private(set) var places: [Place] = []
+    /// Whether routes are missing because there were too many.
+    private(set) var isCutOff = false
+    let filter: BusMapFilter
+    /// Where the account is that the filter names.
+    let home: AccountLink?
+
+    /// The most routes, because a map is for people.
+    static let maximumRoutes = 10_000
+    private static let maximumAccountsPerBus = 1_000
+    private var routeCount = 0
+
+    /// Creates the map.
+    ///
+    /// - Parameters:
+    ///   - state: buses and rules.
+    ///   - links: how accounts are reached.
+    ///   - filter: which part is wanted.
+    ///   - explain: evaluates the policies in force.
+    init(
+        _ state: CatalogState,
+        links: any AccountLinks,
+        filter: BusMapFilter = BusMapFilter(),
+        explain: (AccessQuestion) -> AccessExplanation?
+    ) {
+        self.filter = filter
+        home = filter.account.map { links.link(to: $0) }
+        // One more than the maximum for a bus, because its owner may be among them.
+        lazy var known = links.knownAccounts.prefix(Self.maximumAccountsPerBus + 1)
+        for (address, bus) in state.storedBuses {
+            var place = Place(bus: address, isHosted: state.accounts.contains(address.account))
+            guard place.isHosted else {
+                if filter.matches(address) { places.append(place) }
+                continue
+            }
+            for account in candidates(bus, at: address, known) {
+                let link = links.link(to: account)
+                guard isWanted(link, links), let route = decidedRoute(account, to: address, over: link, explain) else {
+                    continue
+                }
+                place.from.append(route)
+            }
+            place.to = routes(state, from: address, links, explain)
+            let isClosed = bus.policy != nil && filter.matches(address)
+            guard !place.from.isEmpty || !place.to.isEmpty || isClosed else { continue }
+            places.append(place)
+            if isCutOff { return }
+        }
+    }
+
+    /// Whether a route over a link is wanted.
+    private func isWanted(_ link: AccountLink, _ links: any AccountLinks) -> Bool {
+        guard let cell = filter.cell else { return true }
+        switch link {
+        case .local: return links.ownCell == cell
+        case .remote(let name, _): return name == cell
+        case .unknown: return false
+        }
+    }
+
+    /// The other accounts that a policy may allow: those that it names, or all accounts if it names everyone.
+    private func candidates(
+        _ bus: Bus,
+        at address: BusAddress,
+        _ known: @autoclosure () -> ArraySlice<AccountID>
+    ) -> [AccountID] {
+        guard let text = bus.policy, let document = try? PolicyDocument(parsing: text) else { return [] }
+        var found: Set<AccountID> = []
+        for statement in document.statements {
+            guard let principals = statement.principals else { continue }
+            if principals.isNegated || principals.names.contains(.everyone) { found.formUnion(known()) }
+            for case .aws(let name) in principals.names {
+                if let account = AccountID(name) ?? ARN(name).flatMap({ AccountID($0.account) }) {
+                    found.insert(account)
+                }
+            }
+        }
+        found.remove(address.account)
+        return Array(found.filter { filter.matches(address, and: $0) }.sorted().prefix(Self.maximumAccountsPerBus))
+    }
+
+    private mutating func decidedRoute(
+        _ account: AccountID,
+        to bus: BusAddress,
+        over link: AccountLink,
+        _ explain: (AccessQuestion) -> AccessExplanation?
+    ) -> Route? {
+        guard routeCount < Self.maximumRoutes else {
+            isCutOff = true
+            return nil
+        }
+        routeCount += 1
+        let question = AccessQuestion(
+            principal: "arn:\(ARN.partition(of: bus.region)):iam::\(account):root",
+            action: "events:PutEvents",
+            resource: bus.arn
+        )
+        guard let explanation = explain(question) else { return nil }
+        return Route(
+            account: account,
+            bus: bus,
+            verdict: Self.verdict(explanation),
+            statement: explanation.statement.map { place in
+                "statement \(place.index + 1)" + (place.sid.map { " (\"\($0)\")" } ?? "")
+            },
+            link: link
+        )
+    }
+
+    /// If only conditions fail, events that meet them can still pass.
+    private static func verdict(_ explanation: AccessExplanation) -> Verdict {
+        if explanation.verdict.isAllowed { return .allowed }
+        let misses = explanation.lines.filter { $0.hasPrefix("  ") }.map { $0.drop { $0 == " " } }
+        let isConditional = !misses.isEmpty && misses.allSatisfy { $0.hasPrefix("condition ") }
+        return isConditional ? .conditional(misses.map(String.init)) : .denied
+    }
+
+    private mutating func routes(
+        _ state: CatalogState,
+        from bus: BusAddress,
+        _ links: any AccountLinks,
+        _ explain: (AccessQuestion) -> AccessExplanation?
+    ) -> [Route] {
+        var found: [Route] = []
+        for name in state.ruleNames(on: bus) {
+            guard let rule = try? state.existingRule(name, on: bus), rule.state != .disabled else { continue }
+            for target in rule.targets {
+                guard let end = BusAddress(arn: target.arn) else { continue }
+                let link = links.link(to: end.account)
+                guard filter.matches(bus, and: end.account, end), isWanted(link, links) else { continue }
+                var route: Route?
+                if link == .local, end.account != bus.account {
+                    route = decidedRoute(bus.account, to: end, over: link, explain)
+                } else {
+                    let verdict: Verdict =
+                        switch link {
+                        case .local: .allowed
+                        case .remote: .decidedByRemoteCell
+                        case .unknown: .unreachable
+                        }
+                    route = Route(account: bus.account, bus: end, verdict: verdict, link: link)
+                }
+                route?.rule = name
+                if let route { found.append(route) }
+            }
+        }
+        return found
+    }
+}

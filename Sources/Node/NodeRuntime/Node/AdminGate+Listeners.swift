@@ -1,0 +1,45 @@
+import NodeSettings
+import SansIO
+
+extension AdminGate {
+    /// The handler of the admin listener. `audit` returns nil while the node writes no audit log.
+    func protect(_ handler: any HTTPRequestHandler, audit: @escaping () -> OperatorChanges?) -> any HTTPRequestHandler {
+        GatedHandler(handler) { [self] in admit($0, $1, audit: audit()) }
+    }
+
+    /// The handler of the monitoring listener, which needs no credentials. On loopback, it refuses web pages too.
+    func protect(monitoring handler: any HTTPRequestHandler, host: String) -> any HTTPRequestHandler {
+        guard HostCheck.isLoopback(host) else { return handler }
+        return GatedHandler(handler) { [self] request, reply in
+            guard let refusal = foreignRefusal(of: request, listener: host) else { return request }
+            reply.send(refusal.response)
+            return nil
+        }
+    }
+
+    /// Serves the admin API on the API listener of a development node. Returns false for requests of the AWS API, which may have
+    /// any `Host`.
+    func fallback(to admin: AdminEndpoints) -> (HTTPRequest, any HTTPReply) -> Bool {
+        { [self] request, reply in
+            let isListed = AdminRoutes.isProbe(request) || AdminRoutes.entry(for: request) != nil
+            guard isListed || foreignRefusal(of: request) == nil else { return false }
+            guard let admitted = admit(request, reply, audit: admin.changes) else { return true }
+            return admin.answerRecorded(admitted, reply)
+        }
+    }
+}
+
+/// Passes on the requests that a check admits. The check responds to the others.
+private final class GatedHandler: HTTPRequestHandler {
+    private let next: any HTTPRequestHandler
+    private let admit: (HTTPRequest, any HTTPReply) -> HTTPRequest?
+
+    init(_ next: any HTTPRequestHandler, admit: @escaping (HTTPRequest, any HTTPReply) -> HTTPRequest?) {
+        self.next = next
+        self.admit = admit
+    }
+
+    func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
+        if let admitted = admit(request, reply) { next.handle(admitted, reply) }
+    }
+}

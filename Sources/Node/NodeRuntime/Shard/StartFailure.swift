@@ -1,0 +1,3 @@
+struct StartFailure: Error, CustomStringConvertible {
+    let description: String
+}

@@ -1,0 +1,20 @@
+/// Something that was not applied, because it has a mistake.
+package struct ReloadRefusal: Equatable, Sendable, CustomStringConvertible {
+    package var file: String
+    package var line: Int?
+    /// The account, user, role or access key; nil when it is about something else.
+    package var entry: String?
+    package var reason: String
+
+    package init(file: String, line: Int? = nil, entry: String? = nil, reason: String) {
+        self.file = file
+        self.line = line
+        self.entry = entry
+        self.reason = reason
+    }
+
+    package var description: String {
+        let place = line.map { "\(file) line \($0)" } ?? file
+        return "\(place): \(entry.map { "\($0): " } ?? "")\(reason)"
+    }
+}

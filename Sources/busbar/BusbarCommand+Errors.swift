@@ -1,0 +1,36 @@
+import ArgumentParser
+import Glibc
+import NodeSettings
+
+/// An error whose line breaks are the program's own. In any other error, they are escaped.
+protocol MultilineError: Error {}
+
+extension ConfigurationFile.Invalid: MultilineError {}
+extension IdentityFile.Failure: MultilineError {}
+
+extension BusbarCommand {
+    /// Runs the command as ArgumentParser does, but escapes error messages, which may quote a tenant.
+    static func runEscapingErrors() async {
+        var isParsed = false
+        do {
+            var command = try await asyncParseAsRoot()
+            isParsed = true
+            if var command = command as? any AsyncParsableCommand {
+                try await command.run()
+            } else {
+                try command.run()
+            }
+        } catch {
+            let status = exitCode(for: error)
+            if status.isSuccess { exit(withError: error) }
+            var text = fullMessage(for: error)
+            if isParsed, !(error is any MultilineError), !text.isEmpty {
+                let message = message(for: error)
+                let bytes = Array(text.utf8).replacing(Array(message.utf8), with: TerminalText.escaped(message).utf8)
+                text = String(decoding: bytes, as: UTF8.self)
+            }
+            for line in TerminalText.lines(text) { StandardStreams.say(line) }
+            Glibc.exit(status.rawValue)
+        }
+    }
+}

@@ -1,0 +1,29 @@
+import ArgumentParser
+import NodeRuntime
+import NodeSettings
+
+@main
+struct BusbarCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "busbar",
+        abstract: "A distributed, cross-account event router that speaks AWS EventBridge's API.",
+        version: Release.version,
+        subcommands: [
+            ServeCommand.self, DevCommand.self, ConfigCommand.self, PatternCommand.self, PolicyCommand.self,
+            CellCommand.self, ClusterCommand.self, MapCommand.self, ExplainCommand.self, AccountCommand.self,
+            PrincipalCommand.self,
+            KeyCommand.self,
+            VersionCommand.self, SimulateCommand.self, BackupCommand.self, RestoreCommand.self, StoreCommand.self,
+            DrainCommand.self,
+            TenantCommand.self, FunctionCommand.self, ScheduleCommand.self,
+            ReplayCommand.self, ArchiveCommand.self, DeadLetterCommand.self, TailCommand.self, TopCommand.self,
+            MetricsCommand.self,
+        ]
+    )
+
+    static func main() async {
+        EarlySignals.remember()
+        StandardStreams.secure()
+        await runEscapingErrors()
+    }
+}

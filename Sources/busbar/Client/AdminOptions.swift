@@ -1,0 +1,39 @@
+import ArgumentParser
+import Foundation
+import NodeSettings
+
+/// The running node that a command asks.
+struct AdminOptions: ParsableArguments {
+    private static let developmentPort: Int = 8080
+
+    @Option(
+        help: """
+            The node's admin address; by default the one in --config, BUSBAR_ADMIN, a development node at \
+            http://127.0.0.1:8080, or the node that is configured on this machine.
+            """
+    )
+    var admin: String?
+
+    @Option(help: "The node's configuration file, in which the command finds the admin address and a token.")
+    var config: String?
+
+    @OptionGroup var credentials: AdminCredentials
+
+    func client() throws -> AdminClient {
+        let node = try config.map { try LocalNode(file: $0) }
+        if let url = admin ?? node?.url ?? ProcessInfo.processInfo.environment["BUSBAR_ADMIN"] {
+            return try credentials.client(url, node: node)
+        }
+        guard node == nil else { throw ValidationError("admin.port is 0 in this file: name the address with --admin.") }
+        return try credentials.client(try Self.defaultAddress())
+    }
+
+    private static func defaultAddress() throws -> String {
+        let development = "http://127.0.0.1:\(developmentPort)"
+        guard let local = try? LocalNode(file: TenantFiles.path(nil)), !local.tokenFiles.isEmpty, let url = local.url
+        else { return development }
+        // A command that is meant for a running development node must not reach the configured one.
+        if local.apiPorts.contains(developmentPort), try AdminClient(url).isListening { return url }
+        return try AdminClient(development).isListening ? development : url
+    }
+}

@@ -1,0 +1,61 @@
+import EventModel
+import NodeSettings
+import SansIO
+import SigV4
+
+/// Calls operations of `events` on a node's API listener, signed with an access key. Each call has a connection of its own.
+struct SignedCalls {
+    struct Failure: Error, CustomStringConvertible {
+        let description: String
+        /// Whether the tail or bus that the call names does not exist.
+        var isMissing = false
+    }
+
+    private let settings: AWSSettings
+    private var signer: SigV4Signer
+    /// How long a call may take, beside the time that it waits for events.
+    private static let timeout = Duration.seconds(30)
+
+    init(_ settings: AWSSettings) {
+        self.settings = settings
+        signer = SigV4Signer(
+            accessKeyID: settings.accessKeyID,
+            secret: settings.secret,
+            sessionToken: settings.sessionToken,
+            region: settings.region,
+            service: "events"
+        )
+    }
+
+    /// Calls an operation, and waits for its answer.
+    mutating func call(_ operation: String, _ input: JSONObject) throws -> JSONObject {
+        let body = JSONValue.object(input).bytes
+        guard var request = HTTPClientRequest(method: "POST", url: "\(settings.endpoint)/", body: body) else {
+            throw Failure(description: AWSSettings.wrongEndpoint)
+        }
+        var signed = HTTPRequest(
+            method: request.method,
+            target: request.target,
+            headers: [
+                HTTPField("host", request.authority), HTTPField("content-type", "application/x-amz-json-1.1"),
+                HTTPField("x-amz-target", "AWSEvents.\(operation)"),
+            ],
+            body: body,
+            connection: HTTPConnectionInfo(remoteAddress: "", isSecure: false, majorVersion: 1)
+        )
+        signer.sign(&signed, at: .system, digest: OpenSSLDigest())
+        request.headers = signed.headers.filter { $0.name != "host" }
+        let response: HTTPResponse
+        do {
+            response = try SecureRequest.send(request, authority: settings.authority, timeout: Self.timeout)
+        } catch {
+            throw Failure(description: "\(settings.endpoint): \(error)")
+        }
+        let object = (try? JSONValue(parsing: response.body))?.object
+        if response.status == 200, let object { return object }
+        let strange = "it answers with status \(response.status); is it the API listener of a node?"
+        let text = object?["message"]?.string ?? object?["Message"]?.string ?? strange
+        let type = object?["__type"]?.string ?? ""
+        throw Failure(description: "\(settings.endpoint): \(text)", isMissing: type.contains("ResourceNotFound"))
+    }
+}

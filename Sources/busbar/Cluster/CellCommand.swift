@@ -1,0 +1,129 @@
+import ArgumentParser
+import EventModel
+import NodeSettings
+
+struct CellCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "cell",
+        abstract: "See how the members of a cell of several nodes are, change them, and make another one active.",
+        subcommands: [Status.self, Add.self, Remove.self, HandOver.self, GoAloneCommand.self]
+    )
+
+    struct Status: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "status",
+            abstract: "List the members, and tell whether the cell stands the loss of a node now.",
+            discussion: "Any member can be asked. The exit status is 0 when the cell stands the loss of a node."
+        )
+
+        @OptionGroup var node: AdminOptions
+
+        @Flag(help: "Print everything as JSON.")
+        var json = false
+
+        func run() async throws {
+            let client = try node.client()
+            var view = try client.get("/cell")
+            var problem: String?
+            if view["role"]?.string != "active", view["active"]?.string != nil {
+                // Only the active member knows the others. This one passes the question on.
+                do { view = try client.get("/cell/members") } catch {
+                    problem = "The active member does not answer: \(error)"
+                }
+            }
+            if json {
+                print(JSONValue.object(view).text)
+            } else {
+                for line in CellCommand.lines(view) { print(line) }
+                if let problem { print(problem) }
+            }
+            guard CellCommand.standsLoss(view) else { throw ExitCode(1) }
+        }
+    }
+
+    struct Add: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "add",
+            abstract: "Add a node that waits to be added.",
+            discussion: """
+                Start the node first, with a configuration that names it and the present members. It gets a copy of everything \
+                before it counts as a member. To replace a machine, remove the old member first.
+                """
+        )
+
+        @Argument(help: "The node's name.")
+        var name: String
+
+        @Argument(help: "The address of its peer listener, such as 10.0.0.4:7401.")
+        var address: String
+
+        @OptionGroup var node: AdminOptions
+
+        func run() async throws {
+            let member: JSONObject = ["name": .string(name), "address": .string(address)]
+            try CellCommand.change("/cell/members", ["add": .object(member)], node)
+        }
+    }
+
+    struct Remove: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "remove",
+            abstract: "Remove a member, for example one whose machine will not come back."
+        )
+
+        @Argument(help: "The member's name.")
+        var name: String
+
+        @OptionGroup var node: AdminOptions
+
+        func run() async throws { try CellCommand.change("/cell/members", ["remove": .string(name)], node) }
+    }
+
+    struct HandOver: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "hand-over",
+            abstract: "Make another member active, for example before the machine of the active one is restarted.",
+            discussion: "Clients notice nothing but a short delay. Stopping the active member does the same."
+        )
+
+        @Argument(help: "The member that becomes active; without it, one that is up to date.")
+        var name: String?
+
+        @OptionGroup var node: AdminOptions
+
+        func run() async throws {
+            try CellCommand.change("/cell/hand-over", name.map { ["to": .string($0)] } ?? [:], node)
+        }
+    }
+}
+
+extension CellCommand {
+    private static func change(_ path: String, _ body: JSONObject, _ node: AdminOptions) throws {
+        let answer = try node.client().post(path, body)
+        print(answer["text"]?.string ?? "Done.")
+        if answer["done"]?.bool == false { print("This goes on; `busbar cell status` shows how far it is.") }
+    }
+
+    static func standsLoss(_ view: JSONObject) -> Bool { (view["spareMembers"]?.integer ?? 0) > 0 }
+
+    /// The members as a table with aligned columns, and whether the cell stands the loss of a node.
+    static func lines(_ view: JSONObject) -> [String] {
+        let members = (view["members"]?.array ?? []).compactMap(\.object)
+        let table =
+            members.isEmpty
+            ? [] : TextTable.lines([["MEMBER", "ROLE", "ADDRESS", "LAST ENTRY", "BEHIND"]] + members.map(row))
+        let reach = view["logSince"]?.string.map { "The log of \(view["node"]?.string ?? "") reaches back to \($0)." }
+        return table + [reach, view["upgrade"]?.string, view["summary"]?.string].compactMap { $0 }
+    }
+
+    private static func row(_ member: JSONObject) -> [String] {
+        let isActive = member["role"]?.string == "active"
+        let role = member["votes"]?.bool == false ? "joining" : member["role"]?.string ?? ""
+        func number(_ key: String) -> String { member[key]?.integer.map(ClusterCommand.Members.grouped) ?? "-" }
+        var behind = isActive ? "-" : number("missingEntries")
+        if let trouble = member["trouble"]?.string { behind += ", \(trouble)" }
+        return [
+            member["name"]?.string ?? "", role, member["address"]?.string ?? "", number("lastIndex"), behind,
+        ]
+    }
+}

@@ -1,0 +1,94 @@
+import ArgumentParser
+import Consensus
+import EmbeddedStore
+import Foundation
+import NodeRuntime
+import NodeSettings
+import StorePorts
+
+struct GoAloneCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "go-alone",
+        abstract: "Turn a stopped member into a lone node, because the other members are lost.",
+        discussion: """
+            Run it as the user of the node, after you have removed cell.members from the configuration. The store gets every \
+            change in the log of this member, and the identity file gets the accounts of the cell. \
+            What only the other members had is lost. They must never start again with their data.
+            """
+    )
+
+    @Option(help: "The node's configuration file.")
+    var config: String
+
+    func run() async throws {
+        let environment = TenantFiles.environment(ProcessInfo.processInfo.environment, beside: config)
+        let node = try ConfigurationFile.loadWithoutIdentities(config, environment: environment)
+        guard node.cellMembers == nil else {
+            throw Self.failure(
+                "\(config) names cell.members. If the others are lost, write `cell: \(node.cell)` there instead"
+            )
+        }
+        let exchange = IdentityExchange(
+            identities: node.identities,
+            declared: [],
+            dataDirectory: node.dataDirectory,
+            environment: environment
+        )
+        for line in try Self.leaveCell(node.store, exchange) { print(line) }
+    }
+
+    private static func failure(_ text: String) -> BackupCommand.Failure { BackupCommand.Failure(description: text) }
+
+    /// Repeats the log of a member in its store, and moves the log away. After a failure, it can run again. Returns what there is to say.
+    ///
+    /// The end of the log may not be committed. Those changes count too, because the active member may have acknowledged them.
+    static func leaveCell(_ configuration: EmbeddedStoreConfiguration, _ exchange: IdentityExchange) throws -> [String]
+    {
+        let data = configuration.directory
+        guard CellDirectory.exists(in: data) else {
+            throw failure("\(data) belongs to no member of a cell, so there is nothing to do")
+        }
+        let history = try BackupCommand.attempt { () throws(StoreError) in try CellHistory(at: data) }
+        defer { withExtendedLifetime(history) {} }
+        if let obstacle = obstacle(to: history, in: data) { throw failure(obstacle) }
+        let copy = try BackupCommand.attempt { () throws(StoreError) -> SharedIdentities in
+            let store = try StandbyStore.open(configuration: configuration)
+            defer { store.close() }
+            try history.repeatAfterBase(in: store)
+            try store.persist()
+            return SharedIdentities(try store.configuration(prefix: SharedIdentities.prefix))
+        }
+        // A standby has the accounts of the cell only in its store. With its own file, deleted keys might work again.
+        let outcome = exchange.settle(copy)
+        if let problem = outcome.problem {
+            throw failure(
+                "the store is complete, but the identity file does not have the accounts of the cell: \(problem)"
+            )
+        }
+        let place = try CellDirectory.move(in: data, to: "cell.former")
+        return [
+            "The store has the changes up to entry \(history.lastIndex).",
+            outcome.replacement.map { "The identity file has the accounts of the cell now; \($0)." },
+            "Start the node. Remove \(place) when all is well.",
+        ].compactMap { $0 }
+    }
+
+    /// Why the log does not continue the store; nil if it does.
+    private static func obstacle(to history: CellHistory, in data: String) -> String? {
+        guard history.base.index > 0 else {
+            guard let place = CellDirectory.damagedLog(in: data) else {
+                return "this node never got the data of its cell"
+            }
+            return "the node could not use its log, and has moved it to \(place)"
+        }
+        if CellDirectory.checkpointIndex(in: data) > history.lastIndex {
+            return
+                "the node ended while a copy of another store replaced its own, so its log may not continue its store"
+        }
+        // The first base of a cell is that of an empty store.
+        if history.base.index > 1, FilePart.size(of: data + "/rocksdb/CURRENT") == nil {
+            return "\(data) has no store, and the log has only the latest changes"
+        }
+        return StoreMark.obstacle(to: history.base.format)
+    }
+}

@@ -1,0 +1,76 @@
+import EventModel
+import NodeSettings
+
+/// What a rotation of the gossip keys must know about the nodes before it changes any of them.
+struct KeyRotationPlan: Equatable {
+    struct Node: Equatable {
+        /// The index of its view among the given views.
+        var place: Int
+        var uri: String
+        /// The numbers of its keys; the first one encrypts.
+        var keys: [String]
+    }
+
+    /// The nodes that the user named, each once.
+    private(set) var nodes: [Node] = []
+    /// Nodes that take part in gossip according to the named ones but were not named, sorted.
+    private(set) var unnamed: [String] = []
+    /// Nodes that are dead or have left according to the named ones, sorted. They keep their old keys, and nobody could read them
+    /// when they come back.
+    private(set) var away: [String] = []
+
+    /// Reads the `GET /cluster` of each node.
+    init(views: [JSONObject]) throws {
+        var present: Set<String> = []
+        var gone: Set<String> = []
+        for (place, view) in views.enumerated() {
+            let keys = try GossipKeyRing.names(in: view)
+            guard let uri = view["node"]?.string, !nodes.contains(where: { $0.uri == uri }) else { continue }
+            nodes.append(Node(place: place, uri: uri, keys: keys))
+            for member in (view["members"]?.array ?? []).compactMap(\.object) {
+                guard let uri = member["node"]?.string, let state = member["state"]?.string else { continue }
+                if state == "alive" || state == "suspect" { present.insert(uri) }
+                if state == "dead" || state == "left" { gone.insert(uri) }
+            }
+        }
+        unnamed = present.subtracting(nodes.map(\.uri)).sorted()
+        away = gone.subtracting(nodes.map(\.uri)).subtracting(present).sorted()
+    }
+
+    /// Why a rotation would leave nodes behind; nil when it would not.
+    var obstacle: String? {
+        var sentences: [String] = []
+        if !unnamed.isEmpty {
+            sentences.append(
+                "These nodes take part in gossip and are not named, so they could not read what the others send: "
+                    + "\(unnamed.joined(separator: ", ")). Name their admin addresses too."
+            )
+        }
+        if !away.isEmpty {
+            sentences.append(
+                "These nodes are down and would keep the old key, so nobody could read them when they come back: "
+                    + "\(away.joined(separator: ", ")). Start them first."
+            )
+        }
+        guard !sentences.isEmpty else { return nil }
+        sentences.append("Nothing was changed; --force goes on without these nodes.")
+        return sentences.joined(separator: " ")
+    }
+
+    /// Keys of a node that no node uses for encryption; an interrupted rotation left them.
+    func leftovers(of node: Node) -> [String] {
+        let inUse = Set(nodes.compactMap(\.keys.first))
+        return node.keys.filter { !inUse.contains($0) }
+    }
+}
+
+extension GossipKeyRing {
+    /// The numbers of a node's keys in its `GET /cluster`; the first one encrypts.
+    static func names(in view: JSONObject) throws -> [String] {
+        let names = (view["keys"]?.array ?? []).compactMap(\.string)
+        guard !names.isEmpty else {
+            throw AdminClient.Failure(description: "\(view["node"]?.string ?? "The node") takes no part in gossip.")
+        }
+        return names
+    }
+}

@@ -1,0 +1,44 @@
+import ArgumentParser
+import EventModel
+import NodeRuntime
+import NodeSettings
+
+struct ExplainCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "explain",
+        abstract:
+            "Say what became of an event: the rules that it matched or not, its deliveries, and why nothing arrived.",
+        discussion: """
+            The first line has the most probable cause. A running node answers from its history, which has every event for an hour \
+            or longer, and what went wrong for 14 days.
+            """
+    )
+
+    @Argument(help: "The event's id, as PutEvents has answered it.")
+    var event: String
+
+    @OptionGroup var node: AdminOptions
+
+    @Flag(help: "Print the answer as JSON.")
+    var json = false
+
+    func run() async throws {
+        guard ExplainEndpoint.isID(event) else {
+            throw ValidationError(
+                "'\(event)' is no event id. PutEvents answers with one, like 5c8a3f0e-0a5c-4e1b-9d53-0f4a3c2b1a00."
+            )
+        }
+        var answer = try node.client().get("/explain/\(event)")
+        guard json else {
+            for line in Self.lines(answer) { print(line) }
+            return
+        }
+        answer["lines"] = nil
+        print(JSONValue.object(answer).text)
+    }
+
+    /// The answer for a person. Events and other cells can say anything, also to a terminal.
+    static func lines(_ answer: JSONObject) -> [String] {
+        (answer["lines"]?.array ?? []).map { ShortText.cut($0.string ?? "", to: .max) }
+    }
+}

@@ -1,0 +1,49 @@
+import ArgumentParser
+import EventModel
+import NodeRuntime
+import NodeSettings
+
+struct MapCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "map",
+        abstract: "Draw who can reach which bus, by which statement of its policy, over which link.",
+        discussion: """
+            A running node answers for the buses of its cell: the accounts that a policy lets in, under which conditions, \
+            and the rules that lead to other buses. A large map is shown as a table with a line for each bus; --account, --bus \
+            and --cell show a part of it in full.
+            """
+    )
+
+    @Option(help: "Only routes from or to this account, and its buses.")
+    var account: String?
+
+    @Option(help: "Only routes from or to this bus: its name or its ARN.")
+    var bus: String?
+
+    @Option(help: "Only routes to and from accounts of this cell.")
+    var cell: String?
+
+    @Flag(help: "Draw a large map in full too.")
+    var full = false
+
+    @OptionGroup var node: AdminOptions
+
+    @Flag(help: "Print the map as JSON.")
+    var json = false
+
+    func run() async throws {
+        var filter = BusMapFilter(bus: bus, cell: cell, isFull: full)
+        if let account {
+            filter.account = AccountID(account)
+            guard filter.account != nil else {
+                throw ValidationError("An account has twelve digits, not '\(account)'.")
+            }
+        }
+        let answer = try node.client().get("/map\(filter.query)")
+        if json {
+            print((answer["map"] ?? .null).text)
+        } else {
+            for line in answer["lines"]?.array ?? [] { print(line.string ?? "") }
+        }
+    }
+}

@@ -1,0 +1,113 @@
+import AccessPolicy
+import ArgumentParser
+import EventModel
+import Foundation
+import NodeSettings
+
+struct PolicyCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "policy",
+        abstract: "Check policies, explain decisions, and walk a hypothetical event through them.",
+        subcommands: [Check.self, Explain.self, Simulate.self]
+    )
+
+    enum Kind: String, ExpressibleByArgument, CaseIterable {
+        case resource
+        case identity
+        case trust
+
+        var attachment: PolicyDocument.Attachment {
+            switch self {
+            case .resource: .resource
+            case .identity: .identity
+            case .trust: .trust
+            }
+        }
+    }
+
+    static func read(_ file: String) throws -> String {
+        do {
+            return try TextFile.read(file)
+        } catch {
+            throw ValidationError("\(file) cannot be read: \(error).")
+        }
+    }
+
+    static func parse(_ file: String, _ kind: Kind) throws -> PolicyDocument {
+        let text = try read(file)
+        do throws(PolicyError) {
+            return try PolicyDocument(parsing: text, attachment: kind.attachment)
+        } catch {
+            throw ValidationError("\(file): \(error)")
+        }
+    }
+
+    struct Check: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "check",
+            abstract: "Check a policy; exits with 1 when it is valid but doubtful, with 64 when it is not valid."
+        )
+
+        @Argument(help: "The file that holds the policy.")
+        var file: String
+
+        @Option(help: "What the policy is for: resource (a bus or a queue), identity or trust.")
+        var kind = Kind.resource
+
+        func run() async throws {
+            let document = try PolicyCommand.parse(file, kind)
+            let count = document.statements.count
+            print("\(file) is valid: \(count) statement\(count == 1 ? "" : "s").")
+            var advice = document.advice.map(\.description)
+            let most = Quotas().busPolicyCharacters
+            if kind == .resource, document.text.utf16.count > most {
+                advice.append(
+                    "it has more than \(most) characters, and a bus takes no more unless the node is configured so"
+                )
+            }
+            for advice in advice { print("warning: \(advice)") }
+            if !advice.isEmpty { throw ExitCode(1) }
+        }
+    }
+
+    struct Simulate: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "simulate",
+            abstract: "Walk a hypothetical event through policies, rules and targets of a running node.",
+            discussion: "Prints the tree of what would happen, across accounts; nothing is delivered."
+        )
+
+        @Option(help: "The file that holds the event: a JSON object with source, detail-type and detail.")
+        var event: String
+
+        @Option(help: "Who puts the event: an account's twelve digits, or the ARN of a user.")
+        var from: String
+
+        @Option(help: "The ARN of the bus.")
+        var bus: String
+
+        @OptionGroup var node: AdminOptions
+
+        @Flag(help: "Print the tree as JSON.")
+        var json = false
+
+        func run() async throws {
+            let bytes = Array(try PolicyCommand.read(event).utf8)
+            let parsed: JSONValue
+            do throws(JSONError) {
+                parsed = try JSONValue(parsing: bytes)
+            } catch {
+                throw ValidationError("\(event) is not JSON: \(error.words(in: bytes)).")
+            }
+            let answer = try node.client().post(
+                "/policy/simulate",
+                ["event": parsed, "from": .string(from), "bus": .string(bus)]
+            )
+            if json {
+                print((answer["walk"] ?? .null).text)
+            } else {
+                for line in answer["lines"]?.array ?? [] { print(line.string ?? "") }
+            }
+        }
+    }
+}

@@ -1,0 +1,67 @@
+import ArgumentParser
+import EventModel
+import NodeSettings
+
+extension AccountCommand {
+    struct Move: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "move",
+            abstract: "Move an account with everything that it has from a node to another cell.",
+            discussion: """
+                Callers of the account get errors that make them try again until the other cell hosts it. The same command \
+                goes on with a move after an interruption. The exit status is 0 when the other cell has everything.
+                """
+        )
+
+        @Argument(help: "The account's twelve digits.")
+        var account: String
+        @Option(help: "The cell, as `busbar cluster members` shows it.")
+        var to: String?
+        @Flag(help: "Keep the account here. This is possible until the other cell hosts it.")
+        var undo = false
+        @OptionGroup var node: AdminOptions
+
+        func validate() throws {
+            guard AccountID(account) != nil else { throw ValidationError("An account is twelve digits.") }
+            guard (to == nil) == undo else { throw ValidationError("Name the cell with --to, or give --undo.") }
+        }
+
+        func run() async throws {
+            let client = try node.client()
+            var body: JSONObject = ["account": .string(account)]
+            body["to"] = to.map(JSONValue.string)
+            var view = try client.post("/moves", body)
+            var told = ""
+            while view["state"]?.string == "moving" {
+                let line = Self.line(view)
+                if line != told { print(line) }
+                told = line
+                try await Task.sleep(for: .milliseconds(500))
+                view = try client.get("/moves/\(account)")
+            }
+            print(Self.line(view))
+            guard view["state"]?.string == (undo ? "stayed" : "moved") else { throw ExitCode(1) }
+            guard let to else { return }
+            print("Its clients must call cell \(to) from now on, with the same access keys.")
+            for line in (view["advice"]?.array ?? []).compactMap(\.string) { print(line) }
+        }
+
+        private static let nouns = [
+            "buses": ("bus", "buses"), "rules": ("rule", "rules"), "queues": ("queue", "queues"),
+            "messages": ("message", "messages"), "waitingEvents": ("waiting event", "waiting events"),
+            "schedules": ("schedule", "schedules"), "archives": ("archive", "archives"),
+            "archivedEvents": ("archived event", "archived events"),
+        ]
+
+        /// What happens, and what was copied so far.
+        static func line(_ view: JSONObject) -> String {
+            let text = view["text"]?.string ?? "the node has forgotten the move"
+            let parts = (view["counts"]?.object?.members ?? []).compactMap { member -> String? in
+                guard let count = member.value.integer, count > 0 else { return nil }
+                let (one, many) = nouns[member.key] ?? (member.key, member.key)
+                return "\(count) \(count == 1 ? one : many)"
+            }
+            return parts.isEmpty ? text : "\(text) (\(parts.joined(separator: ", ")))"
+        }
+    }
+}

@@ -1,0 +1,95 @@
+import ArgumentParser
+import EventModel
+import Foundation
+import NodeSettings
+
+/// The identity file that a command edits.
+struct IdentityOptions: ParsableArguments {
+    @Option(help: "The identity file. A node that runs reads it again when it gets SIGHUP.")
+    var identities: String
+
+    func edit<Value>(_ change: (inout IdentityFile) throws -> Value) throws -> Value {
+        try IdentityFile.edit(identities, change)
+    }
+
+    func load() throws -> IdentityFile {
+        try IdentityFile.load(identities)
+    }
+}
+
+struct AccountCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "account",
+        abstract: "Edit the accounts of an identity file, and move accounts to other cells.",
+        subcommands: [Put.self, Remove.self, List.self, Move.self]
+    )
+
+    struct Put: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "put",
+            abstract: "Make an account, or replace its place in an organization and the named quotas."
+        )
+
+        @Argument(help: "The account's twelve digits.")
+        var account: String
+        @OptionGroup var file: IdentityOptions
+        @Option(help: "The organization that the account is in, for aws:PrincipalOrgID.")
+        var organization: String?
+        @Option(parsing: .upToNextOption, help: "Its places there, for aws:PrincipalOrgPaths.")
+        var organizationPath: [String] = []
+        @Option(parsing: .upToNextOption, help: "Quotas: NAME=NUMBER, or NAME= for the general one.")
+        var quota: [String] = []
+
+        func run() async throws {
+            guard let id = AccountID(account) else { throw ValidationError("An account is twelve digits.") }
+            guard organization != nil || organizationPath.isEmpty else {
+                throw ValidationError("--organization-path needs --organization.")
+            }
+            let quotas = try quota.map { text -> (name: String, value: Int?) in
+                let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+                guard parts.count == 2, parts[1].isEmpty || Int(parts[1]) != nil else {
+                    throw ValidationError("--quota takes NAME=NUMBER or NAME=, not '\(text)'.")
+                }
+                return (String(parts[0]), Int(parts[1]))
+            }
+            try file.edit { identities in
+                identities.putAccount(
+                    id,
+                    organization: organization.map { IdentityFile.Organization(id: $0, paths: organizationPath) }
+                )
+                try identities.setQuotas(quotas, of: id)
+            }
+        }
+    }
+
+    struct Remove: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "remove",
+            abstract: "Remove an account with its principals and keys; its buses and queues stay in the store."
+        )
+
+        @Argument(help: "The account's twelve digits.")
+        var account: String
+        @OptionGroup var file: IdentityOptions
+
+        func run() async throws {
+            guard AccountID(account) != nil else { throw ValidationError("An account is twelve digits.") }
+            try file.edit { try $0.remove(IdentityFile.Subject(account)) }
+        }
+    }
+
+    struct List: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(commandName: "list", abstract: "List the accounts.")
+
+        @OptionGroup var file: IdentityOptions
+
+        func run() async throws {
+            for account in try file.load().accounts {
+                let organization = account.organization.map { " in \($0.id)" } ?? ""
+                print(
+                    "\(account.id)\(organization): \(account.principals.count) principals, \(account.keys.count) own keys"
+                )
+            }
+        }
+    }
+}

@@ -1,0 +1,113 @@
+import ArgumentParser
+import EventModel
+import Foundation
+import NodeSettings
+
+struct KeyCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "key",
+        abstract: "Edit the access keys of an identity file.",
+        discussion: """
+            Every principal may have two keys. To replace one without a pause: create the second, give it to the clients, \
+            deactivate the first, and delete it when nothing misses it.
+            """,
+        subcommands: [Create.self, Activate.self, Deactivate.self, Delete.self, List.self, Token.self]
+    )
+
+    struct Create: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "create",
+            abstract: "Make an access key and print it with its secret, which is not shown again."
+        )
+
+        @Option(help: "Whose key: the ARN of a user, or an account's twelve digits for a key that acts as its root.")
+        var principal: String
+        @OptionGroup var file: IdentityOptions
+        @Option(help: "The file of the key that secrets are encrypted with, 64 hexadecimal digits; made when missing.")
+        var sealingKeyFile: String?
+        @Option(help: "The environment variable that holds it instead.")
+        var sealingKeyEnvironment: String?
+
+        func run() async throws {
+            if let sealingKeyFile, !FileManager.default.fileExists(atPath: sealingKeyFile) {
+                try IdentityFile.makeSealingKey(sealingKeyFile, for: file.identities)
+            }
+            let sealing = try SealingKey(
+                file: sealingKeyFile,
+                variable: sealingKeyEnvironment,
+                environment: ProcessInfo.processInfo.environment
+            )
+            let subject = try IdentityFile.Subject(principal)
+            let made = try file.edit { try $0.createKey(for: subject, sealing: sealing) }
+            print("aws_access_key_id = \(made.id)")
+            print("aws_secret_access_key = \(made.secret)")
+        }
+    }
+
+    struct Activate: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "activate",
+            abstract: "Let a key sign again."
+        )
+
+        @Argument(help: "The key's id.")
+        var id: String
+        @OptionGroup var file: IdentityOptions
+
+        func run() async throws {
+            try file.edit { try $0.changeKey(id, isActive: true) }
+        }
+    }
+
+    struct Deactivate: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "deactivate",
+            abstract: "Keep a key from signing until it is activated again."
+        )
+
+        @Argument(help: "The key's id.")
+        var id: String
+        @OptionGroup var file: IdentityOptions
+
+        func run() async throws {
+            try file.edit { try $0.changeKey(id, isActive: false) }
+        }
+    }
+
+    struct Delete: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "delete",
+            abstract: "Delete a key for good."
+        )
+
+        @Argument(help: "The key's id.")
+        var id: String
+        @OptionGroup var file: IdentityOptions
+
+        func run() async throws {
+            try file.edit { try $0.changeKey(id) { _ in nil } }
+        }
+    }
+
+    struct List: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "list",
+            abstract: "List keys, never their secrets."
+        )
+
+        @OptionGroup var file: IdentityOptions
+
+        func run() async throws {
+            for account in try file.load().accounts {
+                Self.list(account.keys, "arn:aws:iam::\(account.id):root")
+                for principal in account.principals { Self.list(principal.keys, principal.arn(in: account)) }
+            }
+        }
+
+        private static func list(_ keys: [IdentityFile.Key], _ owner: String) {
+            for key in keys {
+                print("\(key.id) \(key.active ? "active" : "inactive") \(key.created) \(owner)")
+            }
+        }
+    }
+}

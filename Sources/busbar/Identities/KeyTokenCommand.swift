@@ -1,0 +1,28 @@
+import AWSWire
+import ArgumentParser
+import Foundation
+import NodeSettings
+
+extension KeyCommand {
+    struct Token: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "token",
+            abstract: "Print the bearer token of an access key, for webhooks that send CloudEvents and cannot sign.",
+            discussion: """
+                Reads the access key from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. The token ends with the key. It brings \
+                events to /cloudevents/BUS and can do nothing else, but give it to one sender only, with a user of its own.
+                """
+        )
+
+        func run() throws {
+            let environment = ProcessInfo.processInfo.environment
+            guard let id = environment["AWS_ACCESS_KEY_ID"]?.asSecret,
+                let secret = environment["AWS_SECRET_ACCESS_KEY"]?.asSecret,
+                !id.isEmpty, !secret.isEmpty
+            else {
+                throw ValidationError("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY must be set.")
+            }
+            print(BearerToken.make(accessKeyID: id, secret: secret, digest: OpenSSLDigest()))
+        }
+    }
+}

@@ -1,0 +1,35 @@
+import ArgumentParser
+import NodeSettings
+
+struct ConfigCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "config",
+        abstract: "Check a configuration file, and make a running node read its files again.",
+        subcommands: [Check.self, Reload.self]
+    )
+
+    struct Check: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "check",
+            abstract: "Check a configuration file and list every problem in it, and what is seldom meant as warnings."
+        )
+
+        @Argument(help: "The YAML file.")
+        var file: String
+
+        func run() async throws {
+            let (configuration, problems) = try ConfigurationFile.check(file)
+            for warning in configuration.warnings { print("warning: \(warning)") }
+            if let warning = configuration.adminWarning { print("warning: \(warning)") }
+            guard problems.isEmpty else { throw ConfigurationFile.Invalid(file: file, problems: problems) }
+            let peers = configuration.cluster.map { ", \($0.role.rawValue) node of \($0.trustDomain)" } ?? ""
+            let members = configuration.cellMembers.map {
+                ", one of \($0.members.count) nodes of cell \(configuration.cell)"
+            }
+            print(
+                "\(file) is good: \(configuration.accounts.count) accounts, "
+                    + "\(configuration.listeners.count) listeners\(peers)\(members ?? "")."
+            )
+        }
+    }
+}

@@ -1,0 +1,124 @@
+import ArgumentParser
+import Foundation
+import FunctionHost
+import NIOCore
+import NIOPosix
+import NodeSettings
+import Transport
+import UnixSignals
+
+struct FunctionCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "function",
+        abstract: "Run functions, which rules have as targets.",
+        subcommands: [Run.self]
+    )
+
+    struct Run: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "run",
+            abstract: "Start a program that handles the events of a function.",
+            discussion: """
+                The program speaks the Runtime API of AWS Lambda, as every runtime of AWS does. Any number of these commands can \
+                run a function, on any host that reaches a node. The access key, the region and the node's address come from the \
+                options, or from the variables and files of the aws command.
+                """
+        )
+
+        @Option(help: "The name of the function, the last part of its ARN.")
+        var name: String
+        @Option(help: "The handler, for programs that read _HANDLER.")
+        var handler: String?
+        @Option(help: "How many seconds the program may take for an event, from 1 to 900.")
+        var timeout = 60
+        @Option(help: "How many copies of the program run. Each handles one event at a time.")
+        var concurrency = 1
+        @Option(help: "The URL of the node's API listener.")
+        var endpoint: String?
+        @Option(help: "The region of the function.")
+        var region: String?
+        @Option(help: "The profile with the access key.")
+        var profile: String?
+        @Option(help: "For an https URL: the PEM file of the authority to trust, instead of the system's.")
+        var ca: String?
+        @Argument(parsing: .postTerminator, help: "The program and its arguments, behind --.")
+        var command: [String] = []
+
+        func validate() throws {
+            let isName = name.utf8.allSatisfy { byte in
+                (0x30...0x39).contains(byte) || (0x61...0x7A).contains(byte | 0x20) || byte == 0x2D || byte == 0x5F
+            }
+            guard isName, (1...64).contains(name.utf8.count) else {
+                throw ValidationError("--name takes 1 to 64 letters, digits, '-' and '_'.")
+            }
+            guard (1...900).contains(timeout) else { throw ValidationError("--timeout takes 1 to 900 seconds.") }
+            guard (1...100).contains(concurrency) else { throw ValidationError("--concurrency takes 1 to 100 copies.") }
+            guard !command.isEmpty else {
+                throw ValidationError("Name the program behind --, for example: -- python3 -m awslambdaric app.handler")
+            }
+        }
+
+        func run() async throws {
+            let variables = ProcessInfo.processInfo.environment
+            let choice = AWSSettings.Choice(profile: profile, region: region, endpoint: endpoint, authority: ca)
+            let settings = try AWSSettings(choice, environment: variables)
+            let job = FunctionJob(
+                name: name,
+                command: command,
+                environment: environment(variables, region: settings.region),
+                timeout: .seconds(timeout),
+                handler: handler
+            ) { [name] line in
+                // A terminal or a pipe that is gone must not end the worker.
+                StandardStreams.say("busbar function \(name): \(line)")
+            }
+            let signals = await UnixSignalsSequence(trapping: Self.signals)
+            let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+            let crew = try await FunctionCrew.start(job, settings, concurrency: concurrency, group: group)
+            let watch = Task {
+                var count = 0
+                for await signal in signals {
+                    // A terminal that closes may tell so twice.
+                    if signal != .sighup { count += 1 }
+                    crew.stop(atOnce: count > 1)
+                }
+            }
+            let reason = await crew.end()
+            watch.cancel()
+            if let reason { throw AWSSettings.Missing(description: reason) }
+        }
+
+        /// The signals that end the command. `nohup` lets it go on after the terminal has closed.
+        private static var signals: [UnixSignal] {
+            var action = sigaction()
+            sigaction(SIGHUP, nil, &action)
+            let isIgnored = unsafeBitCast(action.__sigaction_handler.sa_handler, to: Int.self) == 1
+            return [.sigterm, .sigint] + (isIgnored ? [] : [.sighup])
+        }
+
+        /// The variables that AWS sets for a function; those of this process stay.
+        private func environment(_ own: [String: String], region: String) -> [String: String] {
+            let place = FileManager.default.currentDirectoryPath
+            var variables = own
+            variables["AWS_LAMBDA_FUNCTION_NAME"] = name
+            variables["AWS_LAMBDA_FUNCTION_VERSION"] = "$LATEST"
+            variables["AWS_LAMBDA_FUNCTION_MEMORY_SIZE"] = own["AWS_LAMBDA_FUNCTION_MEMORY_SIZE"] ?? "128"
+            variables["AWS_LAMBDA_INITIALIZATION_TYPE"] = "on-demand"
+            variables["AWS_LAMBDA_LOG_GROUP_NAME"] = "/aws/lambda/\(name)"
+            variables["AWS_LAMBDA_LOG_STREAM_NAME"] = "\(Program.hostName)/\(getpid())"
+            variables["AWS_REGION"] = region
+            variables["AWS_DEFAULT_REGION"] = region
+            variables["LAMBDA_TASK_ROOT"] = own["LAMBDA_TASK_ROOT"] ?? place
+            variables["LAMBDA_RUNTIME_DIR"] = own["LAMBDA_RUNTIME_DIR"] ?? place
+            variables["TZ"] = own["TZ"] ?? ":UTC"
+            variables["_HANDLER"] = handler ?? own["_HANDLER"] ?? command.last
+            if let profile { variables["AWS_PROFILE"] = profile }
+            // The Runtime API is at the loopback address, where no proxy leads.
+            for (key, other) in [("no_proxy", "NO_PROXY"), ("NO_PROXY", "no_proxy")] {
+                let hosts = own[key] ?? own[other] ?? ""
+                if hosts != "*" { variables[key] = hosts.isEmpty ? "127.0.0.1" : "\(hosts),127.0.0.1" }
+            }
+            return variables
+        }
+    }
+}

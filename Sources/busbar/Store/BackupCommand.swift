@@ -1,0 +1,105 @@
+import ArgumentParser
+import EmbeddedStore
+import EventModel
+import Foundation
+import Glibc
+import NodeSettings
+import StorePorts
+
+struct BackupCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "backup",
+        abstract: "Make or check a backup of a running node.",
+        subcommands: [Make.self, Verify.self],
+        defaultSubcommand: Make.self
+    )
+
+    struct Failure: Error, CustomStringConvertible {
+        let description: String
+    }
+
+    struct Make: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "make",
+            abstract: "Copy the data of a running node to a new directory.",
+            discussion: """
+                The node goes on working. It writes the directory itself, so it must be on the same host and may need the \
+                permission to write there. The directory gets its name when the backup is complete.
+                """
+        )
+
+        @Argument(help: "The directory of the backup: it must be empty, or not exist in an existing directory.")
+        var directory: String
+
+        @OptionGroup var node: AdminOptions
+
+        func run() async throws {
+            let client = try node.client()
+            let path = URL(fileURLWithPath: directory).standardizedFileURL.path
+            var view = try client.post("/backup", ["directory": .string(path)])
+            let id = view["id"]?.integer
+            while view["state"]?.string == "running" {
+                try await Task.sleep(for: .milliseconds(100))
+                do {
+                    view = try client.get("/backup")
+                } catch {
+                    throw Failure(description: "\(error) There is no backup unless \(path) exists.")
+                }
+                guard view["id"]?.integer == id else {
+                    throw Failure(description: "The node was restarted during the backup, which was not completed.")
+                }
+            }
+            guard view["state"]?.string == "complete" else {
+                throw Failure(description: view["error"]?.string ?? "The node does not tell what became of the backup.")
+            }
+            // The node may run elsewhere, behind a tunnel, or have a /tmp of its own.
+            guard access(path, F_OK) == 0 || errno != ENOENT else {
+                let reason = "It runs on another host, or systemd gives it other directories (PrivateTmp)."
+                throw Failure(description: "The node wrote \(path), which does not exist here. \(reason)")
+            }
+            let size = BackupCommand.size(files: view["files"]?.integer ?? 0, bytes: view["bytes"]?.integer ?? 0)
+            print("\(path): \(size), as of \(view["time"]?.string ?? "")")
+        }
+    }
+
+    struct Verify: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "verify",
+            abstract: "Read a backup and verify the checksums of its files and blocks."
+        )
+
+        @Argument(help: "The directory of the backup.")
+        var backup: String
+
+        func run() async throws {
+            let found = try BackupCommand.attempt { () throws(StoreError) in
+                let found = try Backup(at: backup)
+                try found.verify()
+                return found
+            }
+            print("\(backup) is whole: \(found.summary)")
+        }
+    }
+
+    /// Replaces an error of the store by its message.
+    static func attempt<Value>(_ body: () throws(StoreError) -> Value) throws -> Value {
+        do {
+            return try body()
+        } catch {
+            throw Failure(description: error.message)
+        }
+    }
+
+    fileprivate static func size(files: Int, bytes: Int) -> String {
+        let size = bytes < 10_000_000 ? "\(bytes / 1_000) KB" : "\(bytes / 1_000_000) MB"
+        return "\(files) files, \(size)"
+    }
+}
+
+extension Backup {
+    /// The size, the node and the time, for a person.
+    var summary: String {
+        let size = BackupCommand.size(files: manifest.fileCount, bytes: manifest.byteCount)
+        return "\(size), of node \(manifest.origin.node) in cell \(manifest.origin.cell), as of \(manifest.time)"
+    }
+}

@@ -1,0 +1,112 @@
+import ArgumentParser
+import EmbeddedStore
+import EventModel
+import Foundation
+import NodeRuntime
+import NodeSettings
+import SansIO
+import StorePorts
+import Yams
+
+struct RestoreCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "restore",
+        abstract: "Copy a backup to the data directory of a node that does not run.",
+        discussion: """
+            Run it as the user of the node. Every file is compared with the manifest. Never run the restored node beside the \
+            node of which the backup was made.
+
+            With --log, a cell of several nodes comes back as it was later than the backup: the changes in its log are \
+            repeated, all of them or those until a time.
+            """
+    )
+
+    @Argument(help: "The directory of the backup.")
+    var backup: String
+
+    @Option(help: "The data directory. It may have other files, but no store.")
+    var data: String?
+
+    @Option(help: "Instead of --data: the node's configuration file, which names the data directory.")
+    var config: String?
+
+    @Option(help: "The data directory of a stopped node of the cell, or the log in it (cell/log). It is only read.")
+    var log: String?
+
+    @Option(help: "Repeat the changes in the log until this time, such as 2026-12-22T10:04:00Z.")
+    var until: String?
+
+    func validate() throws {
+        guard (data == nil) != (config == nil) else {
+            throw ValidationError("Name the data directory by --data or --config")
+        }
+        guard let until else { return }
+        guard log != nil else { throw ValidationError("--until needs the log of the cell: add --log") }
+        guard Self.time(until) != nil else {
+            throw ValidationError("--until must be a time in UTC like 2026-12-22T10:04:00Z")
+        }
+    }
+
+    func run() async throws {
+        let directory = try data ?? Self.dataDirectory(in: config ?? "")
+        guard !CellDirectory.exists(in: directory) else {
+            let text = "\(CellDirectory.path(in: directory)) belongs to the former data of a cell: move it away"
+            throw BackupCommand.Failure(description: text)
+        }
+        let lines = try BackupCommand.attempt { () throws(StoreError) in
+            try Self.restore(backup, to: directory, log: log, until: until.flatMap(Self.time))
+        }
+        CellDirectory.noteReplacedStore(in: directory)
+        for line in lines { print(line) }
+    }
+
+    /// Restores a backup, and repeats the changes in a log. Returns what there is to say.
+    static func restore(
+        _ path: String,
+        to directory: String,
+        log: String?,
+        until time: Timestamp?
+    ) throws(StoreError) -> [String] {
+        let backup = try Backup(at: path)
+        let line = "Restored to \(directory): \(backup.summary)"
+        guard let log else {
+            try backup.restore(to: directory)
+            return [line]
+        }
+        let history = try CellHistory(at: log)
+        let place = try history.place(of: backup.manifest, until: time)
+        var reach: CellHistory.Reach?
+        try backup.restore(to: directory) { store throws(StoreError) in
+            reach = try history.repeatChanges(from: place, until: time, in: store)
+        }
+        guard let reach else { return [line] }
+        let last = "The last changes from the log are of \(CivilTime(reach.time).iso8601)."
+        return [line, reach.isEnd ? last + " The log has no later ones." : last]
+    }
+
+    /// Reads a time like `2026-12-22T10:04:00Z`; nil for anything else.
+    static func time(_ text: String) -> Timestamp? {
+        let bytes = Array(text.utf8)
+        let time = CivilTime(bytes.span, form: "0000-11-22T33:44:55Z")
+        return time?.secondsSince1970.map { Timestamp(milliseconds: Int64($0) * 1000) }
+    }
+
+    /// Reads only `data`, because other files that the configuration names may still be missing.
+    static func dataDirectory(in file: String) throws -> String {
+        let text: String
+        do {
+            text = try TextFile.read(file)
+        } catch {
+            throw BackupCommand.Failure(description: "\(file) cannot be read: \(error)")
+        }
+        guard let data = (try? YAMLText.compose(text))?.mapping?["data"]?.string, !data.isEmpty else {
+            throw BackupCommand.Failure(description: "\(file) names no data directory")
+        }
+        let paths = FileFolder(of: file).paths(data)
+        guard paths.count == 1 else {
+            let advice = "write \(paths.joined(separator: " or "))"
+            throw BackupCommand.Failure(description: "\(file): data exists in two places: \(advice)")
+        }
+        return paths[0]
+    }
+}

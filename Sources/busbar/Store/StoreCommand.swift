@@ -1,0 +1,145 @@
+import ArgumentParser
+import EmbeddedStore
+import EventModel
+import NodeRuntime
+import NodeSettings
+import StorePorts
+import Transport
+
+struct StoreCommand: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "store",
+        abstract: "Find and repair corruption in the store of a node.",
+        subcommands: [Check.self, Repair.self, Scrub.self]
+    )
+
+    /// The exit status when corruption was found. Status 1 means that the command could not tell.
+    private static let corrupt: ExitCode = ExitCode(2)
+
+    struct Location: ParsableArguments {
+        @Option(help: "The data directory.")
+        var data: String?
+
+        @Option(help: "Instead of --data: the node's configuration file, which names the data directory.")
+        var config: String?
+
+        func validate() throws {
+            guard (data == nil) != (config == nil) else {
+                throw ValidationError("Name the data directory by --data or --config")
+            }
+        }
+
+        func directory() throws -> String { try data ?? RestoreCommand.dataDirectory(in: config ?? "") }
+    }
+
+    private static func prepare(_ directory: String) throws -> StoreRepair {
+        FileDescriptorLimit.raise()
+        do {
+            return try StoreRepair(of: directory, catalog: CatalogNames(), now: .system)
+        } catch {
+            let advice = ". Stop the node first, or check the running node with 'busbar store scrub'"
+            throw BackupCommand.Failure(
+                description: error.message + (error.message.contains(" is in use by ") ? advice : "")
+            )
+        }
+    }
+
+    struct Check: AsyncParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "check",
+            abstract: "Verify the store of a stopped node, and show what a repair would lose.",
+            discussion: "The store is not changed. The exit status is 0 if it is intact, and 2 if it is corrupt."
+        )
+
+        @OptionGroup var location: Location
+
+        func run() async throws {
+            let directory = try location.directory()
+            let report = try prepare(directory).report
+            guard !report.findings.isEmpty else { return print("The store in \(directory) is intact.") }
+            if CellDirectory.exists(in: directory) {
+                for finding in report.findings { print("Corrupt: \(finding.file): \(finding.detail)") }
+                print(
+                    "Start this member and run 'busbar store scrub' on it. It then gets a copy of an intact member's store."
+                )
+            } else {
+                for line in report.lines { print(line) }
+                print("Nothing was changed. Run 'busbar store repair' to keep all readable data, or restore a backup.")
+            }
+            throw corrupt
+        }
+    }
+
+    struct Repair: AsyncParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "repair",
+            abstract: "Keep all readable data of a stopped single node, and report what is lost.",
+            discussion: "Run it as the user of the node. The former files and the report stay in the data directory."
+        )
+
+        @OptionGroup var location: Location
+
+        func run() async throws {
+            let directory = try location.directory()
+            guard !CellDirectory.exists(in: directory) else {
+                throw BackupCommand.Failure(
+                    description: """
+                        \(directory) belongs to a member of a cell. Start it: it gets a copy of an intact member's store and loses \
+                        nothing. If no member is intact, run 'busbar cell go-alone' first (docs/corruption.md)
+                        """
+                )
+            }
+            let repair = try prepare(directory)
+            guard let kept = try BackupCommand.attempt(repair.install) else {
+                return print("The store in \(directory) is intact. Nothing was changed.")
+            }
+            for line in repair.report.lines { print(line) }
+            print(
+                "The store is repaired. \(kept) has this report and the former files; remove it when you no longer need them."
+            )
+        }
+    }
+
+    struct Scrub: AsyncParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "scrub",
+            abstract: "Verify the store of a running node now, and wait for the result.",
+            discussion: """
+                The node reads at the rate of store.scrubMegabytesPerSecond. In a cell, only the addressed member is verified. \
+                The exit status is 0 if the store is intact, and 2 if it is corrupt.
+                """
+        )
+
+        @OptionGroup var node: AdminOptions
+
+        func run() async throws {
+            let client = try node.client()
+            let started = try client.post("/store/scrub", [:])
+            var view = started
+            var findings: [JSONValue] { view["corruption"]?.array ?? [] }
+            while view["lastScrub"]?.integer ?? 0 < started["scrub"]?.integer ?? 0 {
+                try await Task.sleep(for: .milliseconds(100))
+                do {
+                    let next = try client.get("/store")
+                    guard next["run"] == started["run"] else {
+                        throw BackupCommand.Failure(
+                            description: "The node restarted during the scrub. Its log tells why."
+                        )
+                    }
+                    view = next
+                } catch  where !findings.isEmpty {
+                    print("The node stopped before the scrub ended. A member of a cell restarts when it heals.")
+                    break
+                }
+            }
+            for finding in findings.compactMap(\.object) {
+                print("Corrupt: \(finding["file"]?.string ?? ""): \(finding["detail"]?.string ?? "")")
+            }
+            guard findings.isEmpty else { throw corrupt }
+            if let error = view["scrubError"]?.string {
+                throw BackupCommand.Failure(description: "The scrub failed: \(error)")
+            }
+            print("The store is intact.")
+        }
+    }
+}
