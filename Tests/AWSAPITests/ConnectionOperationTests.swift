@@ -1,6 +1,7 @@
 import EventModel
 import Router
 import SansIO
+import ServiceKit
 import Testing
 
 @Suite struct ConnectionOperationTests {

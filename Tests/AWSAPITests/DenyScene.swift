@@ -4,6 +4,7 @@ import EventModel
 import MemoryPorts
 import QueuesAPI
 import SansIO
+import ServiceKit
 import SigV4
 import Testing
 

@@ -1,6 +1,7 @@
 import EventModel
 import MemoryPorts
 import SansIO
+import ServiceKit
 import Testing
 
 @testable import Router

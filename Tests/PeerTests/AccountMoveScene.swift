@@ -3,6 +3,7 @@ import EventModel
 import PeerProtocol
 import Queues
 import Router
+import ServiceKit
 import Simulation
 
 /// Three cells: account a moves from cell 0 to cell 1, and account c of cell 2 sends events to it.

@@ -5,6 +5,7 @@ import PeerProtocol
 import Queues
 import Router
 import SansIO
+import ServiceKit
 import Simulation
 import Testing
 
@@ -363,7 +364,7 @@ import Testing
             scene.peers.createQueue("old", of: scene.a, on: 1)
             scene.peers.host([scene.b], on: 1)
         }
-        #expect(remains.contains("still has buses, queues, schedules, archives, functions"), "\(remains)")
+        #expect(remains.contains("still has earlier data of account"), "\(remains)")
         let full = try refusal { $0.peers.machines[1].store.faults.isFull = true }
         #expect(full.contains("no room"), "\(full)")
         let file = try refusal { $0.keepers[1].refusal = "there is no identity file" }

@@ -2,6 +2,7 @@ import EventModel
 import MemoryPorts
 import Queues
 import SansIO
+import ServiceKit
 
 @testable import Router
 

@@ -2,6 +2,7 @@ import AWSWire
 import Authorization
 import EventModel
 import Router
+import ServiceKit
 
 /// Operations on connections (spec: control §4.8). No answer contains a secret.
 extension EventService {

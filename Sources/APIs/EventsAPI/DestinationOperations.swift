@@ -2,6 +2,7 @@ import AWSWire
 import Authorization
 import EventModel
 import Router
+import ServiceKit
 
 /// Operations on API destinations (spec: control §4.9).
 extension EventService {

@@ -57,9 +57,6 @@ extension QueueDriver {
         }
     }
 
-    /// Whether a row of the configuration describes a queue.
-    public static func isQueue(_ key: String) -> Bool { key.utf8.starts(with: QueueKey.configurationPrefix.utf8) }
-
     /// Creates a queue from a row of another store.
     ///
     /// - Parameters:

@@ -35,7 +35,7 @@ public struct QueueKey: Hashable, Sendable, CustomStringConvertible {
     /// The key of the queue's configuration entry in the store.
     var configurationKey: String { "\(Self.configurationPrefix)\(region)/\(account)/\(name)" }
 
-    static let configurationPrefix = "queue/"
+    package static let configurationPrefix: String = "queue/"
 
     init?(configurationKey: String) {
         let parts = configurationKey.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)

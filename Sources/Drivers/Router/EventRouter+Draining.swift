@@ -1,6 +1,7 @@
 import Delivery
 import EventModel
 import Queues
+import ServiceKit
 import StorePorts
 
 /// Emptying a node before maintenance.
@@ -24,11 +25,8 @@ extension EventRouter {
     public var isDraining: Bool {
         get { context.isDraining }
         set {
-            let former = context.isDraining
             context.isDraining = newValue
-            queues.isDraining = newValue
-            if newValue { archives.writer.writeAll() }
-            if former, !newValue { recheckSchedules() }
+            for service in durableServices.all { service.drain(newValue) }
         }
     }
 

@@ -1,8 +1,7 @@
 import Delivery
 import EventModel
-import Queues
 import SansIO
-import Scheduler
+import ServiceKit
 import StorePorts
 
 extension EventRouter {
@@ -18,7 +17,7 @@ extension EventRouter {
         public var unreadableEntries: [String] = []
     }
 
-    /// Recovers the intake, loads the catalog and the queues, and resumes deliveries.
+    /// Recovers the intake, loads the services, and resumes deliveries.
     public func start(completion: @escaping (Result<StartReport, StoreError>) -> Void) {
         var report = StartReport()
         var recovered: [RecoveredRecord] = []
@@ -44,53 +43,13 @@ extension EventRouter {
         completion: @escaping (Result<StartReport, StoreError>) -> Void
     ) {
         var report = report
-        catalog.load { [self] result in
-            switch result {
-            case .failure(.store(let error)): return completion(.failure(error))
-            case .failure: return completion(.failure(StoreError(.corrupt, "the catalog cannot be loaded")))
-            case .success(let unreadable): report.unreadableEntries = unreadable
-            }
-            queues.load { [self] result in
-                switch result {
-                case .failure(let error): completion(.failure(error))
-                case .success(let unreadable):
-                    report.unreadableEntries += unreadable
-                    loadPeers { [self] result in
-                        if case .failure(let error) = result { return completion(.failure(error)) }
-                        startSchedules(recovered) { [self] result in
-                            switch result {
-                            case .failure(let error): completion(.failure(error))
-                            case .success(let unreadable):
-                                report.unreadableEntries += unreadable
-                                resume(recovered, report, completion: completion)
-                            }
-                        }
-                    }
-                }
-            }
-        }
-    }
-
-    /// Reads the duplicate window and the number of this store (``origin``).
-    private func loadPeers(completion: @escaping (Result<Void, StoreError>) -> Void) {
-        context.duplicates.load(isNeeded: context.settings.peers != nil) { [self] result in
-            guard case .success = result, context.settings.peers != nil else { return completion(result) }
-            let key = "meta/origin"
-            context.store.configuration(prefix: key) { [self] result in
-                switch result {
-                case .failure(let error): completion(.failure(error))
-                case .success(let entries):
-                    if let entry = entries.first, let number = UInt64(String(decoding: entry.value, as: UTF8.self)) {
-                        origin = number
-                        return completion(.success(()))
-                    }
-                    let number = context.generator.next() | 1
-                    let change = ConfigurationChange(key: key, value: Array(String(number).utf8))
-                    context.store.configure([change]) { [self] result in
-                        if case .success = result { origin = number }
-                        completion(result)
-                    }
-                }
+        durableServices.load { [self] result in
+            guard case .success(let unreadable) = result else { return completion(result.map { _ in report }) }
+            report.unreadableEntries = unreadable
+            startSchedules(recovered) { [self] result in
+                guard case .success(let unreadable) = result else { return completion(result.map { _ in report }) }
+                report.unreadableEntries += unreadable
+                resume(recovered, report, completion: completion)
             }
         }
     }
@@ -122,29 +81,9 @@ extension EventRouter {
             }
             targets.retireUnused()
             isServing = true
-            ruleSchedules.start()
-            scheduledTargets.review()
-            moves.resume()
-            endpoints.resume()
-            archives.start()
-            metrics.start()
-            startReplays(report, completion: completion)
-        }
-    }
-
-    private func startReplays(
-        _ report: StartReport,
-        completion: @escaping (Result<StartReport, StoreError>) -> Void
-    ) {
-        replays.load { [self] result in
-            if case .success = result { replays.resume() }
-            completion(
-                result.map { unreadable in
-                    var report = report
-                    report.unreadableEntries += unreadable
-                    return report
-                }
-            )
+            for service in durableServices.all { service.start() }
+            migration?.resume()
+            completion(.success(report))
         }
     }
 
@@ -157,14 +96,7 @@ extension EventRouter {
     /// Ends waiting receives and starts no further attempts. Waiting deliveries stay in the store.
     public func stop() {
         isServing = false
-        schedules.stop()
-        ruleSchedules.stop()
-        targets.delivery.stop()
-        replays.stop()
-        archives.stop()
-        metrics.stop()
-        queues.shutDown()
-        context.functions.stop()
+        for service in durableServices.all { service.stop() }
         context.marks.stop()
     }
 }

@@ -8,6 +8,7 @@ import Queues
 import SansIO
 import Scheduler
 import Schedules
+import ServiceKit
 import StorePorts
 
 /// The router of a cell: takes events into buses, finds the matching rules and delivers the events to their targets.
@@ -76,8 +77,8 @@ public final class EventRouter {
 
     /// Encrypts the secrets of connections; without it, accounts can have none. Set it before the start.
     public var sealer: (any SecretSealer)? {
-        get { context.sealer }
-        set { context.sealer = newValue }
+        get { context.resourceStorage.sealer }
+        set { context.resourceStorage.sealer = newValue }
     }
 
     /// Writes down what becomes of each event; nil if the node keeps no history. Set it before the start.
@@ -94,8 +95,11 @@ public final class EventRouter {
     /// Describes the remote cell that hosts an account, in lines for a person.
     public var describeCell: ((AccountID) -> [String])?
 
-    /// Moves accounts to and from other cells.
-    public private(set) lazy var moves = AccountMoves(self)
+    /// The owners of account data. Add to them before the start.
+    package let durableServices: ServiceList = ServiceList()
+
+    /// Moves and purges accounts; nil if the node does neither. Set it before the start.
+    package var migration: (any MigrationPort)?
 
     /// The figures for CloudWatch.
     public private(set) lazy var metrics = MetricStore(context)
@@ -166,6 +170,8 @@ public final class EventRouter {
             ruleSchedules?.take(catalog.takeScheduledRules())
         }
         context.onClockStep = { [weak self] in self?.recheckSchedules() }
+        addCoreServices()
+        addFeatureServices()
     }
 
     deinit { targets.close() }
@@ -186,8 +192,9 @@ public final class EventRouter {
     public func host(_ accounts: Set<AccountID>) {
         let former = catalog.state.accounts
         let added = catalog.host(accounts)
-        targets.hostingChanged(of: former.symmetricDifference(catalog.state.accounts))
-        if former != catalog.state.accounts { recheckSchedules() }
+        let changed = former.symmetricDifference(catalog.state.accounts)
+        targets.hostingChanged(of: changed)
+        if isServing { for account in changed.sorted() { accountChanged(account) } }
         if isServing, !added.isEmpty { retryForwards(to: added.sorted()) }
     }
 

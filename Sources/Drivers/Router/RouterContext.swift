@@ -8,6 +8,7 @@ import Queues
 import SansIO
 import Scheduler
 import Schedules
+import ServiceKit
 import StorePorts
 
 /// What the parts of a router share: catalog, policies, store, clock and counters.
@@ -41,8 +42,14 @@ final class RouterContext {
     var services = ServiceDirectory()
     /// Runs operations of this node's services for schedules; set when the services are there.
     weak var operations: (any OperationPort)?
-    /// Encrypts the secrets of connections; nil without a sealing key.
-    var sealer: (any SecretSealer)?
+    /// What the resource tables share with the catalog.
+    private(set) lazy var resourceStorage: ResourceStorage = ResourceStorage(
+        store: store,
+        clock: clock,
+        budget: catalog.budget,
+        changes: catalog.changes,
+        isPaused: { [catalog] in catalog.state.paused.contains($0) }
+    )
     /// Connections and API destinations.
     private(set) lazy var endpoints = Endpoints(self)
     /// The archives.

@@ -16,6 +16,7 @@ extension MoveFrame {
         case schedules = 10
         case remembered = 11
         case archived = 12
+        case service = 13
     }
 
     private var kind: Kind {
@@ -29,6 +30,7 @@ extension MoveFrame {
         case .piece(_, .schedules): .schedules
         case .piece(_, .remembered): .remembered
         case .piece(_, .archived): .archived
+        case .piece(_, .service): .service
         case .commit: .commit
         case .cancel: .cancel
         case .forget: .forget
@@ -46,12 +48,17 @@ extension MoveFrame {
             bytes.appendInteger(offer.origin)
             bytes.appendInteger(offer.bytes)
             if version > 4 { bytes.append(offer.hasSchedules ? 1 : 0) }
+            if version > 5 {
+                bytes.append(offer.hasArchives ? 1 : 0)
+                bytes.append(byService: offer.services)
+            }
         case .piece(let number, let piece):
             bytes.appendInteger(number)
             bytes.append(piece, version)
         case .commit(let pieces, let totals):
             bytes.appendInteger(pieces)
             for number in totals.numbers.prefix(Self.totalsCount(version)) { bytes.appendInteger(number) }
+            if version > 5 { bytes.append(byService: totals.services) }
         case .cancel, .forget: break
         }
         return bytes
@@ -98,12 +105,17 @@ extension MoveFrame {
             guard version > 4 else { return .offer(offer) }
             offer.hasSchedules = try reader.byte() != 0
             offer.hasArchives = true
+            guard version > 5 else { return .offer(offer) }
+            offer.hasArchives = try reader.byte() != 0
+            offer.services = try reader.byService()
             return .offer(offer)
         case .commit:
             let pieces = try reader.integer(UInt32.self)
             var numbers: [UInt64] = []
             for _ in 0..<totalsCount(version) { numbers.append(try reader.integer(UInt64.self)) }
-            return .commit(pieces: pieces, MoveTotals(numbers: numbers))
+            var totals = MoveTotals(numbers: numbers)
+            if version > 5 { totals.services = try reader.byService() }
+            return .commit(pieces: pieces, totals)
         default:
             let number = try reader.integer(UInt32.self)
             return .piece(number, try piece(kind, version, &reader, bytes))
@@ -143,13 +155,11 @@ extension MoveFrame {
                 events.append(ArchivedEvent(time: time, bytes: bytes, in: try reader.block()))
             }
             return .archived(archive: archive, day: day, events)
+        case .service:
+            guard version > 5 else { throw FrameError(.malformed, "a service piece in version \(version)") }
+            return .service(name: try reader.serviceName(), format: try reader.byte(), try reader.entries(bytes))
         default:
-            var entries: [MoveEntry] = []
-            while reader.remaining > 0 {
-                let key = try reader.block()
-                let value = try reader.block()
-                entries.append(MoveEntry(key: try reader.text(key, limit: 4_096, "a key"), value: Array(bytes[value])))
-            }
+            let entries = try reader.entries(bytes)
             return kind == .schedules ? .schedules(entries) : .configuration(entries)
         }
     }
@@ -161,9 +171,20 @@ extension [UInt8] {
         append(contentsOf: block)
     }
 
+    fileprivate mutating func append(byService numbers: [String: some FixedWidthInteger]) {
+        for (name, number) in numbers.sorted(by: { $0.key < $1.key }) {
+            append(block: name.utf8)
+            appendInteger(number)
+        }
+    }
+
     fileprivate mutating func append(_ piece: MovePiece, _ version: UInt8) {
         switch piece {
         case .identities(let content), .window(let content): append(contentsOf: content)
+        case .service(let name, let format, let entries):
+            append(block: name.utf8)
+            append(format)
+            append(.configuration(entries), version)
         case .configuration(let entries), .schedules(let entries):
             for entry in entries {
                 append(block: entry.key.utf8)
@@ -216,6 +237,34 @@ extension FrameReader {
     /// The range of bytes with their length in front.
     fileprivate mutating func block() throws(FrameError) -> Range<Int> {
         try skip(Int(integer(UInt32.self)))
+    }
+
+    fileprivate mutating func serviceName() throws(FrameError) -> String {
+        let name = try block()
+        return try text(name, limit: 128, "the name of a service")
+    }
+
+    /// Reads a number for each service, up to the end of the frame. A frame without services has an earlier version.
+    fileprivate mutating func byService<Number: FixedWidthInteger>() throws(FrameError) -> [String: Number] {
+        var numbers: [String: Number] = [:]
+        repeat {
+            let name = try serviceName()
+            guard numbers.updateValue(try integer(Number.self), forKey: name) == nil, numbers.count <= 1_024 else {
+                throw FrameError(.malformed, "a repeated service, or too many")
+            }
+        } while remaining > 0
+        return numbers
+    }
+
+    /// Reads rows up to the end of the frame.
+    fileprivate mutating func entries(_ bytes: [UInt8]) throws(FrameError) -> [MoveEntry] {
+        var entries: [MoveEntry] = []
+        while remaining > 0 {
+            let key = try block()
+            let value = try block()
+            entries.append(MoveEntry(key: try text(key, limit: 4_096, "a key"), value: Array(bytes[value])))
+        }
+        return entries
     }
 
     fileprivate mutating func time() throws(FrameError) -> Timestamp {

@@ -7,7 +7,8 @@ import StorePorts
 /// Layout, big-endian: `MV`, the version, the kind (1 byte), the account (8 bytes), the copy (8 bytes), and the content.
 /// A request has the lowest version that can express it, so that earlier releases read what they can take: version 2 is for
 /// schedules, version 3 for messages of FIFO queues, version 4 for the messages that FIFO queues remember and for receipts in
-/// other queues, and version 5 for archives. An account moves to a cell that knows only version 3 without what needs version 4.
+/// other queues, version 5 for archives, and version 6 for the pieces of named services, which covers all later services.
+/// An account moves to a cell that knows only version 3 without what needs version 4.
 public struct MoveFrame: Equatable, Sendable {
     /// What the sender wants.
     public enum Request: Equatable, Sendable {
@@ -38,11 +39,14 @@ public struct MoveFrame: Equatable, Sendable {
     }
 
     static let mark: (UInt8, UInt8) = (UInt8(ascii: "M"), UInt8(ascii: "V"))
-    static let versions: ClosedRange<UInt8> = 1...5
+    static let versions: ClosedRange<UInt8> = 1...6
 
     /// The version that the request needs.
     public var version: UInt8 {
         switch request {
+        case .offer(let offer) where !offer.services.isEmpty: 6
+        case .piece(_, .service): 6
+        case .commit(_, let totals) where !totals.services.isEmpty: 6
         case .offer(let offer): offer.hasArchives ? 5 : offer.hasSchedules ? 2 : 1
         case .piece(_, .messages(_, let messages)) where messages.contains(where: { $0.earlierReceipts > 0 }): 4
         case .piece(_, .messages(_, let messages)) where messages.contains(where: { $0.group?.isOrdered == true }): 3
@@ -51,6 +55,16 @@ public struct MoveFrame: Equatable, Sendable {
         case .piece(_, .archived): 5
         case .commit(_, let totals): totals.archives > 0 ? 5 : totals.schedules > 0 ? 2 : 1
         case .piece, .cancel, .forget: 1
+        }
+    }
+
+    /// What a release that cannot read the request does not support, for an operator.
+    public var requirement: String {
+        switch request {
+        case .offer(let offer) where !offer.services.isEmpty:
+            "resources of the service \(offer.services.keys.sorted().joined(separator: ", "))"
+        case .piece(_, .service(let name, _, _)): "resources of the service \(name)"
+        default: version > 4 ? "archives" : version > 2 ? "messages of FIFO queues" : "schedules"
         }
     }
 
@@ -72,6 +86,8 @@ public struct MoveOffer: Equatable, Sendable {
     public var hasSchedules: Bool
     /// Whether the account has archives.
     public var hasArchives: Bool
+    /// The services that the receiver must have, with the format of their pieces.
+    public var services: [String: UInt8] = [:]
 
     /// Creates an offer.
     public init(
@@ -107,6 +123,16 @@ public enum MovePiece: Equatable, Sendable {
     case schedules([MoveEntry])
     /// Events of an archive that came in on one day, in days since the Unix epoch.
     case archived(archive: UInt64, day: Int64, [ArchivedEvent])
+    /// Rows that only the named service interprets.
+    case service(name: String, format: UInt8, [MoveEntry])
+
+    /// The rows of the piece; none if it has other content.
+    public var rows: [MoveEntry] {
+        switch self {
+        case .configuration(let rows), .schedules(let rows), .service(_, _, let rows): rows
+        default: []
+        }
+    }
 }
 
 /// A row of the configuration.
@@ -141,6 +167,8 @@ public struct MoveTotals: Equatable, Sendable {
     public var archives: UInt64 = 0
     /// Events in all archives.
     public var archivedEvents: UInt64 = 0
+    /// The rows of service pieces, by the name of the service.
+    public var services: [String: UInt64] = [:]
 
     /// Creates totals that are all zero.
     public init() {}

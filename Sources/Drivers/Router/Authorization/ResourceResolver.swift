@@ -2,6 +2,7 @@ import Authorization
 import EventModel
 import Queues
 import Scheduler
+import ServiceKit
 
 /// Resolves addresses into resources, for API calls, deliveries and explanations alike.
 ///
@@ -151,7 +152,7 @@ extension ResourceResolver {
         if let (key, uuid) = ResourceKey.parse(arn) { return endpoint(key, uuid: uuid) }
         let owner = AccountID(arn.account) ?? caller
         let parts = arn.resource.split(separator: "/").map(String.init)
-        if arn.service == "events", parts.count == 2, let kind = ResourceKey.Kind(rawValue: parts[0]) {
+        if arn.service == "events", parts.count == 2, let kind = ResourceKey.Kind(endpoint: parts[0]) {
             return endpoint(ResourceKey(kind, region: arn.region, account: owner, name: parts[1])).resource
         }
         if arn.service == "scheduler", parts.count > 1 {

@@ -1,6 +1,7 @@
 import EventModel
 import SansIO
 import Scheduler
+import ServiceKit
 import StorePorts
 
 /// The catalog of accounts, buses, rules and targets, kept in memory and in the store.
@@ -15,7 +16,7 @@ public final class Catalog {
     public private(set) var state: CatalogState
     private let store: any StorePort
     private let clock: any ClockPort
-    private let changes = SerialChanges()
+    let changes: SerialChanges = SerialChanges()
     /// The memory of each account's resources, its queues and replays included.
     let budget: CatalogBudget = CatalogBudget()
     /// The keys of records that could not be decoded, until they are written again.
@@ -27,8 +28,6 @@ public final class Catalog {
     private var isLoaded = false
     /// The accounts that the configuration names. This cell hosts them, except those that have moved away or are not here yet.
     private(set) var declared: Set<AccountID>
-    /// Is told of each resource that has changed or was deleted, and of those of each account that this cell hosts no more.
-    var onResourceChange: (ResourceKey) -> Void = { _ in }
     /// Is told of changes that are durable, with the state before them.
     var onChange: ([CatalogDelta], CatalogState) -> Void = { _, _ in }
     private static let epochKey = "meta/epoch"
@@ -104,6 +103,11 @@ public final class Catalog {
         undecodable.filter { $0.split(separator: "/").dropFirst(2).first == account.description[...] }.min()
     }
 
+    /// Forgets the undecodable records of an account, after a purge has deleted them.
+    func forgetUndecodableRecords(of account: AccountID) {
+        while let key = undecodableRecord(of: account) { undecodable.remove(key) }
+    }
+
     /// Reads all entries except those of schedules, which stay in the store because there can be millions.
     private func read(completion: @escaping StoreCompletion<[ConfigurationEntry]>) {
         let (first, next) = ("schedule", "schedulf")
@@ -132,7 +136,6 @@ public final class Catalog {
         }
         guard
             CatalogDelta.prefixes.contains(where: { entry.key.utf8.starts(with: $0.utf8) })
-                || ResourceKey.isResource(entry.key)
         else { return true }
         guard let delta = CatalogDelta(entry: entry) else { return false }
         budget.set(entry.key, bytes: delta.footprint(record: entry.value), of: delta.owner)
@@ -233,7 +236,6 @@ public final class Catalog {
                         onChange(outcome.deltas, state)
                         for delta in outcome.deltas { state.apply(delta) }
                         if state.schedules.hasChangedRules { onScheduledRules() }
-                        for case .resource(let key, _) in outcome.deltas { onResourceChange(key) }
                     }
                     completion(result.map { outcome.value }.mapError(CatalogError.store))
                 }
@@ -257,11 +259,7 @@ public final class Catalog {
         }
         let added = accounts.subtracting(state.accounts)
         let isChanged = accounts != state.accounts
-        let gone = state.accounts.subtracting(accounts)
         state.accounts = accounts
-        if !gone.isEmpty {
-            for key in state.resources.keys where gone.contains(key.account) { onResourceChange(key) }
-        }
         for account in state.hostedSince.keys where !accounts.contains(account) { state.hostedSince[account] = nil }
         for account in added { state.hostedSince[account] = clock.now }
         if isChanged { writeHosted() }

@@ -13,7 +13,6 @@ extension CatalogDelta {
         switch self {
         case .bus(let address, _), .rule(let address, _, _): address.account
         case .revision(_, let revision): revision?.scheduleGroup == nil ? revision?.bus.account : nil
-        case .resource(let key, _): key.account
         case .function(let address, _): address.account
         case .archive(let address, _): address.account
         case .deletedArchive: nil
@@ -36,8 +35,6 @@ extension CatalogDelta {
         switch self {
         case .rule(_, _, let rule): return parsed + (rule?.pattern.map(Self.footprint(ofPattern:)) ?? 0)
         case .revision: return parsed + steps * Self.stepBytes
-        // The secrets are also kept unsealed.
-        case .resource: return parsed + record.count
         case .bus, .function, .archive, .deletedArchive: return parsed
         }
     }

@@ -9,8 +9,6 @@ public enum CatalogDelta: Sendable, Equatable {
     case rule(BusAddress, name: String, Rule?)
     /// A target revision.
     case revision(key: UInt64, TargetRevision?)
-    /// A resource without a bus, in its form in the store.
-    case resource(ResourceKey, JSONObject?)
     /// A function.
     case function(FunctionAddress, Function?)
     /// An archive.
@@ -33,8 +31,6 @@ public enum CatalogDelta: Sendable, Equatable {
                 key: "\(Self.revisionPrefix)\(key)",
                 value: revision.map { CatalogCoding.encode($0).bytes }
             )
-        case .resource(let key, let object):
-            ConfigurationChange(key: key.text, value: object.map { JSONValue.object($0).bytes })
         case .function(let address, let function):
             ConfigurationChange(
                 key: "\(Self.functionPrefix)\(address.region)/\(address.account)/\(address.name)",
@@ -55,7 +51,6 @@ public enum CatalogDelta: Sendable, Equatable {
         switch self {
         case .bus(let address, _), .rule(let address, _, _): accounts.contains(address.account)
         case .revision(_, let revision): revision.map { accounts.contains($0.bus.account) } ?? false
-        case .resource(let key, _): accounts.contains(key.account)
         case .function(let address, _): accounts.contains(address.account)
         case .archive(let address, _): accounts.contains(address.account)
         case .deletedArchive: false
@@ -94,8 +89,6 @@ public enum CatalogDelta: Sendable, Equatable {
         } else if let path = Self.path(entry.key, behind: Self.revisionPrefix, parts: 1) {
             guard let key = UInt64(path[0]), let revision = CatalogCoding.revision(object) else { return nil }
             self = .revision(key: key, revision)
-        } else if let key = ResourceKey(text: entry.key) {
-            self = .resource(key, object)
         } else if let path = Self.path(entry.key, behind: Self.functionPrefix, parts: 3) {
             guard let account = AccountID(path[1]), let function = CatalogCoding.function(object) else { return nil }
             self = .function(FunctionAddress(region: path[0], account: account, name: path[2]), function)

@@ -59,7 +59,6 @@ public struct CatalogState {
     private(set) var withheld: Set<AccountID> = []
     private(set) var entries: [BusAddress: Entry] = [:]
     private(set) var revisions: [UInt64: TargetRevision] = [:]
-    var resources: [ResourceKey: CatalogResource] = [:]
     var index = CatalogIndex()
     /// What the catalog contains for schedules.
     var schedules = CatalogSchedules()
@@ -195,8 +194,6 @@ public struct CatalogState {
             // Whoever runs schedules forgets their revisions.
             let isKept = isUsed || revision.scheduleGroup != nil
             index.add(revision: key, of: revision.bus.account, isUsed: isKept)
-        case .resource(let key, let object):
-            resources[key] = object.map(CatalogResource.init)
         case .function(let address, let function):
             let former = functions[address]?.invocations
             functions[address] = function

@@ -1,5 +1,6 @@
 import EventModel
 import EventPattern
+import ServiceKit
 import StorePorts
 
 /// The encoded records of one change of the catalog.

@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import ServiceKit
 
 /// How API destinations authorize themselves (spec: control §4.8, §11).
 public struct Connection: Sendable, Equatable {
@@ -56,12 +57,16 @@ public struct Connection: Sendable, Equatable {
     var sealed: String?
 }
 
-extension Connection {
+extension Connection: ResourceRecord {
+    package static let kind: ResourceKey.Kind = .connection
+    package static let pluralName: String = "connections"
+    package static let sealedFields: [String] = ["secret"]
+
     /// The ARN of the connection of this name.
     public func arn(_ key: ResourceKey) -> String { key.arn(uuid: uuid) }
 
     /// The form in the store.
-    var object: JSONObject {
+    package var object: JSONObject {
         var object: JSONObject = [
             "uuid": .string(uuid), "created": .integer(created.milliseconds),
             "modified": .integer(modified.milliseconds),
@@ -71,12 +76,12 @@ extension Connection {
         object["description"] = description.map(JSONValue.string)
         object["stateReason"] = stateReason.map(JSONValue.string)
         object["kmsKeyIdentifier"] = keyIdentifier.map(JSONValue.string)
-        object[CatalogResource.secretMember] = sealed.map(JSONValue.string)
+        object["secret"] = sealed.map(JSONValue.string)
         return object
     }
 
     /// Reads the form in the store.
-    init?(_ object: JSONObject) {
+    package init?(_ object: JSONObject) {
         guard let uuid = object["uuid"]?.string, let created = object["created"]?.integer,
             let modified = object["modified"]?.integer,
             let authorization = object["authorization"]?.string.flatMap(Authorization.init(rawValue:)),
@@ -93,7 +98,7 @@ extension Connection {
             stateReason: object["stateReason"]?.string,
             keyIdentifier: object["kmsKeyIdentifier"]?.string,
             shown: shown,
-            sealed: object[CatalogResource.secretMember]?.string
+            sealed: object["secret"]?.string
         )
     }
 }
@@ -124,7 +129,7 @@ public struct APIDestination: Sendable, Equatable {
     public func arn(_ key: ResourceKey) -> String { key.arn(uuid: uuid) }
 
     /// The form in the store.
-    var object: JSONObject {
+    package var object: JSONObject {
         var object: JSONObject = [
             "uuid": .string(uuid), "created": .integer(created.milliseconds),
             "modified": .integer(modified.milliseconds),
@@ -136,9 +141,12 @@ public struct APIDestination: Sendable, Equatable {
     }
 }
 
-extension APIDestination {
+extension APIDestination: ResourceRecord {
+    package static let kind: ResourceKey.Kind = .apiDestination
+    package static let pluralName: String = "API destinations"
+
     /// Reads the form in the store.
-    init?(_ object: JSONObject) {
+    package init?(_ object: JSONObject) {
         guard let uuid = object["uuid"]?.string, let created = object["created"]?.integer,
             let modified = object["modified"]?.integer, let connection = object["connection"]?.string,
             let endpoint = object["endpoint"]?.string, let method = object["method"]?.string,
@@ -157,6 +165,19 @@ extension APIDestination {
     }
 }
 
+extension ResourceKey.Kind {
+    /// How API destinations authorize themselves.
+    public static let connection: Self = Self("connection")
+    /// An HTTP endpoint.
+    public static let apiDestination: Self = Self("api-destination")
+
+    /// One of these two kinds, by its name in an ARN.
+    init?(endpoint name: String) {
+        self.init(name)
+        guard self == .connection || self == .apiDestination else { return nil }
+    }
+}
+
 extension ResourceKey {
     /// The ARN (spec: control §3.1).
     func arn(uuid: String) -> String {
@@ -166,7 +187,7 @@ extension ResourceKey {
     /// Reads the ARN of a connection or an API destination; nil for any other.
     static func parse(_ arn: ARN) -> (key: ResourceKey, uuid: String)? {
         let parts = arn.resource.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
-        guard arn.service == "events", parts.count == 3, let kind = Kind(rawValue: parts[0]),
+        guard arn.service == "events", parts.count == 3, let kind = Kind(endpoint: parts[0]),
             let account = AccountID(arn.account), !parts[1].isEmpty
         else { return nil }
         return (ResourceKey(kind, region: arn.region, account: account, name: parts[1]), parts[2])

@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import ServiceKit
 
 /// Changes of connections (spec: control §4.8, §11.1).
 extension Endpoints {
@@ -10,10 +11,8 @@ extension Endpoints {
         completion: @escaping (Result<Connection, CatalogError>) -> Void
     ) {
         let uuid = EventID.make(using: &context.generator)
-        perform(key, completion: completion) { [self] state, now throws(CatalogError) in
-            guard state.resources[key] == nil else { throw .exists("Connection \(key.name) already exists.") }
-            let names = state.resourceNames(.connection, of: key.account, region: key.region)
-            guard names.count < state.quotas.connectionsPerAccount else { throw .limit }
+        perform(key, completion: completion) { [self] current, now throws(CatalogError) in
+            guard current == nil else { throw .exists("Connection \(key.name) already exists.") }
             guard let authorization = change.authorization, let parameters = change.parameters else {
                 throw .invalid("Parameter AuthParameters is not valid.")
             }
@@ -35,8 +34,8 @@ extension Endpoints {
         _ change: ConnectionChange,
         completion: @escaping (Result<Connection, CatalogError>) -> Void
     ) {
-        perform(key, completion: completion) { [self] state, now throws(CatalogError) in
-            guard let resource = state.resources[key], let connection = Connection(resource.object) else {
+        perform(key, completion: completion) { [self] current, now throws(CatalogError) in
+            guard let connection = current else {
                 throw .missing(key)
             }
             guard change.parameters != nil || change.authorization != nil else {
@@ -59,8 +58,8 @@ extension Endpoints {
         _ key: ResourceKey,
         completion: @escaping (Result<Connection, CatalogError>) -> Void
     ) {
-        perform(key, completion: completion) { state, now throws(CatalogError) in
-            guard let resource = state.resources[key], var connection = Connection(resource.object) else {
+        perform(key, completion: completion) { current, now throws(CatalogError) in
+            guard var connection = current else {
                 throw .missing(key)
             }
             connection.state = .deauthorized
@@ -77,15 +76,7 @@ extension Endpoints {
         _ key: ResourceKey,
         completion: @escaping (Result<Connection, CatalogError>) -> Void
     ) {
-        context.catalog.perform(
-            { state throws(CatalogError) in
-                guard let resource = state.resources[key], let connection = Connection(resource.object) else {
-                    throw .missing(key)
-                }
-                return ([.resource(key, nil)], connection)
-            },
-            completion: completion
-        )
+        connections.delete(key, completion: completion)
     }
 
     /// Notes whether a connection could be authorized, unless it was changed since.
@@ -95,8 +86,8 @@ extension Endpoints {
             guard state == .authorized, case .failure(.store) = result else { return }
             tokens.authorizeLater(key, version)
         }
-        perform(key, authorizes: false, completion: completion) { catalog, now throws(CatalogError) in
-            guard let resource = catalog.resources[key], var connection = Connection(resource.object),
+        perform(key, authorizes: false, completion: completion) { current, now throws(CatalogError) in
+            guard var connection = current,
                 connection.uuid == version.uuid, connection.sealed == version.sealed
             else { throw .missing(key) }
             connection.state = state
@@ -111,13 +102,11 @@ extension Endpoints {
         _ key: ResourceKey,
         authorizes: Bool = true,
         completion: @escaping (Result<Connection, CatalogError>) -> Void,
-        change: @escaping (CatalogState, Timestamp) throws(CatalogError) -> Connection
+        change: @escaping (Connection?, Timestamp) throws(CatalogError) -> Connection
     ) {
-        context.catalog.perform(
-            { [context] state throws(CatalogError) in
-                let connection = try change(state, context.clock.wall)
-                return ([.resource(key, connection.object)], connection)
-            },
+        connections.put(
+            key,
+            { [context] current throws(CatalogError) in try change(current, context.clock.wall) },
             completion: { [self] result in
                 completion(result)
                 if authorizes, case .success(let connection) = result, connection.state == .authorizing {

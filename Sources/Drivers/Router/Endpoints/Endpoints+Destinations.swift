@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import ServiceKit
 import StorePorts
 
 /// Changes of API destinations (spec: control §4.9).
@@ -11,10 +12,8 @@ extension Endpoints {
         completion: @escaping (Result<APIDestination, CatalogError>) -> Void
     ) {
         let uuid = EventID.make(using: &context.generator)
-        perform(key, change, completion: completion) { state, now throws(CatalogError) in
-            guard state.resources[key] == nil else { throw .exists("An api-destination '\(key.name)' already exists.") }
-            let names = state.resourceNames(.apiDestination, of: key.account, region: key.region)
-            guard names.count < state.quotas.apiDestinationsPerAccount else { throw .limit }
+        perform(key, change, completion: completion) { current, now throws(CatalogError) in
+            guard current == nil else { throw .exists("An api-destination '\(key.name)' already exists.") }
             return APIDestination(
                 uuid: uuid,
                 created: now,
@@ -33,8 +32,8 @@ extension Endpoints {
         _ change: DestinationChange,
         completion: @escaping (Result<APIDestination, CatalogError>) -> Void
     ) {
-        perform(key, change, completion: completion) { state, _ throws(CatalogError) in
-            guard let resource = state.resources[key], let destination = APIDestination(resource.object) else {
+        perform(key, change, completion: completion) { current, _ throws(CatalogError) in
+            guard let destination = current else {
                 throw .missing(key)
             }
             // Another change may have been applied since the caller was authorized.
@@ -47,25 +46,20 @@ extension Endpoints {
 
     /// Deletes an API destination. Deliveries that still wait for it fail.
     public func deleteDestination(_ key: ResourceKey, completion: @escaping (Result<Void, CatalogError>) -> Void) {
-        context.catalog.perform(
-            { state throws(CatalogError) in
-                guard state.resources[key] != nil else { throw .missing(key) }
-                return ([.resource(key, nil)], ())
-            },
-            completion: completion
-        )
+        destinations.delete(key) { completion($0.map { _ in }) }
     }
 
     private func perform(
         _ key: ResourceKey,
         _ change: DestinationChange,
         completion: @escaping (Result<APIDestination, CatalogError>) -> Void,
-        present: @escaping (CatalogState, Timestamp) throws(CatalogError) -> APIDestination
+        present: @escaping (APIDestination?, Timestamp) throws(CatalogError) -> APIDestination
     ) {
-        context.catalog.perform(
-            { [self] state throws(CatalogError) in
+        destinations.put(
+            key,
+            { [self] current throws(CatalogError) in
                 let now = context.clock.wall
-                var destination = try present(state, now)
+                var destination = try present(current, now)
                 if let arn = change.connection {
                     guard let found = connection(arn: arn), found.key.account == key.account else {
                         throw .missing("Connection '\(arn)' does not exist.")
@@ -77,7 +71,7 @@ extension Endpoints {
                 destination.endpoint = change.endpoint ?? destination.endpoint
                 destination.method = change.method ?? destination.method
                 destination.rate = change.rate ?? destination.rate
-                return ([.resource(key, destination.object)], destination)
+                return destination
             },
             completion: completion
         )

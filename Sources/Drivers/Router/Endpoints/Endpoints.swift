@@ -1,10 +1,11 @@
 import EventModel
+import ServiceKit
 import StorePorts
 
 /// The connections and API destinations of a router: their operations, their credentials and their rates
 /// (spec: control §4.8, §4.9, §11).
 ///
-/// They are resources of the catalog. The secrets of a connection are sealed in the store, and no answer contains them.
+/// Each kind has a resource table. The secrets of a connection are sealed in the store, and no answer contains them.
 public final class Endpoints {
     /// What a request says about a connection; nil for what it leaves out.
     public struct ConnectionChange {
@@ -44,60 +45,55 @@ public final class Endpoints {
     /// The credentials of connections, with the requests that targets have prepared with them. Nobody else keeps these, because
     /// they contain the secrets.
     private(set) var credentials:
-        [ResourceKey: (resource: CatalogResource, value: ConnectionCredentials, requests: PreparedRequests)] = [:]
-    private var destinations: [ResourceKey: (resource: CatalogResource, value: APIDestination)] = [:]
+        [ResourceKey: (resource: ResourceRow<Connection>, value: ConnectionCredentials, requests: PreparedRequests)] =
+            [:]
+    let connections: ResourceTable<Connection>
+    let destinations: ResourceTable<APIDestination>
     private var lines: [ResourceKey: RateLine] = [:]
     private(set) lazy var tokens = TokenKeeper(self)
 
     init(_ context: RouterContext) {
         self.context = context
-        context.catalog.onResourceChange = { [weak self] in self?.release($0) }
+        let (storage, quotas) = (context.resourceStorage, context.settings.quotas)
+        connections = ResourceTable(storage, quota: quotas.connectionsPerAccount, transfer: .configurationPieces)
+        destinations = ResourceTable(storage, quota: quotas.apiDestinationsPerAccount, transfer: .configurationPieces)
+        connections.onChange = { [weak self] in self?.release($0) }
+        connections.onAccountChange = { [weak self] in self?.resume($0) }
+        destinations.onChange = { [weak self] key in
+            if self?.destinations[key] == nil { self?.lines[key] = nil }
+        }
     }
 
     /// Forgets the secrets of a connection that was changed or deleted, or whose account has left this cell.
     private func release(_ key: ResourceKey) {
         credentials[key] = nil
-        destinations[key] = nil
-        if key.kind == .connection { tokens.release(key) }
-        if context.catalog.state.resources[key] == nil { lines[key] = nil }
+        tokens.release(key)
     }
 
-    /// Goes on with the connections that still waited for their first token when the node stopped, or when their account moved:
-    /// meanwhile, nothing could be noted about them. Those whose credentials were refused are tried again later.
-    func resume(_ account: AccountID? = nil) {
+    /// Goes on with a connection that still waited for its first token when the node stopped, or when its account moved:
+    /// meanwhile, nothing could be noted about it. One whose credentials were refused is tried again later.
+    private func resume(_ key: ResourceKey) {
         let state = context.catalog.state
-        for (key, resource) in state.resources where key.kind == .connection && account ?? key.account == key.account {
-            guard state.accounts.contains(key.account), !state.paused.contains(key.account) else { continue }
-            guard let connection = Connection(resource.object), connection.authorization == .oauth else { continue }
-            switch connection.state {
-            case .authorizing: tokens.authorize(key, connection)
-            case .deauthorized where connection.sealed != nil: tokens.authorizeLater(key, connection)
-            case .authorized, .deauthorized: break
-            }
+        guard state.accounts.contains(key.account) else { return release(key) }
+        guard !state.paused.contains(key.account), let connection = connections[key], connection.authorization == .oauth
+        else { return }
+        switch connection.state {
+        case .authorizing: tokens.authorize(key, connection)
+        case .deauthorized where connection.sealed != nil: tokens.authorizeLater(key, connection)
+        case .authorized, .deauthorized: break
         }
     }
 
     /// The connection of a key; nil when there is none.
-    public func connection(_ key: ResourceKey) -> Connection? {
-        context.catalog.state.resources[key].flatMap { Connection($0.object) }
-    }
+    public func connection(_ key: ResourceKey) -> Connection? { connections[key] }
 
     /// The API destination of a key; nil when there is none.
-    public func destination(_ key: ResourceKey) -> APIDestination? {
-        guard let resource = context.catalog.state.resources[key] else {
-            destinations[key] = nil
-            lines[key] = nil
-            return nil
-        }
-        if let known = destinations[key], known.resource === resource { return known.value }
-        guard let destination = APIDestination(resource.object) else { return nil }
-        destinations[key] = (resource, destination)
-        return destination
-    }
+    public func destination(_ key: ResourceKey) -> APIDestination? { destinations[key] }
 
     /// The names of an account's resources of a kind, sorted.
     public func names(_ kind: ResourceKey.Kind, of account: AccountID, region: String) -> [String] {
-        context.catalog.state.resourceNames(kind, of: account, region: region)
+        kind == .connection
+            ? connections.names(of: account, region: region) : destinations.names(of: account, region: region)
     }
 
     /// The connection with this ARN; nil when it was deleted.
@@ -115,13 +111,13 @@ public final class Endpoints {
 
     /// The credentials of a connection; nil when it has none that this node can open.
     func credentials(of key: ResourceKey) -> ConnectionCredentials? {
-        guard let resource = context.catalog.state.resources[key] else {
+        guard let resource = connections.row(key) else {
             credentials[key] = nil
             return nil
         }
         if let known = credentials[key], known.resource === resource { return known.value }
-        guard let connection = Connection(resource.object), let parameters = open(connection, key),
-            let value = ConnectionCredentials(parameters, connection.authorization)
+        guard let parameters = open(resource.record, key),
+            let value = ConnectionCredentials(parameters, resource.record.authorization)
         else { return nil }
         if context.catalog.state.accounts.contains(key.account) {
             credentials[key] = (resource, value, PreparedRequests())
@@ -138,31 +134,38 @@ public final class Endpoints {
     }
 
     func open(_ connection: Connection, _ key: ResourceKey) -> JSONObject? {
-        guard let sealed = connection.sealed, let text = context.sealer?.open(sealed, of: key.text) else { return nil }
+        guard let sealed = connection.sealed, let text = connections.open(sealed, for: key) else { return nil }
         return (try? JSONValue(parsing: text))?.object
     }
 
     func seal(_ parameters: JSONObject, _ key: ResourceKey) throws(CatalogError) -> String {
-        guard let sealer = context.sealer else {
-            throw .invalid(
-                "This node cannot store the secrets of connections: its configuration names no sealing key "
-                    + "(endpoints.sealingKeyFile)."
-            )
+        do { return try connections.seal(JSONValue.object(parameters).text, for: key) } catch {
+            throw CatalogError(error)
         }
-        guard let sealed = sealer.seal(JSONValue.object(parameters).text, of: key.text) else {
-            throw .store(StoreError(.failed, "the secret cannot be encrypted"))
-        }
-        return sealed
     }
 }
 
-extension CatalogError {
+extension CatalogError: ResourceFailure {
+    package init(_ error: ResourceError) {
+        self =
+            switch error {
+            case .notFound(let key): .missing(key)
+            case .quotaExceeded: .limit
+            case .tooManyTags: .tooManyTags
+            case .tooLarge(let text): .tooLarge(text)
+            case .undecodable: .invalid("The resource cannot be stored, because its record could not be loaded again.")
+            case .noSealingKey:
+                .invalid(
+                    "This node cannot store the secrets of connections: its configuration names no sealing key "
+                        + "(endpoints.sealingKeyFile)."
+                )
+            case .store(let error): .store(error)
+            }
+    }
+
     static func missing(_ key: ResourceKey) -> CatalogError {
-        switch key.kind {
-        case .connection:
-            .missing("Failed to describe the connection(s). Connection '\(key.name)' does not exist.")
-        case .apiDestination:
-            .missing("Failed to describe the api-destination(s). An api-destination '\(key.name)' does not exist.")
-        }
+        key.kind == .connection
+            ? .missing("Failed to describe the connection(s). Connection '\(key.name)' does not exist.")
+            : .missing("Failed to describe the api-destination(s). An api-destination '\(key.name)' does not exist.")
     }
 }

@@ -1,6 +1,7 @@
 import Delivery
 import EventModel
 import SansIO
+import ServiceKit
 
 /// Fetches the tokens of OAuth connections, keeps them in memory, and renews them (spec: control §11.4).
 final class TokenKeeper {

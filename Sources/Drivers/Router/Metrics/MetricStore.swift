@@ -2,6 +2,7 @@ import EventModel
 import Metrics
 import Queues
 import SansIO
+import ServiceKit
 import StorePorts
 
 /// Keeps the figures of CloudWatch in the store: each minute for 15 days.
@@ -129,6 +130,15 @@ public final class MetricStore {
         let ending = ending
         self.ending = []
         for completion in ending { completion() }
+    }
+
+    /// Deletes the metrics of an account, including those that are not written yet.
+    func remove(_ account: AccountID, completion: @escaping StoreCompletion<Void>) {
+        collect { [self] in
+            guard writing == nil else { return ending.append { [self] in remove(account, completion: completion) } }
+            for index in unwritten.indices { unwritten[index].accounts[account] = nil }
+            context.store.removeRows(of: account, under: Self.prefix, completion: completion)
+        }
     }
 
     /// Removes the days before `day`, a part at a time.

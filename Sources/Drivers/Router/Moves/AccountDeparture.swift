@@ -3,6 +3,7 @@ import Cluster
 import EventModel
 import PeerProtocol
 import SansIO
+import ServiceKit
 import StorePorts
 
 /// Moves one account from this cell to another one. ``MoveDeparture`` decides, and this class acts.
@@ -110,15 +111,13 @@ final class AccountDeparture {
         pieces = 0
         status.text = "asking cell \(cell)"
         store { [self] in
-            let data = AccountData(account, moves)
             let usage = context.ledger[account]
-            let offer = MoveOffer(
+            var offer = MoveOffer(
                 now: context.clock.now,
                 origin: moves.router.origin,
-                bytes: UInt64(max(0, usage.storedBytes + usage.archivedBytes)),
-                hasSchedules: data.hasSchedules,
-                hasArchives: !data.archives.isEmpty
+                bytes: UInt64(max(0, usage.storedBytes + usage.archivedBytes))
             )
+            for service in moves.router.durableServices.all { service.addRequirements(of: account, to: &offer) }
             send(.offer, .offer(offer))
         }
     }
@@ -133,7 +132,7 @@ final class AccountDeparture {
             status.text = "waiting until nothing is under way for the account"
             return AccountData(account, moves).whenAtRest { [self] fault in
                 if let fault { return giveUp(fault) }
-                self.source = AccountSource(account, moves)
+                self.source = AccountSource(account, to: cell, moves)
                 status.text = "copying"
                 proceed()
             }
@@ -159,7 +158,7 @@ final class AccountDeparture {
     }
 
     private func commit() {
-        if let text = moves.foreignQueue(of: account) { return giveUp(text) }
+        if let text = AccountData(account, moves).obstacle { return giveUp(text) }
         state.commit()
         status.text = "handing over"
         store { [self] in act(.commit) }
@@ -206,8 +205,7 @@ final class AccountDeparture {
         case .piece(let number, .messages(let queue, let messages)) where frame.version == 4:
             send(sent, .piece(number, .messages(queue: queue, messages.forThirdVersion)))
         default:
-            let what = frame.version > 4 ? "archives" : frame.version > 2 ? "messages of FIFO queues" : "schedules"
-            let text = "cell \(cell) runs an earlier release, which cannot take \(what). Upgrade it first"
+            let text = "cell \(cell) runs an earlier release, which cannot take \(frame.requirement). Upgrade it first"
             hear(MoveAnswer(.refused, text), to: sent)
         }
     }

@@ -1,11 +1,9 @@
 import Cluster
-import Delivery
 import EventModel
 import Membership
 import PeerProtocol
-import Queues
 import SansIO
-import Scheduler
+import ServiceKit
 import StorePorts
 
 /// Keeps the users, roles and access keys of accounts, in production in the identity file.
@@ -25,17 +23,8 @@ public protocol IdentityKeeper: AnyObject {
     func remove(_ account: AccountID, completion: @escaping (String?) -> Void)
 }
 
-/// Why an account cannot move, for an operator.
-public struct MoveFault: Error, Equatable, Sendable {
-    /// The text.
-    public var text: String
-
-    /// Creates a fault.
-    public init(_ text: String) { self.text = text }
-}
-
 /// The moves of accounts from this cell to others, and from others to this one (cluster.md, "When an account moves").
-public final class AccountMoves {
+public final class AccountMoves: MigrationPort {
     /// How far a move from this cell is.
     public struct Status: Sendable, Equatable {
         /// What happens now, or what has happened, for a person.
@@ -62,6 +51,9 @@ public final class AccountMoves {
     public var onNews: (AccountID, String) -> Void = { _, _ in }
     /// Called when an account stays frozen for minutes because its move does not go on.
     public var onFrozen: (FrozenAccount) -> Void = { _ in }
+
+    /// Deletes the data of removed accounts.
+    package private(set) lazy var purges: AccountPurges = AccountPurges(self)
 
     unowned let router: EventRouter
     var context: RouterContext { router.context }
@@ -100,7 +92,7 @@ public final class AccountMoves {
             let text = "account \(account) has just come from cell \(former), which has not removed its copy yet"
             throw MoveFault("\(text); run `busbar account move` there again, and then here")
         }
-        if let text = foreignQueue(of: account) { throw MoveFault(text) }
+        if let text = AccountData(account, self).obstacle { throw MoveFault(text) }
         let departure = AccountDeparture(account, to: cell, MoveDeparture(copy: 0), self)
         departures[account] = departure
         departure.start()
@@ -117,7 +109,7 @@ public final class AccountMoves {
     }
 
     /// Goes on with the moves that the store knows, and removes copies that were not complete.
-    func resume() {
+    package func resume() {
         for (account, record) in context.catalog.state.moves.sorted(by: { $0.key < $1.key }) {
             switch record {
             case .departure(let state, let cell):
@@ -129,22 +121,18 @@ public final class AccountMoves {
                 let reception = AccountReception(account, from: cell, arrival, self)
                 receptions[account] = reception
                 reception.clear()
+            case .purge: purges.resume(account)
             }
         }
-        router.queues.pause(context.catalog.state.paused)
         freezeWatch.begin()
     }
 
     /// Stores how far a move is, and lets this cell act accordingly.
     func note(_ record: MoveRecord?, of account: AccountID, completion: @escaping (Result<Void, StoreError>) -> Void) {
-        context.catalog.note(record, of: account) { [self] result in
+        let wasHosted = context.catalog.state.accounts.contains(account)
+        router.note(record, of: account) { [self] result in
             if case .success = result {
-                router.queues.pause(context.catalog.state.paused)
-                let former = context.catalog.state.accounts
-                router.host(context.catalog.declared)
-                if former != context.catalog.state.accounts { onHostingChange() }
-                router.endpoints.resume(account)
-                if !context.isPaused(account) { router.recheckSchedules() }
+                if wasHosted != context.catalog.state.accounts.contains(account) { onHostingChange() }
                 freezeWatch.begin()
             }
             completion(result)
@@ -161,44 +149,11 @@ public final class AccountMoves {
         }
     }
 
-    /// Names a rule or schedule that sends to a queue of another account, if the account or the other one would be left behind:
-    /// rules and schedules reach queues only within a cell. Schedules of the account itself are checked while they are copied.
-    func foreignQueue(of account: AccountID) -> String? {
-        for key in context.catalog.state.revisions.keys.sorted() {
-            guard let revision = context.catalog.state.revision(key) else { continue }
-            let user = revision.bus.account
-            let isSchedule = revision.scheduleGroup != nil
-            // The schedule may be gone. What still waits for its queue would be stranded.
-            if isSchedule, user == account, router.targets.delivery.isDrained(key) { continue }
-            for queue in Self.queues(of: revision.target.arn, revision.target.definition) where queue.owner != user {
-                guard queue.owner == account || user == account else { continue }
-                return isSchedule
-                    ? Self.foreignQueue(queue.arn, of: "schedule", "in \(revision.ruleARN)")
-                    : Self.foreignQueue(queue.arn, of: "rule", revision.ruleARN)
-            }
-        }
-        return nil
-    }
-
-    static func foreignQueue(_ queue: String, of kind: String, _ name: String) -> String {
-        "\(kind) \(name) uses the queue \(queue) of another account, and \(kind)s reach queues only within their cell. "
-            + "Let the \(kind) send to a bus of that account first, or remove the target"
-    }
-
-    /// The queues that a target uses, with their accounts.
-    static func queues(of arn: String, _ definition: JSONObject) -> [(arn: String, owner: AccountID)] {
-        [arn, definition["DeadLetterConfig"]?.object?["Arn"]?.string].compactMap { text in
-            guard let text, let arn = ARN(text), arn.service == "sqs", let owner = AccountID(arn.account) else {
-                return nil
-            }
-            return (text, owner)
-        }
-    }
 }
 
 extension AccountMoves {
     /// Answers ``PeerPath/move``.
-    func answer(_ request: HTTPRequest, _ reply: any HTTPReply, trustDomain: String) {
+    package func answer(_ request: HTTPRequest, _ reply: any HTTPReply, trustDomain: String) {
         let type = HTTPField("content-type", "application/octet-stream")
         let version = MoveFrame.answerVersion(for: request.body)
         let send = { (answer: MoveAnswer) in
@@ -229,6 +184,9 @@ extension AccountMoves {
         if case .departure? = context.catalog.state.moves[account] {
             return completion(MoveAnswer(.refused, "account \(account) is moving away from there"))
         }
+        guard !purges.isPending(account) else {
+            return completion(MoveAnswer(.refused, "account \(account) is being purged there"))
+        }
         if let reception = receptions[account] {
             return reception.receive(frame, from: node, completion: completion)
         }
@@ -240,5 +198,15 @@ extension AccountMoves {
         let reception = AccountReception(account, from: cell, arrival, self)
         receptions[account] = reception
         reception.receive(frame, from: node, completion: completion)
+    }
+}
+
+extension EventRouter {
+    /// Moves accounts to and from other cells. The first use attaches it to the router, and must precede the start.
+    public var moves: AccountMoves {
+        if let moves = migration as? AccountMoves { return moves }
+        let moves = AccountMoves(self)
+        migration = moves
+        return moves
     }
 }

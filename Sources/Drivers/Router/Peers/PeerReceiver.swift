@@ -202,8 +202,8 @@ public final class PeerReceiver: PeerFrameHandler {
 extension PeerReceiver: HTTPRequestHandler {
     /// Answers ``PeerPath/events`` and ``PeerPath/explain``; the body is an encoded frame in both directions.
     public func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
-        if request.target == PeerPath.move {
-            return router.moves.answer(request, reply, trustDomain: settings.trustDomain)
+        if request.target == PeerPath.move, let migration = router.migration {
+            return migration.answer(request, reply, trustDomain: settings.trustDomain)
         }
         let isQuestion = request.target == PeerPath.explain
         guard isQuestion || request.target == PeerPath.events else { return reply.send(HTTPResponse(status: 404)) }

@@ -1,6 +1,7 @@
 import DequeModule
 import EventModel
 import SansIO
+import ServiceKit
 import StorePorts
 
 /// The replays of a cell.
@@ -41,8 +42,6 @@ public final class Replays {
     private var ring = TurnRing<Line>(turnBytes: ReplayRun.pageBytes)
     private var isWorking = false
     private var isStopped = false
-    /// Whether the replays were read from the store.
-    private(set) var isLoaded = false
     var arrivals: ArchiveArrivals { ArchiveArrivals(router: router) }
     private(set) var pace: ReplayPace
     /// Writes of replays that wait for one of live events, and what follows them.
@@ -84,8 +83,7 @@ public final class Replays {
                     return unreadable.append(entry.key)
                 }
                 keep(replay, at: address)
-            } then: { [self] in
-                isLoaded = true
+            } then: {
                 completion(.success(unreadable))
             }
         }
@@ -275,6 +273,10 @@ extension Replays {
 
 /// Replays of accounts that move between cells.
 extension Replays {
+    func count(of account: AccountID) -> Int {
+        names.reduce(0) { $0 + ($1.key.account == account ? $1.value.count : 0) }
+    }
+
     /// The replays of an account, as the store has them.
     func entries(of account: AccountID) -> [(key: String, value: [UInt8])] {
         let own = replays.filter { $0.key.account == account && !$0.value.request.isDryRun }

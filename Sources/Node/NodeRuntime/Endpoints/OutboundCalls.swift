@@ -3,6 +3,7 @@ import NIOCore
 import NIOPosix
 import NodeSettings
 import Router
+import ServiceKit
 import TLS
 import Transport
 

@@ -4,6 +4,7 @@ import Logging
 import Membership
 import NodeSettings
 import Router
+import ServiceKit
 
 extension AccountMoves {
     /// Connects the moves with the cluster, the identity file and the log.

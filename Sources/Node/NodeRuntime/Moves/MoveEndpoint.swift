@@ -2,6 +2,7 @@ import EventModel
 import PeerProtocol
 import Router
 import SansIO
+import ServiceKit
 
 /// `/moves`, which `busbar account move` asks: POST begins or undoes the move of an account, and GET `/moves/ACCOUNT` shows it.
 struct MoveEndpoint {

@@ -1,6 +1,7 @@
 import Delivery
 import EventModel
 import SansIO
+import ServiceKit
 
 /// Builds the request of an API destination (spec: control §11.3).
 struct EndpointRequest {
@@ -185,5 +186,5 @@ extension [HTTPField] {
 
 /// The requests that targets have prepared with the credentials of a connection, as long as their destinations are the same.
 final class PreparedRequests {
-    var byTarget: [ObjectIdentifier: (request: EndpointRequest, destination: CatalogResource?)] = [:]
+    var byTarget: [ObjectIdentifier: (request: EndpointRequest, destination: ResourceRow<APIDestination>?)] = [:]
 }

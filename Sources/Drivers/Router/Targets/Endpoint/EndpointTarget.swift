@@ -3,6 +3,7 @@ import Delivery
 import EventModel
 import EventTransform
 import SansIO
+import ServiceKit
 
 /// An API destination: an HTTP endpoint of anybody (spec: control §11, patterns §5.7).
 final class EndpointTarget: HTTPTarget {
@@ -144,7 +145,7 @@ final class EndpointTarget: HTTPTarget {
 
     private func builder(for way: Way) -> EndpointRequest {
         let (id, requests) = (ObjectIdentifier(self), endpoints.credentials[way.connection.key]?.requests)
-        let resource = context.catalog.state.resources[way.key]
+        let resource = endpoints.destinations.row(way.key)
         if let known = requests?.byTarget[id], known.destination === resource { return known.request }
         let request = EndpointRequest(
             destination: way.destination,

@@ -1,27 +1,30 @@
 import EventModel
 import PeerProtocol
 
-/// How far the move of an account is, as the store keeps it.
+/// How far the move or purge of an account is, as the store keeps it.
 public enum MoveRecord: Equatable, Sendable {
     /// The account moves to the named cell.
     case departure(MoveDeparture, to: String)
     /// The account comes, or came, from the named cell.
     case arrival(MoveArrival, from: String)
+    /// The data of the account is being deleted.
+    case purge
 
     private static let prefix = "move/"
 
     /// Whether nobody may change what the account has here.
     var isPaused: Bool {
         switch self {
-        case .departure: true
+        case .departure, .purge: true
         case .arrival(let arrival, _): !arrival.isCommitted
         }
     }
 
-    /// Whether another cell hosts the account.
+    /// Whether this cell must not host the account, whatever the configuration says.
     var isWithheld: Bool {
         switch self {
         case .departure(let departure, _): departure.phase == .leaving
+        case .purge: true
         case .arrival(let arrival, _): !arrival.isCommitted
         }
     }
@@ -40,6 +43,7 @@ public enum MoveRecord: Equatable, Sendable {
                     "to": .string(cell), "copy": .string("\(departure.copy)"),
                     "phase": .string(departure.phase.rawValue), "isUndone": .bool(departure.isUndone),
                 ]
+            case .purge: ["purge": .bool(true)]
             case .arrival(let arrival, let cell):
                 [
                     "from": .string(cell), "copy": .string("\(arrival.copy)"),
@@ -51,9 +55,12 @@ public enum MoveRecord: Equatable, Sendable {
 
     /// Reads ``encoded``. The copy of an arrival is useless afterwards, unless it was committed.
     init?(_ bytes: [UInt8]) {
-        guard let object = (try? JSONValue(parsing: bytes))?.object,
-            let copy = object["copy"]?.string.flatMap({ UInt64($0) })
-        else { return nil }
+        guard let object = (try? JSONValue(parsing: bytes))?.object else { return nil }
+        if object["purge"]?.bool == true {
+            self = .purge
+            return
+        }
+        guard let copy = object["copy"]?.string.flatMap({ UInt64($0) }) else { return nil }
         if let cell = object["to"]?.string {
             guard let phase = object["phase"]?.string.flatMap(MoveDeparture.Phase.init(rawValue:)) else { return nil }
             let isUndone = object["isUndone"]?.bool ?? false

@@ -1,0 +1,94 @@
+import Delivery
+import EventModel
+import PeerProtocol
+import SansIO
+import ServiceKit
+import StorePorts
+
+/// The events that wait for the targets of accounts.
+final class DeliveryData: DurableService {
+    let name: String = "deliveries"
+    private unowned let router: EventRouter
+    private var context: RouterContext { router.context }
+
+    init(_ router: EventRouter) { self.router = router }
+
+    func stop() { router.targets.delivery.stop() }
+
+    /// The revisions of all targets, including those that no rule has any more.
+    private func targets(of account: AccountID) -> [UInt64] {
+        router.catalog.state.index.revisions(of: account).sorted()
+    }
+
+    /// Deliveries exist only for targets, which the catalog counts.
+    func inventory(of account: AccountID) -> [String: Int] { [:] }
+
+    func quiesce(_ account: AccountID) -> () -> AccountActivity {
+        let writes = context.writes.begun
+        return { [self] in
+            guard context.writes.ended >= writes else { return .writing }
+            return targets(of: account).allSatisfy(router.targets.delivery.isAtRest) ? .idle : .delivering
+        }
+    }
+
+    func remove(_ account: AccountID, completion: @escaping StoreCompletion<Void>) {
+        targets(of: account)[...].forEachInTurn(
+            { [context] key, next in context.store.dropTarget(key) { next($0.map { _ in }) } },
+            completion: completion
+        )
+    }
+
+    func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep] {
+        stage == .contents ? targets(of: move.account).map { deliveries(to: $0, after: nil, in: move) } : []
+    }
+
+    private func deliveries(to target: UInt64, after: UInt64?, in move: MoveContext) -> ExportStep {
+        .read { [context] in
+            context.store.oldest(
+                target: target,
+                after: after,
+                acceptedBefore: .distantFuture,
+                limit: ExportStep.rowsPerPiece,
+                bytes: UInt64(ExportStep.pieceBytes),
+                completion: $0
+            )
+        } then: { [self] (page: [ParkedDelivery]) in
+            guard let last = page.last else { return [] }
+            move.totals.deliveries += UInt64(page.count)
+            return [.piece(.deliveries(target: target, page)), deliveries(to: target, after: last.ref.event, in: move)]
+        }
+    }
+
+    func owns(_ piece: MovePiece) -> Bool {
+        if case .deliveries = piece { true } else { false }
+    }
+
+    func adopt(_ piece: MovePiece, in move: MoveContext, completion: @escaping MoveCompletion<Void>) {
+        guard case .deliveries(let former, let deliveries) = piece,
+            let target = move[TargetRenumbering.self].keys[former]
+        else {
+            return completion(.failure(MoveFault("deliveries to an unknown target")))
+        }
+        let lead = move.clockOffset
+        let records = deliveries.map {
+            IntakeRecord(acceptedAt: $0.acceptedAt + lead, event: $0.event, targets: [target])
+        }
+        context.store.append(records, settling: []) { [self] result in
+            if case .success(let sequences) = result {
+                let parked = zip(deliveries, sequences).map { delivery, sequence in
+                    var delivery = delivery
+                    delivery.ref = DeliveryRef(event: sequence, target: target)
+                    delivery.acceptedAt = delivery.acceptedAt + lead
+                    delivery.due = delivery.due + lead
+                    return delivery
+                }
+                move.totals.deliveries += UInt64(parked.count)
+                if let bus = context.catalog.state.revision(target)?.bus {
+                    context.books[bus, default: BusBook()].recovered += UInt64(parked.count)
+                }
+                router.targets.delivery.adopt(parked)
+            }
+            completion(result.map { _ in }.mapError(MoveFault.init))
+        }
+    }
+}

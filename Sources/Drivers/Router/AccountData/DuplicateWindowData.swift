@@ -1,0 +1,74 @@
+import EventModel
+import PeerProtocol
+import SansIO
+import ServiceKit
+import StorePorts
+
+/// The ids of deliveries that the buses of accounts took in lately.
+final class DuplicateWindowData: DurableService {
+    let name: String = "duplicate-window"
+    private unowned let router: EventRouter
+    private var context: RouterContext { router.context }
+
+    init(_ router: EventRouter) { self.router = router }
+
+    func load(completion: @escaping StoreCompletion<[String]>) { loadWindow { completion($0.map { [] }) } }
+
+    /// Reads the duplicate window and the number of this store (``EventRouter/origin``).
+    private func loadWindow(completion: @escaping (Result<Void, StoreError>) -> Void) {
+        context.duplicates.load(isNeeded: context.settings.peers != nil) { [self] result in
+            guard case .success = result, context.settings.peers != nil else { return completion(result) }
+            let key = "meta/origin"
+            context.store.configuration(prefix: key) { [self] result in
+                switch result {
+                case .failure(let error): completion(.failure(error))
+                case .success(let entries):
+                    if let entry = entries.first, let number = UInt64(String(decoding: entry.value, as: UTF8.self)) {
+                        router.origin = number
+                        return completion(.success(()))
+                    }
+                    let number = context.generator.next() | 1
+                    let change = ConfigurationChange(key: key, value: Array(String(number).utf8))
+                    context.store.configure([change]) { [self] result in
+                        if case .success = result { router.origin = number }
+                        completion(result)
+                    }
+                }
+            }
+        }
+    }
+
+    func inventory(of account: AccountID) -> [String: Int] { [:] }
+
+    /// The ids share their rows with those of other accounts, and expire with the window.
+    func remove(_ account: AccountID, completion: @escaping StoreCompletion<Void>) { completion(.success(())) }
+
+    func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep] {
+        guard stage == .contents else { return [] }
+        return context.duplicates.window.sources(of: move.account.description).map { source in
+            .deferred { [context] completion in
+                let record = context.duplicates.window.record(from: source.cell, on: source.bus)
+                completion(.success(record.pieces(of: 64 << 10).map { .piece(.window($0.encoded)) }))
+            }
+        }
+    }
+
+    func owns(_ piece: MovePiece) -> Bool {
+        if case .window = piece { true } else { false }
+    }
+
+    func adopt(_ piece: MovePiece, in move: MoveContext, completion: @escaping MoveCompletion<Void>) {
+        guard case .window(let bytes) = piece, let record = try? WindowRecord(decoding: bytes) else {
+            return completion(.failure(MoveFault("ids cannot be read")))
+        }
+        // Ids of another account's bus would let that bus discard events as repeated ones.
+        guard record.sections.allSatisfy({ ARN($0.bus)?.account == move.account.description }) else {
+            return completion(.failure(MoveFault("the ids belong to another account")))
+        }
+        // From now on, what rules of the sending cell send comes from another cell.
+        let ids = record.renamed {
+            $0.cell == LocalBusTarget.deliverer.cell ? .init(cell: move.peer, origin: move.origin) : $0
+        }
+        context.duplicates.adopt(ids) { completion($0.mapError(MoveFault.init)) }
+    }
+}

@@ -1,0 +1,173 @@
+import Delivery
+import EventModel
+import PeerProtocol
+import Queues
+import SansIO
+import ServiceKit
+import StorePorts
+
+/// The queues of accounts, with their messages.
+final class QueueData: DurableService {
+    let name: String = "queues"
+    let keyPrefixes: [String] = [QueueKey.configurationPrefix]
+    private unowned let router: EventRouter
+    private var context: RouterContext { router.context }
+
+    init(_ router: EventRouter) { self.router = router }
+
+    func load(completion: @escaping StoreCompletion<[String]>) { router.queues.load(completion: completion) }
+    func start() { router.queues.pause(router.catalog.state.paused) }
+    func drain(_ isDraining: Bool) { router.queues.isDraining = isDraining }
+    func stop() { router.queues.shutDown() }
+    func accountChanged(_ account: AccountID) { router.queues.pause(router.catalog.state.paused) }
+    func inventory(of account: AccountID) -> [String: Int] { ["queues": router.queues.count(of: account)] }
+
+    func quiesce(_ account: AccountID) -> () -> AccountActivity {
+        var hasChanges = true
+        router.queues.afterChanges(of: account) { hasChanges = false }
+        return { [queues = router.queues] in hasChanges || !queues.isAtRest(account) ? .writing : .idle }
+    }
+
+    func remove(_ account: AccountID, completion: @escaping StoreCompletion<Void>) {
+        guard let key = router.queues.anyQueue(of: account) else { return completion(.success(())) }
+        router.queues.remove(key, isMove: true) { [self] result in
+            guard case .success = result else {
+                return completion(.failure(StoreError(.failed, "the queue \(key) cannot be removed")))
+            }
+            remove(account, completion: completion)
+        }
+    }
+
+    /// Names a rule or schedule that sends to a queue of another account, if the account or the other one would be left behind:
+    /// rules and schedules reach queues only within a cell. Schedules of the account itself are checked while they are copied.
+    func obstacle(toMoving account: AccountID) -> String? {
+        for key in context.catalog.state.revisions.keys.sorted() {
+            guard let revision = context.catalog.state.revision(key) else { continue }
+            let user = revision.bus.account
+            let isSchedule = revision.scheduleGroup != nil
+            // The schedule may be gone. What still waits for its queue would be stranded.
+            if isSchedule, user == account, router.targets.delivery.isDrained(key) { continue }
+            for queue in Self.queues(of: revision.target.arn, revision.target.definition) where queue.owner != user {
+                guard queue.owner == account || user == account else { continue }
+                return isSchedule
+                    ? Self.foreignQueue(queue.arn, of: "schedule", "in \(revision.ruleARN)")
+                    : Self.foreignQueue(queue.arn, of: "rule", revision.ruleARN)
+            }
+        }
+        return nil
+    }
+
+    static func foreignQueue(_ queue: String, of kind: String, _ name: String) -> String {
+        "\(kind) \(name) uses the queue \(queue) of another account, and \(kind)s reach queues only within their cell. "
+            + "Let the \(kind) send to a bus of that account first, or remove the target"
+    }
+
+    /// The queues that a target uses, with their accounts.
+    static func queues(of arn: String, _ definition: JSONObject) -> [(arn: String, owner: AccountID)] {
+        [arn, definition["DeadLetterConfig"]?.object?["Arn"]?.string].compactMap { text in
+            guard let text, let arn = ARN(text), arn.service == "sqs", let owner = AccountID(arn.account) else {
+                return nil
+            }
+            return (text, owner)
+        }
+    }
+
+    /// Every release that moves accounts reads these pieces.
+    func addRequirements(of account: AccountID, to offer: inout MoveOffer) {}
+
+    func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep] {
+        guard stage != .prerequisites else { return [] }
+        let entries = router.queues.entries(of: move.account)
+        guard stage == .contents else {
+            move.totals.queues = UInt64(entries.count)
+            return ExportStep.pieces(of: entries.map { MoveEntry($0.entry) }, as: MovePiece.configuration)
+        }
+        let queues = entries.map(\.queue)
+        return queues.map { messages(of: $0.number, after: nil, in: move) }
+            + queues.filter(\.attributes.isFIFO).map { remembered(by: $0.number, after: nil) }
+    }
+
+    private func messages(of queue: UInt64, after: MessageKey?, in move: MoveContext) -> ExportStep {
+        .read { [context] in
+            context.store.messages(
+                queue: queue,
+                after: after,
+                limit: ExportStep.rowsPerPiece,
+                bytes: UInt64(ExportStep.pieceBytes),
+                completion: $0
+            )
+        } then: { [self] (page: [QueueMessage]) in
+            guard let last = page.last else { return [] }
+            move.totals.messages += UInt64(page.count)
+            return [.piece(.messages(queue: queue, page)), messages(of: queue, after: last.key, in: move)]
+        }
+    }
+
+    private func remembered(by queue: UInt64, after: RememberedMessage?) -> ExportStep {
+        .read { [context] in
+            let since = context.clock.now + (.zero - Deduplication.period)
+            context.store.remembered(
+                queue: queue,
+                since: since,
+                after: after,
+                limit: ExportStep.rowsPerPiece,
+                completion: $0
+            )
+        } then: { [self] (page: [RememberedMessage]) in
+            page.isEmpty ? [] : [.piece(.remembered(queue: queue, page)), remembered(by: queue, after: page.last)]
+        }
+    }
+
+    func owns(_ piece: MovePiece) -> Bool {
+        switch piece {
+        case .messages, .remembered: true
+        default: piece.hasRows(under: keyPrefixes)
+        }
+    }
+
+    /// The numbers of queues in this store, by those in the sender's.
+    private final class Renumbering: MoveState {
+        var numbers: [UInt64: UInt64] = [:]
+    }
+
+    func adopt(_ piece: MovePiece, in move: MoveContext, completion: @escaping MoveCompletion<Void>) {
+        let unknown = MoveFault("messages of an unknown queue")
+        switch piece {
+        case .messages(let queue, let messages):
+            guard let number = move[Renumbering.self].numbers[queue] else { return completion(.failure(unknown)) }
+            move.totals.messages += UInt64(messages.count)
+            router.queues.adopt(messages.map { $0.later(by: move.clockOffset) }, into: number) {
+                completion($0.mapError(MoveFault.init))
+            }
+        case .remembered(let queue, let messages):
+            guard let number = move[Renumbering.self].numbers[queue] else { return completion(.failure(unknown)) }
+            let own = messages.map {
+                RememberedMessage($0.deduplication, sentAt: $0.sentAt + move.clockOffset, key: $0.key)
+            }
+            context.store.remember(own, queue: number) { completion($0.mapError(MoveFault.init)) }
+        default:
+            piece.rows[...].forEachInTurn({ [self] in create($0, in: move, completion: $1) }, completion: completion)
+        }
+    }
+
+    private func create(_ row: MoveEntry, in move: MoveContext, completion: @escaping MoveCompletion<Void>) {
+        router.queues.adopt(ConfigurationEntry(row), of: move.account) { result in
+            guard case .success(let queue) = result else {
+                return completion(.failure(MoveFault("\(row.key) cannot be written")))
+            }
+            move[Renumbering.self].numbers[queue.former] = queue.number
+            move.totals.queues += 1
+            completion(.success(()))
+        }
+    }
+}
+
+extension QueueMessage {
+    fileprivate func later(by lead: Duration) -> QueueMessage {
+        var message = self
+        message.sentAt = sentAt + lead
+        message.visibleAt = visibleAt + lead
+        message.firstReceivedAt = firstReceivedAt.map { $0 + lead }
+        return message
+    }
+}

@@ -1,0 +1,87 @@
+import EventModel
+import PeerProtocol
+import Scheduler
+import ServiceKit
+import StorePorts
+
+/// The schedules of accounts and their groups. They load when the router resumes the intake, which tells what has occurred.
+final class ScheduleData: DurableService {
+    let name: String = "schedules"
+    private unowned let router: EventRouter
+
+    init(_ router: EventRouter) { self.router = router }
+
+    func start() {
+        router.ruleSchedules.start()
+        router.scheduledTargets.review()
+    }
+
+    func drain(_ isDraining: Bool) {
+        if !isDraining { router.recheckSchedules() }
+    }
+
+    func stop() {
+        router.schedules.stop()
+        router.ruleSchedules.stop()
+    }
+
+    func accountChanged(_ account: AccountID) { router.recheckSchedules() }
+
+    func inventory(of account: AccountID) -> [String: Int] {
+        [
+            "schedules": router.schedules.count(of: account),
+            "schedule groups": router.schedules.groupEntries(of: account).count,
+        ]
+    }
+
+    func quiesce(_ account: AccountID) -> () -> AccountActivity {
+        { [schedules = router.schedules] in schedules.isAtRest(account) ? .idle : .writing }
+    }
+
+    func remove(_ account: AccountID, completion: @escaping StoreCompletion<Void>) {
+        router.schedules.removeAll(of: account, completion: completion)
+    }
+
+    func addRequirements(of account: AccountID, to offer: inout MoveOffer) {
+        let state = router.catalog.state
+        offer.hasSchedules =
+            router.schedules.hasAny(of: account)
+            || state.index.revisions(of: account).contains { state.revision($0)?.scheduleGroup != nil }
+            || state.storedBuses(of: account).contains { bus in
+                bus.name == BusAddress.defaultName
+                    && state.ruleNames(on: bus).contains { (try? state.existingRule($0, on: bus))?.schedule != nil }
+            }
+    }
+
+    func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep] {
+        guard stage == .contents else { return [] }
+        let groups = router.schedules.groupEntries(of: move.account).map(MoveEntry.init)
+        return ExportStep.pieces(of: groups, as: MovePiece.schedules) + [schedules(from: .init(), in: move)]
+    }
+
+    private func schedules(from position: ScheduleDriver.Position, in move: MoveContext) -> ExportStep {
+        .read { [self] in
+            router.schedules.copies(of: move.account, from: position, completion: $0)
+        } then: { [self] (page: (copies: [ScheduleDriver.Copy], next: ScheduleDriver.Position?)) in
+            for copy in page.copies {
+                let target = copy.schedule.members["Target"]?.object ?? [:]
+                let queues = QueueData.queues(of: target["Arn"]?.string ?? "", target)
+                guard let queue = queues.first(where: { $0.owner != move.account }) else { continue }
+                return [.failure(MoveFault(QueueData.foreignQueue(queue.arn, of: "schedule", copy.address.arn)))]
+            }
+            move.totals.schedules += UInt64(page.copies.count { !$0.address.isRule })
+            let pieces = ExportStep.pieces(of: page.copies.map { MoveEntry($0.entry) }, as: MovePiece.schedules)
+            return page.next.map { pieces + [schedules(from: $0, in: move)] } ?? pieces
+        }
+    }
+
+    func owns(_ piece: MovePiece) -> Bool {
+        if case .schedules = piece { true } else { false }
+    }
+
+    func adopt(_ piece: MovePiece, in move: MoveContext, completion: @escaping MoveCompletion<Void>) {
+        router.schedules.adopt(piece.rows.map(ConfigurationEntry.init), of: move.account) { result in
+            completion(result.map { move.totals.schedules += UInt64($0) }.mapError(MoveFault.init))
+        }
+    }
+}

@@ -1,0 +1,117 @@
+import EventModel
+import PeerProtocol
+import SansIO
+import StorePorts
+
+extension ResourceTable: DurableService {
+    package var name: String { Record.kind.rawValue }
+    package var format: UInt8 { Record.format }
+    package var keyPrefixes: [String] { [prefix] }
+    private var prefix: String { "\(name)/" }
+
+    package func load(completion: @escaping StoreCompletion<[String]>) {
+        storage.store.configuration(prefix: prefix) { [self] result in
+            guard case .success(let entries) = result else { return completion(result.map { _ in [] }) }
+            var skipped: [String] = []
+            storage.clock.inPieces(entries[...]) { [self] entry in
+                let key = ResourceKey(text: entry.key)
+                if let key, let row = ResourceRow<Record>(decoding: entry.value) { return apply(row, at: key) }
+                if let key { undecodable.insert(key) }
+                skipped.append(entry.key)
+            } then: {
+                completion(.success(skipped))
+            }
+        }
+    }
+
+    package func start() {
+        for account in index.keys.sorted() { accountChanged(account) }
+    }
+
+    package func accountChanged(_ account: AccountID) {
+        for key in keys(of: account) { onAccountChange(key) }
+    }
+
+    package func inventory(of account: AccountID) -> [String: Int] {
+        [Record.pluralName: index[account]?.values.reduce(0) { $0 + $1.count } ?? 0]
+    }
+
+    package func quiesce(_ account: AccountID) -> () -> AccountActivity {
+        var activity = AccountActivity.writing
+        storage.changes.run(for: account.number) { end in end { activity = .idle } }
+        return { activity }
+    }
+
+    package func remove(_ account: AccountID, completion: @escaping StoreCompletion<Void>) {
+        storage.store.removeRows(of: account, under: prefix) { [self] result in
+            guard case .success = result else { return completion(result) }
+            undecodable = undecodable.filter { $0.account != account }
+            storage.clock.inPieces(keys(of: account)[...]) { [self] key in
+                apply(nil, at: key)
+            } then: {
+                completion(result)
+            }
+        }
+    }
+
+    package func obstacle(toMoving account: AccountID) -> String? {
+        undecodable.filter { $0.account == account }.map(\.text).min().map { MoveFault.undecodable($0).text }
+    }
+
+    package func addRequirements(of account: AccountID, to offer: inout MoveOffer) {
+        if transfer == .servicePieces, index[account] != nil { offer.services[name] = format }
+    }
+
+    package func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep] {
+        guard stage == .resources else { return [] }
+        return ExportStep.batches(of: keys(of: move.account)) { [self] keys in
+            var entries: [MoveEntry] = []
+            for key in keys {
+                guard let record = self[key] else { continue }
+                guard let bytes = Self.encode(ResourceRow.object(of: record), secrets: { open($0, for: key) }) else {
+                    return [.failure(MoveFault("the sealing key of this cell does not open the secret of \(key.text)"))]
+                }
+                entries.append(MoveEntry(key: key.text, value: bytes))
+            }
+            return ExportStep.pieces(of: entries) {
+                transfer == .servicePieces ? .service(name: name, format: format, $0) : .configuration($0)
+            }
+        }
+    }
+
+    package func owns(_ piece: MovePiece) -> Bool {
+        transfer == .configurationPieces && piece.hasRows(under: keyPrefixes)
+    }
+
+    package func adopt(_ piece: MovePiece, in move: MoveContext, completion: @escaping MoveCompletion<Void>) {
+        var adopted: [(key: ResourceKey, row: ResourceRow<Record>, bytes: [UInt8])] = []
+        for entry in piece.rows {
+            guard let key = ResourceKey(text: entry.key), key.kind == Record.kind, key.account == move.account,
+                let object = ResourceRow<Record>.parse(entry.value)
+            else { return completion(.failure(.unreadable(entry.key))) }
+            guard let bytes = Self.encode(object, secrets: { try? seal($0, for: key) }) else {
+                return completion(.failure(MoveFault("the cell has no sealing key for the secret of \(entry.key)")))
+            }
+            guard let row = ResourceRow<Record>(decoding: bytes) else {
+                return completion(.failure(.unreadable(entry.key)))
+            }
+            adopted.append((key, row, bytes))
+        }
+        storage.store.configure(adopted.map { ConfigurationChange(key: $0.key.text, value: $0.bytes) }) {
+            [self] result in
+            if case .success = result { for (key, row, _) in adopted { apply(row, at: key) } }
+            completion(result.mapError(MoveFault.init))
+        }
+    }
+
+    /// Encodes a record with its sealed fields converted; nil if a conversion fails.
+    private static func encode(_ object: JSONObject, secrets convert: (String) -> String?) -> [UInt8]? {
+        var object = object
+        for field in Record.sealedFields {
+            guard let text = object[field]?.string else { continue }
+            guard let converted = convert(text) else { return nil }
+            object[field] = .string(converted)
+        }
+        return JSONValue.object(object).bytes
+    }
+}

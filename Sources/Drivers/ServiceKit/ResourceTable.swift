@@ -1,0 +1,141 @@
+import EventModel
+import SansIO
+import StorePorts
+
+/// The resources of one kind, in memory and in the store. A change takes effect when it is durable.
+///
+/// The table is a ``DurableService``: once it is in the node's list, its rows are loaded, moved and purged.
+package final class ResourceTable<Record: ResourceRecord> {
+    /// How rows travel in a move.
+    package enum Transfer {
+        case servicePieces
+        /// For kinds that cells exchanged before there were service pieces.
+        case configurationPieces
+    }
+
+    /// Called after a resource was created, changed or deleted.
+    package var onChange: (ResourceKey) -> Void = { _ in }
+    /// Called for each resource at the start, and when its account may have been added, removed, paused or resumed.
+    package var onAccountChange: (ResourceKey) -> Void = { _ in }
+
+    let storage: ResourceStorage
+    let transfer: Transfer
+    /// The keys of rows that could not be decoded, until they are written again.
+    var undecodable: Set<ResourceKey> = []
+    /// The names in byte order, by account and region.
+    private(set) var index: [AccountID: [String: [String]]] = [:]
+    private var rows: [ResourceKey: ResourceRow<Record>] = [:]
+    private let quota: Int
+
+    /// Creates a table in which each account may have `quota` resources per region.
+    package init(_ storage: ResourceStorage, quota: Int, transfer: Transfer = .servicePieces) {
+        self.storage = storage
+        self.quota = quota
+        self.transfer = transfer
+    }
+
+    package subscript(key: ResourceKey) -> Record? { rows[key]?.record }
+
+    package func row(_ key: ResourceKey) -> ResourceRow<Record>? { rows[key] }
+
+    package func key(_ name: String, of account: AccountID, region: String = ResourceKey.global) -> ResourceKey {
+        ResourceKey(Record.kind, region: region, account: account, name: name)
+    }
+
+    /// The names in byte order, from which an API cuts its pages. This takes constant time.
+    package func names(of account: AccountID, region: String = ResourceKey.global) -> [String] {
+        index[account]?[region] ?? []
+    }
+
+    /// The keys of an account, by region and name.
+    package func keys(of account: AccountID) -> [ResourceKey] {
+        (index[account] ?? [:]).sorted { $0.key < $1.key }.flatMap { region, names in
+            names.map { key($0, of: account, region: region) }
+        }
+    }
+
+    /// Creates or replaces a resource. `change` gets the current record after all earlier changes of the account have ended.
+    package func put<Failure: ResourceFailure>(
+        _ key: ResourceKey,
+        _ change: @escaping (Record?) throws(Failure) -> Record,
+        completion: @escaping (Result<Record, Failure>) -> Void
+    ) {
+        precondition(key.kind == Record.kind, "\(key.text) belongs to another table")
+        storage.changes.run(for: key.account.number) { [self] end in
+            let record: Record
+            do throws(Failure) { record = try change(self[key]) } catch { return end { completion(.failure(error)) } }
+            let bytes = JSONValue.object(ResourceRow.object(of: record)).bytes
+            let finish = { (result: Result<Void, ResourceError>) in
+                end { completion(result.map { record }.mapError(Failure.init)) }
+            }
+            guard let row = ResourceRow<Record>(decoding: bytes), ResourceKey(text: key.text) == key else {
+                return finish(.failure(.undecodable))
+            }
+            if let error = refusal(of: row, bytes: bytes.count, at: key) { return finish(.failure(error)) }
+            write(row, bytes, at: key, completion: finish)
+        }
+    }
+
+    /// Deletes a resource, and completes with what it was.
+    package func delete<Failure: ResourceFailure>(
+        _ key: ResourceKey,
+        completion: @escaping (Result<Record, Failure>) -> Void
+    ) {
+        storage.changes.run(for: key.account.number) { [self] end in
+            guard let record = self[key] else { return end { completion(.failure(Failure(.notFound(key)))) } }
+            write(nil, nil, at: key) { result in end { completion(result.map { record }.mapError(Failure.init)) } }
+        }
+    }
+
+    /// Encrypts a secret for one of the record's ``ResourceRecord/sealedFields``.
+    package func seal(_ secret: String, for key: ResourceKey) throws(ResourceError) -> String {
+        guard let sealer = storage.sealer else { throw .noSealingKey }
+        guard let sealed = sealer.seal(secret, of: key.text) else {
+            throw .store(StoreError(.failed, "the secret cannot be encrypted"))
+        }
+        return sealed
+    }
+
+    /// Decrypts a sealed field; nil if the sealing key of this node does not open it.
+    package func open(_ sealed: String, for key: ResourceKey) -> String? { storage.sealer?.open(sealed, of: key.text) }
+
+    private func refusal(of row: ResourceRow<Record>, bytes: Int, at key: ResourceKey) -> ResourceError? {
+        if rows[key] == nil, names(of: key.account, region: key.region).count >= quota { return .quotaExceeded }
+        if let tagged = row.record as? any TaggedRecord, tagged.tags.count > type(of: tagged).maximumTags {
+            return .tooManyTags
+        }
+        guard row.footprint > storage.budget.bytes(of: key.text) else { return nil }
+        let text = storage.budget.refusal(of: [(key.text, row.footprint)], for: key.account)
+        return (text ?? CatalogBudget.refusal(ofRecord: bytes)).map(ResourceError.tooLarge)
+    }
+
+    private func write(
+        _ row: ResourceRow<Record>?,
+        _ bytes: [UInt8]?,
+        at key: ResourceKey,
+        completion: @escaping (Result<Void, ResourceError>) -> Void
+    ) {
+        guard !storage.isPaused(key.account) else {
+            return completion(.failure(.store(StoreError(.conflict, "the account is moving"))))
+        }
+        storage.store.configure([ConfigurationChange(key: key.text, value: bytes)]) { [self] result in
+            if case .success = result { apply(row, at: key) }
+            completion(result.mapError(ResourceError.store))
+        }
+    }
+
+    /// Applies in memory what the store has.
+    func apply(_ row: ResourceRow<Record>?, at key: ResourceKey) {
+        if (rows[key] == nil) != (row == nil) {
+            var names = index[key.account]?.removeValue(forKey: key.region) ?? []
+            let place = names.orderedIndex { $0.utf8.lexicographicallyPrecedes(key.name.utf8) }
+            if row == nil { names.removeAll { $0 == key.name } } else { names.insert(key.name, at: place) }
+            if !names.isEmpty { index[key.account, default: [:]][key.region] = names }
+            if index[key.account]?.isEmpty == true { index[key.account] = nil }
+        }
+        rows[key] = row
+        undecodable.remove(key)
+        storage.budget.set(key.text, bytes: row?.footprint ?? 0, of: key.account)
+        onChange(key)
+    }
+}
