@@ -119,21 +119,26 @@ let modules: [Target] = [
     library(
         .drivers,
         "Router",
-        ["Authorization", "Cluster", "Delivery", "EventPattern", "EventTransform", "Scheduler", "XMLReader"]
+        [
+            "Authorization", "Cluster", "Delivery", "EventPattern", "EventTransform", "Scheduler", "ServiceKit",
+            "XMLReader",
+        ]
     ),
     library(.drivers, "Scheduler", ["Schedules", "StorePorts"]),
+    library(.drivers, "ServiceKit", ["PeerProtocol"]),
+    library(.services, "AccountMigration", ["Router"]),
     library(
         .apis,
         "AWSAPI",
         ["CloudWatchAPI", "EventsAPI", "FunctionsAPI", "IdentityAPI", "QueuesAPI", "SchedulerAPI"]
     ),
-    library(.apis, "AWSWire", ["Router", "SigV4"]),
-    library(.apis, "CloudWatchAPI", ["AWSWire"]),
-    library(.apis, "EventsAPI", ["AWSWire"]),
-    library(.apis, "FunctionsAPI", ["AWSWire"]),
+    library(.apis, "AWSWire", ["Authorization", "SigV4"]),
+    library(.apis, "CloudWatchAPI", ["AWSWire", "Router"]),
+    library(.apis, "EventsAPI", ["AWSWire", "Router"]),
+    library(.apis, "FunctionsAPI", ["AWSWire", "Router"]),
     library(.apis, "IdentityAPI", ["AWSWire"]),
     library(.apis, "QueuesAPI", ["AWSWire"]),
-    library(.apis, "SchedulerAPI", ["AWSWire"]),
+    library(.apis, "SchedulerAPI", ["AWSWire", "Router"]),
     library(.adapters, "Compression", ["CZlib", "SansIO"]),
     library(
         .adapters,
@@ -149,7 +154,10 @@ let modules: [Target] = [
     library(
         .node,
         "NodeRuntime",
-        ["AWSAPI", "Compression", "Consensus", "NodeSettings", lifecycle("ServiceLifecycle"), lifecycle("UnixSignals")]
+        [
+            "AWSAPI", "AccountMigration", "Compression", "Consensus", "NodeSettings", lifecycle("ServiceLifecycle"),
+            lifecycle("UnixSignals"),
+        ]
     ),
     library(.node, "NodeSettings", ["EmbeddedStore", "Router", "SigV4", "Transport", "Yams", logging]),
     program(["CAllocator", "FunctionHost", "NodeRuntime", "Simulation", argumentParser]),

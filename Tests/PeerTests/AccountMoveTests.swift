@@ -1,3 +1,4 @@
+import AccountMigration
 import Cluster
 import EventModel
 import MemoryPorts

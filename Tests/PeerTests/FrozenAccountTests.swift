@@ -1,5 +1,5 @@
+import AccountMigration
 import EventModel
-import Router
 import Simulation
 import Testing
 

@@ -1,6 +1,6 @@
+import AccountMigration
 import EventModel
 import MemoryPorts
-import Router
 import Simulation
 import StorePorts
 import Testing

@@ -116,8 +116,8 @@ public final class EventRouter {
     /// The answers to PutEvents that wait until an endpoint has caught up.
     private(set) lazy var heldPuts = HeldAnswers(clock: context.clock) { [unowned self] in targets.isCatchingUp($0) }
 
-    let context: RouterContext
-    let targets: TargetDispatcher
+    package let context: RouterContext
+    package let targets: TargetDispatcher
     let intake: BusIntake
     /// Gives the schedules of rules to ``schedules``.
     let ruleSchedules: RuleSchedules
@@ -127,10 +127,10 @@ public final class EventRouter {
     /// Accounts whose cell is reachable again; forwards to them are about to be retried.
     private var returned: Set<AccountID> = []
     /// The number of this store, for the receivers of its events (``ForwardFrame/origin``); 0 before the start.
-    var origin: UInt64 = 0 {
+    package var origin: UInt64 = 0 {
         didSet { context.forwarder?.origin = origin }
     }
-    var isServing = false
+    package var isServing = false
 
     /// Creates a router; call ``start(completion:)`` before anything else.
     ///

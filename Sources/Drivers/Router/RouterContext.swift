@@ -12,28 +12,28 @@ import ServiceKit
 import StorePorts
 
 /// What the parts of a router share: catalog, policies, store, clock and counters.
-final class RouterContext {
-    let catalog: Catalog
+package final class RouterContext {
+    package let catalog: Catalog
     let queues: QueueDriver
     /// The workers of the functions.
     let functions: FunctionWorkers
     /// The schedules, also those of rules.
     let schedules: ScheduleDriver
     /// What each account uses, and its quotas.
-    let ledger: AccountLedger
+    package let ledger: AccountLedger
     let decider: any AccessDecider
-    let store: any StorePort
+    package let store: any StorePort
     /// The time by which everything here waits and is stored. Callers and people get ``ClockPort/wallTime(of:)``.
-    let clock: SteadyClock
+    package let clock: SteadyClock
     let marks: ClockMarks
-    let settings: RouterSettings
+    package let settings: RouterSettings
     /// The partitions of the configured regions.
     private(set) lazy var partitions: Set<String> = Set((settings.regions ?? []).map(ARN.partition))
     /// The duplicate window: the deliveries that buses of this cell took in lately.
     let duplicates: DurableWindow
-    var generator: SeededGenerator
+    package var generator: SeededGenerator
     /// Sends events to remote cells; nil when this cell is alone.
-    var forwarder: PeerForwarder?
+    package var forwarder: PeerForwarder?
     /// Makes the spans of traced events; nil without a collector.
     var tracer: Tracer?
     /// For targets that are called over HTTP; nil if the node makes no such calls.
@@ -62,7 +62,7 @@ final class RouterContext {
     var troubles = TargetTroubles()
     /// Whoever watches the events of a bus.
     private(set) lazy var tails = EventTails(clock)
-    var notice: (RouterNotice) -> Void = { _ in }
+    package var notice: (RouterNotice) -> Void = { _ in }
     /// Called in the middle of whatever read the clock, when the wall clock was set.
     var onClockStep: () -> Void = {}
     var statistics = RouterStatistics()

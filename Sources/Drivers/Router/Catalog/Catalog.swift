@@ -27,7 +27,7 @@ public final class Catalog {
     private var knowsHosted = false
     private var isLoaded = false
     /// The accounts that the configuration names. This cell hosts them, except those that have moved away or are not here yet.
-    private(set) var declared: Set<AccountID>
+    package private(set) var declared: Set<AccountID>
     /// Is told of changes that are durable, with the state before them.
     var onChange: ([CatalogDelta], CatalogState) -> Void = { _, _ in }
     private static let epochKey = "meta/epoch"
@@ -104,7 +104,7 @@ public final class Catalog {
     }
 
     /// Forgets the undecodable records of an account, after a purge has deleted them.
-    func forgetUndecodableRecords(of account: AccountID) {
+    package func forgetUndecodableRecords(of account: AccountID) {
         while let key = undecodableRecord(of: account) { undecodable.remove(key) }
     }
 

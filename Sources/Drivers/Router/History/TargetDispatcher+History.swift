@@ -4,12 +4,12 @@ import StorePorts
 
 /// What the history gets of deliveries.
 extension TargetDispatcher {
-    func note(_ results: [DeliveryResult], of attempts: [DeliveryAttempt], began: Timestamp) {
+    package func note(_ results: [DeliveryResult], of attempts: [DeliveryAttempt], began: Timestamp) {
         guard let history = context.history, let target = attempts.first?.ref.target else { return }
         history.note(results, of: attempts, to: { place(target) }, began: began)
     }
 
-    func note(_ ref: DeliveryRef, postponedUntil due: Timestamp) {
+    package func note(_ ref: DeliveryRef, postponedUntil due: Timestamp) {
         context.history?.note(ref, postponedUntil: due)
     }
 

@@ -9,7 +9,7 @@ import StorePorts
 
 extension TargetDispatcher {
     /// Moves deliveries to the target's dead-letter queue (spec: patterns §5.5).
-    func deadLetter(
+    package func deadLetter(
         _ letters: [DeadLetter],
         target: UInt64,
         completion: @escaping ([DeadLetterOutcome]) -> Void
@@ -142,7 +142,7 @@ extension TargetDispatcher {
         }
     }
 
-    func record(_ fact: DeliveryFact, target: UInt64) {
+    package func record(_ fact: DeliveryFact, target: UInt64) {
         context.troubles.note(fact, of: target, now: context.clock)
         guard let revision = context.catalog.state.revision(target) else { return recordOrphan(fact, target) }
         let bus = revision.bus

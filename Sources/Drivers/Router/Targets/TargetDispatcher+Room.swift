@@ -32,7 +32,7 @@ extension TargetDispatcher {
 extension TargetDispatcher {
     /// Notes the revisions that were retired since the last call, and forgets those that no delivery needs. Beside them, it
     /// looks at a few earlier ones, so that the cost does not grow with their number.
-    func retireUnused() {
+    package func retireUnused() {
         let state = context.catalog.state
         for key in context.catalog.takeNewlyRetired() { retired.add(key, refusesNew ? state.revision(key) : nil) }
         for key in retired.next() { forgetIfRetired(key) }

@@ -6,7 +6,7 @@ import SansIO
 import StorePorts
 
 /// Brings deliveries to their targets by target kind, and keeps the target revisions that deliveries still need.
-final class TargetDispatcher {
+package final class TargetDispatcher {
     let context: RouterContext
     /// The target kinds, in the order in which they are asked.
     var kinds = TargetKinds.all
@@ -111,17 +111,17 @@ final class TargetDispatcher {
 }
 
 extension TargetDispatcher: DeliveryDispatcher {
-    func retryPolicy(of key: UInt64, acceptedAt: Timestamp) -> RetryPolicy? {
+    package func retryPolicy(of key: UInt64, acceptedAt: Timestamp) -> RetryPolicy? {
         target(key)?.retryPolicy(acceptedAt: acceptedAt)
     }
 
-    func backlogLimits(of key: UInt64) -> BacklogLimits? { target(key)?.limits }
+    package func backlogLimits(of key: UInt64) -> BacklogLimits? { target(key)?.limits }
 
-    func usage(of key: UInt64) -> AccountUsage? {
+    package func usage(of key: UInt64) -> AccountUsage? {
         context.catalog.state.revision(key).map { context.ledger[$0.bus.account] }
     }
 
-    func isPaused(_ key: UInt64) -> Bool { isMoving(key) || target(key)?.isResting == true }
+    package func isPaused(_ key: UInt64) -> Bool { isMoving(key) || target(key)?.isResting == true }
 
     /// Whether the rule belongs to an account that is moving. Its deliveries wait in their retry queues.
     func isMoving(_ key: UInt64) -> Bool {
@@ -130,21 +130,23 @@ extension TargetDispatcher: DeliveryDispatcher {
         return state.paused.contains(revision.bus.account)
     }
 
-    func isLocal(_ key: UInt64) -> Bool { target(key).map { type(of: $0).isLocal } ?? true }
+    package func isLocal(_ key: UInt64) -> Bool { target(key).map { type(of: $0).isLocal } ?? true }
 
-    func concurrency(of key: UInt64) -> Int? { target(key)?.concurrency }
+    package func concurrency(of key: UInt64) -> Int? { target(key)?.concurrency }
 
-    func growth(of key: UInt64) -> PayloadGrowth { target(key)?.growth ?? .unchanged }
+    package func growth(of key: UInt64) -> PayloadGrowth { target(key)?.growth ?? .unchanged }
 
-    func hasDeadLetterQueue(_ key: UInt64) -> Bool { target(key)?.target.deadLetterQueue != nil }
+    package func hasDeadLetterQueue(_ key: UInt64) -> Bool { target(key)?.target.deadLetterQueue != nil }
 
-    func gather(_ records: ArraySlice<IntakeRecord>, _ sequences: ArraySlice<UInt64>, target key: UInt64) -> Bool {
+    package func gather(_ records: ArraySlice<IntakeRecord>, _ sequences: ArraySlice<UInt64>, target key: UInt64)
+        -> Bool
+    {
         guard !isMoving(key), target(key)?.gather(records, sequences) == true else { return false }
         record(.delivered(count: records.count, retried: 0), target: key)
         return true
     }
 
-    func dispatch(
+    package func dispatch(
         _ attempts: [DeliveryAttempt],
         target key: UInt64,
         report: @escaping ([DeliveryResult]) -> Void

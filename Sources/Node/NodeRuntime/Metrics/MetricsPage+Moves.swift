@@ -1,4 +1,4 @@
-import Router
+import AccountMigration
 
 extension MetricsPage {
     mutating func add(_ moves: AccountMoves) {

@@ -1,9 +1,9 @@
+import AccountMigration
 import Cluster
 import EventModel
 import Logging
 import Membership
 import NodeSettings
-import Router
 import ServiceKit
 
 extension AccountMoves {

@@ -1,3 +1,4 @@
+import AccountMigration
 import EventModel
 import PeerProtocol
 import Router

@@ -1,9 +1,9 @@
+import AccountMigration
 import EventModel
 import Foundation
 import NIOCore
 import NIOPosix
 import NodeSettings
-import Router
 import ServiceKit
 
 /// Takes the users, roles and access keys of accounts that move out of the identity file, and puts them there.

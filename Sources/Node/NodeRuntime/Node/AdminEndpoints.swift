@@ -1,3 +1,4 @@
+import AccountMigration
 import EmbeddedStore
 import EventModel
 import NodeSettings

@@ -1,5 +1,6 @@
 import AWSAPI
 import AWSWire
+import AccountMigration
 import Accounting
 import Authorization
 import EmbeddedStore

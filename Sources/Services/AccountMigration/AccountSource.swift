@@ -1,5 +1,6 @@
 import EventModel
 import PeerProtocol
+import Router
 import ServiceKit
 import StorePorts
 

@@ -2,6 +2,7 @@ import Accounting
 import Cluster
 import EventModel
 import PeerProtocol
+import Router
 import SansIO
 import ServiceKit
 import StorePorts

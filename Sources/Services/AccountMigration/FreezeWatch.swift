@@ -1,5 +1,6 @@
 import EventModel
 import PeerProtocol
+import Router
 import SansIO
 
 /// An account that nobody serves, because its move to another cell does not go on.

@@ -1,4 +1,5 @@
 import EventModel
+import Router
 import SansIO
 import ServiceKit
 import StorePorts

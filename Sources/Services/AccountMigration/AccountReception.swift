@@ -1,6 +1,7 @@
 import EventModel
 import Membership
 import PeerProtocol
+import Router
 import SansIO
 import ServiceKit
 import StorePorts

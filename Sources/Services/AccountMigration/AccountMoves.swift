@@ -2,6 +2,7 @@ import Cluster
 import EventModel
 import Membership
 import PeerProtocol
+import Router
 import SansIO
 import ServiceKit
 import StorePorts
