@@ -1,0 +1,169 @@
+"""The phases of deploy/test, in order. A failure stops only the phases that need its result."""
+
+import contextlib
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import lint
+from execution import Executor
+from options import Options, parse
+from results import Report, Result
+from selection import END_TO_END, matching, plan, target_of
+
+ROOT: Path = Path(__file__).resolve().parents[2]
+TOOLS: Path = ROOT / ".build-tools"
+# The rolling upgrade starts from this commit.
+LAST_RELEASE: str = "60e2d3f"
+
+
+class Run:
+    def __init__(self, options: Options) -> None:
+        self.options: Options = options
+        self.report: Report = Report()
+        # The environment of the tests. Builds get the caller's, so that SwiftPM's caches stay valid.
+        self.environment: dict[str, str] = {**os.environ, "BUSBAR_LONG": "1" if options.long else "0"}
+        self.environment.setdefault("SWIFT_BACKTRACE", "enable=yes,interactive=no,threads=all,symbolicate=fast")
+        self.timeout: int = options.timeout or (3600 if options.long or options.filter or options.swift_arguments else 600)
+
+    @contextlib.contextmanager
+    def phase(self, name: str) -> Iterator[None]:
+        print(f"\n==> Phase: {name}")
+        started = time.monotonic()
+        try:
+            yield
+        except (OSError, subprocess.SubprocessError) as error:
+            self.fail(name, str(error))
+        finally:
+            self.report.phase_seconds[name] = time.monotonic() - started
+
+    def fail(self, name: str, reason: str) -> None:
+        self.report.results.append(Result(name, "failed", reason))
+
+    def command(self, name: str, *words: str | Path) -> bool:
+        status = subprocess.call(words)
+        if status:
+            self.fail(name, f"exit status {status}")
+        return status == 0
+
+    def step(self, *words: str) -> bool:
+        """Calls a function of steps.sh."""
+        return self.command(" ".join(words), ROOT / "Tests/Runner/steps.sh", *words)
+
+    def run(self) -> None:
+        options = self.options
+        if options.lint:
+            self.check_scripts()
+            return
+        with self.phase("system packages"):
+            if not self.step("install_system"):
+                return
+        if options.selects_everything:
+            self.check_scripts()
+        with self.shifted_clock():
+            if options.swift_arguments:
+                self.run_swift_test()
+            else:
+                self.run_tests()
+        if options.long and options.selects_everything:
+            with self.phase("benchmark and fuzz builds"):
+                for package in ("Tests/Benchmarks", "Tests/Fuzz"):
+                    self.step("build", "release", "--package-path", package)
+        if os.environ.get("CI", "").lower() in ("true", "1"):
+            expected = ["BUSBAR_CLOCK_AHEAD_DAYS"] if options.long else ["--long"]
+            self.report.fail_skips(expected + options.allow_skip)
+
+    def check_scripts(self) -> None:
+        with self.phase("script checks"):
+            checks = {"runner tests": [sys.executable, "-B", "-m", "unittest", "discover", "-b", "-s", "Tests/Runner"]}
+            if self.step("install_python_tools", "lint"):
+                checks |= {name: [f"{TOOLS}/lint/bin/{name}", *words] for name, words in lint.commands(ROOT).items()}
+            for name, words in checks.items():
+                if self.command(name, *words):
+                    self.report.results.append(Result(name, "passed"))
+
+    def run_tests(self) -> None:
+        options = self.options
+        program = [f"{ROOT}/.build/debug/busbarPackageTests.xctest", "--testing-library", "swift-testing"]
+        executor = Executor(program, self.environment, self.timeout)
+        tests: list[str] = []
+        with self.phase("build"):
+            if options.skip_build or self.step("build", "debug", "--build-tests"):
+                built = [test for test in executor.list_tests() if not options.targets or target_of(test) in options.targets]
+                tests = matching(built, options.filter, options.skip)
+                if not tests:
+                    self.fail("selection", "no test matches")
+        self.install_tools(tests)
+        for name, lanes in plan(tests).items():
+            with self.phase(name):
+                self.report.results += executor.run_lanes(lanes)
+
+    def run_swift_test(self) -> None:
+        options = self.options
+        self.install_tools(options.targets or [END_TO_END, "RepositoryTests"])
+        arguments = [f"--filter={text}" for text in options.filter] + [f"--skip={text}" for text in options.skip]
+        arguments += ["--skip-build"] if options.skip_build else []
+        with self.phase("swift test"):
+            executor = Executor(["swift", "test"], self.environment, self.timeout)
+            self.report.results += executor.run(arguments + options.swift_arguments)
+
+    def install_tools(self, tests: list[str]) -> None:
+        """Installs the external programs that these tests, or whole test targets, run."""
+        targets = set(map(target_of, tests))
+        if not targets & {END_TO_END, "RepositoryTests"}:
+            return
+        with self.phase("test tools"):
+            self.step("install_packages", "git")
+            if END_TO_END not in targets:
+                return
+            for name in ["python", "moto", "lambda"] + (["celery"] if self.options.long else []):
+                self.step("install_python_tools", name)
+            self.step("install_old_aws_clients")
+            self.step("install_promtool")
+        upgrades = any(test == END_TO_END or "UpgradedFromTheLastRelease" in test for test in tests)
+        if self.options.long and upgrades and not self.environment.get("BUSBAR_FORMER_BINARY"):
+            with self.phase("build of the last release"):
+                program = f"{TOOLS}/releases/{LAST_RELEASE}/busbar"
+                if self.step("build_release", LAST_RELEASE, program):
+                    self.environment["BUSBAR_FORMER_BINARY"] = program
+
+    @contextlib.contextmanager
+    def shifted_clock(self) -> Iterator[None]:
+        """Preloads the library that implements BUSBAR_CLOCK_AHEAD_DAYS into the tests."""
+        with tempfile.TemporaryDirectory() as folder:
+            if days := os.environ.get("BUSBAR_CLOCK_AHEAD_DAYS"):
+                library, source = f"{folder}/clock.so", "Tests/EndToEndTests/Scripts/clock.c"
+                if self.command("clock library", "clang", "-shared", "-fPIC", "-O2", "-o", library, source):
+                    # Some tests start programs as another user.
+                    for path in (folder, library):
+                        os.chmod(path, 0o755)
+                    self.environment["LD_PRELOAD"] = library
+                    print(f"The clock of the tests is {days} days ahead.")
+            yield
+
+
+def main() -> int:
+    options = parse(sys.argv[1:], ROOT)
+    os.chdir(ROOT)
+    os.environ.pop("BUSBAR_TESTS", None)
+    if options.targets:
+        os.environ["BUSBAR_TESTS"] = ",".join(options.targets)
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        if signal.getsignal(number) != signal.SIG_IGN:
+            signal.signal(number, signal.default_int_handler)
+    run = Run(options)
+    try:
+        run.run()
+    except KeyboardInterrupt:
+        run.fail("deploy/test", "interrupted")
+    print(f"\n{run.report.summary()}")
+    return 1 if run.report.with_status("failed") else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

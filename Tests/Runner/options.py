@@ -1,0 +1,69 @@
+"""The command line of deploy/test."""
+
+import argparse
+import os
+import re
+from pathlib import Path
+
+from selection import SelectionError, targets_of
+
+
+class Options(argparse.Namespace):
+    long: bool
+    lint: bool
+    skip_build: bool
+    filter: list[str]
+    skip: list[str]
+    allow_skip: list[str]
+    timeout: int | None
+    # The test targets of the named modules; empty for all.
+    targets: list[str]
+    # Arguments that only `swift test` understands.
+    swift_arguments: list[str]
+
+    @property
+    def selects_everything(self) -> bool:
+        return not (self.targets or self.filter or self.skip or self.swift_arguments)
+
+
+def pattern(text: str) -> str:
+    try:
+        return re.compile(text).pattern
+    except re.error as error:
+        raise argparse.ArgumentTypeError(f"'{text}' is not a regular expression: {error}") from error
+
+
+def parse(arguments: list[str], root: Path) -> Options:
+    parser = argparse.ArgumentParser(
+        prog="deploy/test",
+        usage="%(prog)s [MODULE...] [OPTION...]",
+        description="Installs what is missing, and builds and runs all tests, or those of the named modules.",
+        epilog="Any other option hands the run to `swift test`. docs/development.md lists the environment variables.",
+        allow_abbrev=False,
+    )
+    for flag, text in {
+        "--long": "add long repetitions, heavy external programs, the upgrade test, and the benchmark and fuzz builds",
+        "--lint": "only check the Python and shell files",
+        "--skip-build": "run the tests that were built last",
+    }.items():
+        parser.add_argument(flag, action="store_true", help=text)
+    for flag, text in {
+        "--filter": "run only the tests that match",
+        "--skip": "leave out the tests that match",
+        "--allow-skip": "with CI=true, accept skipped tests whose name or reason matches",
+    }.items():
+        parser.add_argument(flag, action="append", default=[], type=pattern, metavar="REGEX", help=text)
+    parser.add_argument("--timeout", type=int, metavar="SECONDS", help="after how long a test counts as hung")
+    options, rest = parser.parse_known_args(arguments, Options())
+    first_option = next((index for index, word in enumerate(rest) if word.startswith("-")), len(rest))
+    options.swift_arguments = rest[first_option:]
+    options.long = options.long or os.environ.get("BUSBAR_LONG") == "1"
+    try:
+        options.targets = sorted({target for module in rest[:first_option] for target in targets_of(module, root)})
+    except SelectionError as error:
+        parser.error(str(error))
+    if options.timeout is not None and options.timeout <= 0:
+        parser.error("--timeout must be a positive number of seconds")
+    if not re.fullmatch(r"\d{0,5}", os.environ.get("BUSBAR_CLOCK_AHEAD_DAYS", "")):
+        parser.error("BUSBAR_CLOCK_AHEAD_DAYS must be a number of days, such as 1826")
+    return options

@@ -1,0 +1,60 @@
+#!/usr/bin/env bash
+# The installation and build steps of deploy/test: steps.sh FUNCTION [ARGUMENT...]
+set -euo pipefail
+# shellcheck source=deploy/lib/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../deploy/lib/common.sh"
+
+is_debian_12() {
+    grep -qx VERSION_CODENAME=bookworm /etc/os-release
+}
+
+# unpack_packages NAME PACKAGE...: unpacks Debian packages into .build-tools/NAME without installing them.
+unpack_packages() {
+    local place=$tools/$1 package
+    shift
+    say "Unpacking $1 into ${place#"$root"/}"
+    rm -rf "$place" "$place.new"
+    mkdir -p "$place.new"
+    cd "$place.new"
+    if ! apt-get download -q "$@"; then
+        say "The package lists are missing or out of date"
+        as_root apt-get update -q
+        apt-get download -q "$@"
+    fi
+    for package in *.deb; do dpkg-deb -x "$package" .; done
+    rm ./*.deb
+    cd "$root"
+    mv "$place.new" "$place"
+}
+
+# Installing Debian 12's package would start a Prometheus server.
+install_promtool() {
+    if [ -x "$tools/prometheus/usr/bin/promtool" ] || command -v promtool >/dev/null; then return; fi
+    if is_debian_12; then unpack_packages prometheus prometheus; else unpack_packages prometheus promtool; fi
+}
+
+# Debian 12's boto3 and aws command speak the query protocol to queues.
+install_old_aws_clients() {
+    is_debian_12 || return 0
+    install_packages python3-boto3
+    if [ -x "$tools/debian-aws/usr/bin/aws" ]; then return; fi
+    unpack_packages debian-aws awscli python3-awscrt python3-colorama python3-docutils python3-prompt-toolkit \
+        python3-pyasn1 python3-roman python3-ruamel.yaml python3-ruamel.yaml.clib python3-wcwidth
+    # Bytecode halves the command's start time. It is only a cache, so modules that do not compile do no harm.
+    /usr/bin/python3 -m compileall -qq "$tools/debian-aws/usr/lib/python3" || true
+}
+
+# build_release COMMIT PROGRAM: builds the program of an earlier commit with that commit's own scripts, unless PROGRAM exists.
+build_release() {
+    local commit=$1 program=$2 tree=$2.source
+    if [ -x "$program" ]; then return; fi
+    git -C "$root" cat-file -e "$commit^{commit}" ||
+        die "this clone lacks the release $commit: run git fetch --unshallow, or set BUSBAR_FORMER_BINARY"
+    mkdir -p "$tree"
+    git -C "$root" archive "$commit" | tar -x -C "$tree"
+    bash -euo pipefail -c '. "$0/deploy/lib/common.sh"; install_system; build debug --product busbar' "$tree"
+    mv "$tree/.build/debug/busbar" "$program"
+    rm -rf "$tree/.build"
+}
+
+"$@"
