@@ -4,53 +4,53 @@ import Testing
 extension NodeTests {
     /// A cell of three nodes, each a process of its own.
     @Suite struct CellTests {
-        private static let members = (1...3).map { "west/west-\($0)=111122223333" }
-
         /// `BUSBAR_ROUNDS=60` kills the active member 60 times, and `BUSBAR_GAP=3` allows three seconds for each takeover.
         @Test func nothingIsLostWhileMembersFail() async throws {
-            try await Self.run("cell.py", within: 1_800)
+            try await runWithCell("cell.py", within: 1_800)
         }
 
         @Test func aLoneNodeBecomesACellAndAloneAgain() async throws {
-            try await Self.run("cell_forming.py", within: 480)
-        }
-
-        @Test func theLastOfThreeMachinesGoesOnAlone() async throws {
-            try await Self.run("cell_last.py", within: 240)
+            try await runWithCell("cell_forming.py", within: 480)
         }
 
         @Test func membersNoticeDisksThatFailOrGoBackInTime() async throws {
-            try await Self.run("cell_disks.py", within: 240)
+            try await runWithCell("cell_disks.py", within: 240)
         }
 
         /// `BUSBAR_FAULTS=56` applies every fault to every kind of file.
         @Test func aCorruptMemberHealsFromTheOthers() async throws {
-            try await Self.run("cell_corruption.py", within: 1_200)
+            try await runWithCell("cell_corruption.py", within: 1_200)
+        }
+
+        @Test(.needsMounts, .needsNetworkNamespaces) func nothingIsLostWhileLinksAndDisksFail() async throws {
+            try await runWithCell("cell_network.py", within: 600)
+        }
+    }
+}
+
+extension LightNodeTests {
+    /// A cell of three nodes without load.
+    @Suite struct CellTests {
+        @Test func theLastOfThreeMachinesGoesOnAlone() async throws {
+            try await runWithCell("cell_last.py", within: 240)
         }
 
         @Test func accountsAndKeysFollowTheCell() async throws {
-            try await Self.run("cell_tenants.py", within: 240)
+            try await runWithCell("cell_tenants.py", within: 240)
         }
 
         @Test func aMistakeIsTakenBackWithABackupAndTheLog() async throws {
-            try await Self.run("cell_history.py", within: 240)
+            try await runWithCell("cell_history.py", within: 240)
         }
 
         @Test func anEventIsExplainedAfterATakeover() async throws {
-            try await Self.run("cell_explain.py", within: 240)
-        }
-
-        /// Needs root, because each member gets a network of its own.
-        @Test func nothingIsLostWhileLinksAndDisksFail() async throws {
-            try await Self.run("cell_network.py", within: 600)
-        }
-
-        private static func run(_ script: String, within seconds: TimeInterval) async throws {
-            let result = try await runWithCluster(script, members, within: seconds)
-            expectSuccess(result)
-            for line in result.output.split(separator: "\n") {
-                if line.hasPrefix("figures ") || line.hasPrefix("skipped") { print("\(script): \(line)") }
-            }
+            try await runWithCell("cell_explain.py", within: 240)
         }
     }
+}
+
+private func runWithCell(_ script: String, within seconds: TimeInterval) async throws {
+    let result = try await runWithCluster(script, (1...3).map { "west/west-\($0)=111122223333" }, within: seconds)
+    expectSuccess(result)
+    reportFigures(result)
 }

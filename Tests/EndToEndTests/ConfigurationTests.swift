@@ -214,11 +214,9 @@ extension ClientTests {
             }
         }
 
-        @Test func systemdAcceptsTheUnit() async throws {
-            guard let analyze = Tools.onPath("systemd-analyze") else {
-                print("skipped: systemd-analyze is not here")
-                return
-            }
+        @Test(.enabled(if: Tools.onPath("systemd-analyze") != nil, "needs systemd-analyze"))
+        func systemdAcceptsTheUnit() async throws {
+            let analyze = try #require(Tools.onPath("systemd-analyze"))
             let place = try Self.directory()
             defer { try? FileManager.default.removeItem(at: place) }
             try await onThread {

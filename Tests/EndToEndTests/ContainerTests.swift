@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-extension NodeTests {
+extension LightNodeTests {
     /// What runs nodes: systemd, Docker Compose and Kubernetes. None of them is needed here.
     @Suite struct ContainerTests {
         @Test func systemdHearsHowTheNodeIs() async throws {
@@ -13,11 +13,9 @@ extension NodeTests {
         }
 
         /// The alerts fire when they should, as Prometheus' own tool finds.
-        @Test func prometheusUnderstandsTheAlerts() async throws {
-            guard let promtool = Tools.promtool else {
-                print("skipped: promtool is not here; deploy/test installs it on Debian")
-                return
-            }
+        @Test(.enabled(if: Tools.promtool != nil, "no promtool: deploy/test installs one"))
+        func prometheusUnderstandsTheAlerts() async throws {
+            let promtool = try #require(Tools.promtool)
             let cases = Tools.scripts.appendingPathComponent("alerts.yaml").path
             try await onThread {
                 let rules = Tools.root.appendingPathComponent("deploy/monitoring/alerts.yaml").path

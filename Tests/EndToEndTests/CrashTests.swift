@@ -1,18 +1,19 @@
 import Foundation
+import TestSupport
 import Testing
 
 extension DurabilityTests {
     /// What was acknowledged survives the death of the process (architecture §2).
     @Suite struct CrashTests {
-        private static let crashes = 10
+        private static let crashes = TestScale.count(3, long: 10)
         /// Acknowledged events between two crashes.
         private static let step = 300
 
-        @Test func acknowledgedEventsSurviveTenCrashes() async throws {
+        @Test func acknowledgedEventsSurviveRepeatedCrashes() async throws {
             let result = try await withNode { node in try Self.crashRepeatedly(node) }
             expectSuccess(result)
             let figures = result.output.split(separator: "\n").last { $0.hasPrefix("figures ") } ?? "no figures"
-            print("ten crashes: \(figures)")
+            print("\(Self.crashes) crashes: \(figures)")
         }
 
         /// `BUSBAR_ROUNDS=50` kills the node 50 times.

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 extension DurabilityTests {
@@ -8,16 +9,11 @@ extension DurabilityTests {
         struct SmallDisk {
             let path: URL
 
-            init?() {
+            init() throws {
                 path = FileManager.default.temporaryDirectory.appendingPathComponent("busbar-disk-\(UUID().uuidString)")
-                try? FileManager.default.createDirectory(at: path, withIntermediateDirectories: true)
-                guard let mount = Tools.onPath("mount") else { return nil }
-                let arguments = ["-t", "tmpfs", "-o", "size=320m", "busbar-test", path.path]
-                let result = try? ChildProcess(URL(fileURLWithPath: mount), arguments).wait(within: 20)
-                guard result?.status == 0 else {
-                    try? FileManager.default.removeItem(at: path)
-                    return nil
-                }
+                try FileManager.default.createDirectory(at: path, withIntermediateDirectories: true)
+                let result = try Subprocess.run(["mount", "-t", "tmpfs", "-o", "size=320m", "busbar-test", path.path])
+                try #require(result.status == 0, "\(result.output)")
             }
 
             func unmount() {
@@ -28,12 +24,9 @@ extension DurabilityTests {
             }
         }
 
-        @Test func refusesWhileFullAndGoesOnAfterwards() async throws {
+        @Test(.needsMounts) func refusesWhileFullAndGoesOnAfterwards() async throws {
             try await onThread {
-                guard let disk = SmallDisk() else {
-                    print("skipped: this system does not let us mount a small filesystem")
-                    return
-                }
+                let disk = try SmallDisk()
                 defer { disk.unmount() }
                 let node = try NodeFixture(directory: disk.path.appendingPathComponent("node"))
                 defer { node.discard() }

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// Scripts that each try one feature with real nodes. They have no short deadlines, so other suites run beside them.
@@ -42,6 +43,10 @@ import Testing
         expectSuccess(try await runWithOwnNodes("cloudwatch.py", [try Tools.aws().path]))
     }
 
+    @Test(.needsOldBoto3) func theBoto3OfDebian12ReadsCloudWatch() async throws {
+        expectSuccess(try await runWithOwnNodes("cloudwatch.py", ["--old-boto3"]))
+    }
+
     @Test func eventsCrossCellsWhereThePolicyAllows() async throws {
         expectSuccess(try await runWithCluster("forwarding.py", Self.forwarding))
     }
@@ -61,10 +66,22 @@ import Testing
         expectSuccess(try await runWithCluster("tenants.py", nodes))
     }
 
-    /// `BUSBAR_FORMER_BINARY` names the program of the earlier version; without it, both cells change to the same program.
-    @Test func twoCellsAreUpgradedOneAfterTheOther() async throws {
+    @Test func twoCellsAreRestartedOneAfterTheOther() async throws {
+        try await replaceProgram(try Tools.busbar().path)
+    }
+
+    /// `deploy/test --long` builds the last release, unless `BUSBAR_FORMER_BINARY` already names a program.
+    @Test(.enabled(if: TestScale.isLong || Tools.formerBusbar != nil, "runs with deploy/test --long"))
+    func twoCellsAreUpgradedFromTheLastRelease() async throws {
+        let former = try #require(Tools.formerBusbar, "BUSBAR_FORMER_BINARY is not set")
+        let current = try Tools.busbar().path
+        try #require(!FileManager.default.contentsEqual(atPath: former, andPath: current))
+        try await replaceProgram(former)
+    }
+
+    private func replaceProgram(_ former: String) async throws {
         let nodes = ["west/west-1=111122223333", "east/east-1=444455556666"]
-        let result = try await runWithCluster("rolling_upgrade.py", nodes, within: 240)
+        let result = try await runWithCluster("rolling_upgrade.py", nodes, with: [former], within: 240)
         expectSuccess(result)
         reportFigures(result)
     }

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-extension NodeTests {
+extension LightNodeTests {
     /// Rules that invoke programs, through `busbar function run`.
     @Suite struct FunctionTests {
         @Test func programsRunTheEventsOfRules() async throws {

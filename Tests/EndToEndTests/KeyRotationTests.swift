@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-extension NodeTests {
+extension LightNodeTests {
     /// Users and keys of an identity file, replaced while the node serves.
     @Suite struct KeyRotationTests {
         @Test func aKeyIsReplacedWithoutAPause() async throws {

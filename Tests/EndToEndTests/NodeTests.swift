@@ -1,7 +1,10 @@
 import Testing
 
-/// Tests of real nodes that have short deadlines or measure something. `deploy/test` runs nothing beside them.
+/// Tests of real nodes that have short deadlines or measure something. `deploy/test` runs one at a time.
 @Suite(.serialized) struct NodeTests {}
+
+/// Tests of real nodes that have deadlines but mostly wait. One at a time runs beside ``NodeTests``.
+@Suite(.serialized) struct LightNodeTests {}
 
 /// Tests of real nodes with commands and clients. They have no short deadlines, so other suites run beside them.
 @Suite(.serialized) struct ClientTests {}

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-extension NodeTests {
+extension LightNodeTests {
     /// The process itself: memory, signals, a second one on the same data.
     @Suite struct ProcessTests {
         /// Resident kilobytes of a process.

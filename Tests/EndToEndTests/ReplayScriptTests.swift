@@ -1,6 +1,6 @@
 import Testing
 
-extension NodeTests {
+extension LightNodeTests {
     /// Replays, the commands for archives, and those for dead letters.
     @Suite struct ReplayScriptTests {
         @Test func archivedEventsComeAgainAlsoAfterACrash() async throws {

@@ -10,6 +10,19 @@ extension NodeTests {
             expectSuccess(result)
         }
 
+        @Test func attacksOnARealProcessCostItLittle() async throws {
+            let result = try await withNode(certificates: true) { node in
+                try node.run("abuse.py", [String(node.process.identifier)])
+            }
+            expectSuccess(result)
+            print("attacks: \(result.transcript)")
+        }
+    }
+}
+
+extension LightNodeTests {
+    /// Scripts that wait for the timers of a node.
+    @Suite struct ScriptTests {
         @Test func webhooksAndTheirFailures() async throws {
             let secret = "a-password-that-nobody-sees"
             let (result, log) = try await withNode { node in
@@ -31,14 +44,6 @@ extension NodeTests {
                 try node.run("listener_certificate.py", [make])
             }
             expectSuccess(result)
-        }
-
-        @Test func attacksOnARealProcessCostItLittle() async throws {
-            let result = try await withNode(certificates: true) { node in
-                try node.run("abuse.py", [String(node.process.identifier)])
-            }
-            expectSuccess(result)
-            print("attacks: \(result.transcript)")
         }
     }
 }

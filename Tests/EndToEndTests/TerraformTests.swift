@@ -4,13 +4,14 @@ import Testing
 /// Terraform with the unmodified AWS provider (spec: control §6.2). It waits most of the time, so it may run beside others.
 @Suite struct TerraformTests {
     @Test(
+        .long,
         .enabled(
             if: Tools.onPath("terraform") != nil && Tools.terraformMirror != nil,
             "terraform, or a local mirror of its AWS provider, is not on this machine"
         ),
         .disabled(
             if: ProcessInfo.processInfo.environment["BUSBAR_CLOCK_AHEAD_DAYS"] != nil,
-            "terraform reads the clock without the C library, so it would sign with the real date"
+            "terraform bypasses the C library's clock, and so BUSBAR_CLOCK_AHEAD_DAYS"
         )
     )
     func appliesPlansAndDestroys() async throws {

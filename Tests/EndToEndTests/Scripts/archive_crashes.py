@@ -76,6 +76,9 @@ class Trial:
             with self.changed:
                 self.acknowledged.update((k, day) for k, e in zip(keys[:7], answer["Entries"]) if e.get("EventId"))
                 self.changed.notify_all()
+            if not harness.LONG:
+                # Every event is replayed and received in the end.
+                threading.Event().wait(0.03)
 
     def await_more(self, count):
         with self.changed:
@@ -140,7 +143,7 @@ class Trial:
 
 def main():
     clock.prepare()
-    kills = int(os.environ.get("BUSBAR_ROUNDS", "5"))
+    kills = harness.rounds(2, long=5)
     seed = int(os.environ.get("BUSBAR_SEED", str(random.SystemRandom().randrange(1 << 32))))
     print(f"seed {seed}, kills {kills}", file=sys.stderr)
     trial = Trial(random.Random(seed))

@@ -12,10 +12,10 @@ import threading
 
 from cell_load import ONCE, Load
 from cell_members import Cell
-from harness import check, equal, part, until
+from harness import check, equal, part, rounds, until
 
 parser = argparse.ArgumentParser(description=__doc__)
-parser.add_argument("--rounds", type=int, default=int(os.environ.get("BUSBAR_ROUNDS", "5")))
+parser.add_argument("--rounds", type=int, default=rounds(2, long=5))
 parser.add_argument("--gap", type=float, default=float(os.environ.get("BUSBAR_GAP", "20")))
 options = parser.parse_args()
 
@@ -83,7 +83,9 @@ def expect_clean(member):
     """A process that has begun anew holds each file and each port once, and looks as before."""
     place = f"/proc/{member.process.pid}"
     files = open_files(place)
-    equal([f for f in files if f.endswith("(deleted)")], [], "files that are gone")
+    # The store may be between removing a file and closing it. A leaked descriptor stays.
+    gone = {f for f in files if f.endswith("(deleted)")}
+    until(f"the removed files {gone} are closed", lambda: gone.isdisjoint(open_files(place)))
     locks = [f for f in files if f.endswith("/lock")]
     equal(len(locks), len(set(locks)), "locks")
     check(len(files) < 150, f"{len(files)} open files: {files}")

@@ -83,7 +83,7 @@ class Load:
                 self._fail(self.failed_tries if config else self.failures, writer, began, failure)
             else:
                 self._acknowledge(good, began)
-            pause.wait(0.01)
+            pause.wait(0.01 if harness.LONG else 0.04)
 
     def _send(self, client, service, keys):
         """Sends what has these keys; returns those that were acknowledged."""

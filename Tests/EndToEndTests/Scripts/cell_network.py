@@ -1,7 +1,6 @@
 """A cell of three nodes, each in a network of its own: links are cut, disks are full, and a disk is slow."""
 
 import statistics
-import sys
 import threading
 import time
 
@@ -10,12 +9,10 @@ import namespaces
 from bad_disk import BadDisk
 from botocore.exceptions import BotoCoreError, ClientError
 from cell_load import ONCE, Load
-from harness import check, part
+from harness import LONG, check, part
 
 obstacle = namespaces.enter()
-if obstacle:
-    print(f"skipped: {obstacle}")
-    sys.exit(0)
+check(not obstacle, obstacle)
 
 
 class Member(cell_members.Member):
@@ -81,8 +78,8 @@ cell.start()
 load = Load(cell.members)
 load.await_more()
 
-part("each member is cut off in turn, then the active one")
-gaps = [cut_off(member) for member in cell.members]
+part("members are cut off in turn, last the active one")
+gaps = [cut_off(member) for member in (cell.members if LONG else cell.others(cell.await_active())[:1])]
 gaps.append(cut_off(cell.await_active()))
 
 part("two members do not reach each other, but the third reaches both")

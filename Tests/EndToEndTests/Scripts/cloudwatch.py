@@ -1,6 +1,7 @@
 """The metrics of CloudWatch: `aws`, boto3 over each protocol, the boto3 of Debian 12, and a restart.
 
     python3 cloudwatch.py AWS        AWS is the `aws` command
+    python3 cloudwatch.py --old-boto3
 """
 
 import datetime
@@ -139,8 +140,6 @@ def ask_with_old_client(node):
          json.dumps(question("FailedInvocations", RuleName="my-rule"))],
         env={**keys(), "PYTHONPATH": os.environ.get("BUSBAR_OLD_BOTO3", "")}, capture_output=True, text=True, timeout=60,
     )
-    if "No module named" in old.stderr or "no old boto3" in old.stderr:
-        return part("there is no boto3 here as old as that of Debian 12")
     equal(old.returncode, 0, old.stderr)
     equal(sum(json.loads(old.stdout)), 2)
 
@@ -151,8 +150,11 @@ def main():
     node = cluster.Node("home", "home-1", [A, B]).start()
     prepare(node)
     ask(node)
-    part("the boto3 of Debian 12 reads them")
-    ask_with_old_client(node)
+    if sys.argv[1] == "--old-boto3":
+        part("the boto3 of Debian 12 reads them")
+        ask_with_old_client(node)
+        node.stop()
+        return
     part("the aws command")
     equal(command(node, "Name=RuleName,Value=my-rule"), 2)
     equal(command(node, "Name=EventBusName,Value=orders", "Name=RuleName,Value=my-rule"), 1)

@@ -1,6 +1,6 @@
 """Three cells in a row under load; any of their processes is killed, again and again. No acknowledged event is lost.
 
-Events go edge -> centre -> partner. Which node is killed, and after how many further events, comes from the seed.
+Events go edge -> centre -> partner. Each node is killed once. Which are next, and after how many further events, comes from the seed.
 """
 
 import collections
@@ -14,7 +14,7 @@ import cluster
 import harness
 from harness import bus_arn, check, queue_arn, until
 
-ROUNDS = int(os.environ.get("BUSBAR_ROUNDS", "20"))
+ROUNDS = harness.rounds(6, long=20)
 SEED = int(os.environ.get("BUSBAR_SEED", str(random.SystemRandom().randrange(1 << 32))))
 EDGE, CENTRE, PARTNER = "111122223333", "444455556666", "777788889999"
 print(f"seed {SEED}, rounds {ROUNDS}", file=sys.stderr)
@@ -78,7 +78,7 @@ def await_more(count):
 
 for number in range(ROUNDS):
     await_more(dice.randrange(20, 120))
-    victim = dice.choice(nodes)
+    victim = nodes[number] if number < len(nodes) else dice.choice(nodes)
     harness.part(f"round {number + 1}: {victim.name} is killed")
     victim.kill()
     if victim is not edge:

@@ -37,6 +37,7 @@ with tempfile.TemporaryDirectory() as work:
 
     # Nothing stays in the user's cache, and the library is built faster without optimisation.
     options = ["--package-path", user, "--disable-dependency-cache", "-Xswiftc", "-Onone"]
+    options += ["-debug-info-format", "none", "--disable-index-store"]
     run = subprocess.run(["swift", "run", *options], capture_output=True, text=True, check=False)
     assert run.returncode == 0, run.stdout + run.stderr
     assert run.stdout == printed, f"printed {run.stdout!r} instead of {printed!r}"

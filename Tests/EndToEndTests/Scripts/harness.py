@@ -18,6 +18,7 @@ B = "444455556666"
 REGION = "us-east-1"
 ENDPOINT = os.environ.get("BUSBAR_ENDPOINT", "")
 WORK = os.environ["BUSBAR_WORK"]
+LONG = os.environ.get("BUSBAR_LONG") == "1"
 
 # Programs that the scripts start act on these signals, also if the tests were started in the background or with nohup.
 for number in (signal.SIGHUP, signal.SIGINT):
@@ -31,6 +32,11 @@ def client(service, profile, endpoint=None, **options):
     """A client of the account `profile`; it does not retry, so that tests see each answer."""
     session = boto3.Session(profile_name=profile)
     return session.client(service, endpoint_url=endpoint or ENDPOINT, config=_once, **options)
+
+
+def rounds(normal: int, long: int) -> int:
+    """How often to repeat a fault: by default, or with `deploy/test --long`. BUSBAR_ROUNDS overrides both."""
+    return int(os.environ.get("BUSBAR_ROUNDS", long if LONG else normal))
 
 
 def bus_arn(account, name):

@@ -8,7 +8,7 @@ import sys
 import threading
 import urllib.parse
 
-from harness import check, part, until
+from harness import LONG, check, part, until
 
 address = urllib.parse.urlparse(os.environ["BUSBAR_SECURE_ENDPOINT"])
 authority = os.environ["BUSBAR_CA"]
@@ -51,7 +51,7 @@ stopped = threading.Event()
 
 def hammer():
     """Opens connection after connection; each must be served with one of the two certificates."""
-    while not stopped.is_set():
+    while not stopped.wait(0 if LONG else 0.02):
         try:
             connection = connect()
             ask(connection)
@@ -70,7 +70,7 @@ replace()
 
 def is_new():
     ask(old)
-    return any(count > 20 for certificate, count in counts.items() if certificate != first)
+    return any(count > 20 for certificate, count in counts.copy().items() if certificate != first)
 
 
 until("connections with the new certificate", is_new, 60)

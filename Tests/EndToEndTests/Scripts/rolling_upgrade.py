@@ -1,18 +1,18 @@
 """Two cells forward events to each other under load, and get another program one after the other. Nothing acknowledged is lost.
 
-They begin with `BUSBAR_FORMER_BINARY` and end with `BUSBAR_BINARY`. Without the first variable, both programs are the same.
+They begin with the program that the argument names, and end with `BUSBAR_BINARY`.
 """
 
 import collections
 import json
-import os
+import sys
 import threading
 
 import cluster
 import harness
 from harness import bus_arn, check, part, queue_arn, until
 
-FORMER = os.environ.get("BUSBAR_FORMER_BINARY", cluster.BUSBAR)
+FORMER = sys.argv[1]
 WEST, EAST = "111122223333", "444455556666"
 
 

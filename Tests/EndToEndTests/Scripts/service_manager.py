@@ -4,6 +4,7 @@ import os
 import shutil
 import signal
 import socket
+import statistics
 import subprocess
 import time
 
@@ -67,16 +68,9 @@ def lone_node():
     equal(harness.page("/readyz", node.admin_url)[0], 200)
 
     part("it shows that it works at least twice within the time of the watchdog")
-
-    def is_often():
-        """Whether the next signs of life come in time. A busy machine may delay some."""
-        manager.until("WATCHDOG")
-        before = time.monotonic()
-        for _ in range(4):
-            manager.until("WATCHDOG")
-        return time.monotonic() - before < 4 * WATCHDOG
-
-    check(any(is_often() for _ in range(10)), "too few signs of life")
+    times = [manager.until("WATCHDOG") and time.monotonic() for _ in range(10)]
+    gap = statistics.median(later - earlier for earlier, later in zip(times, times[1:]))
+    check(gap < WATCHDOG, f"a sign of life only every {gap:.2f} s")
 
     part("it does not while its event loop stands still")
     open(BLOCKED, "w", encoding="ascii").close()

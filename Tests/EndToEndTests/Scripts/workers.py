@@ -3,7 +3,7 @@
 Workers wait for messages with long polling, extend the visibility timeout while they work (a heartbeat), give some messages back,
 and delete a message when it is done. Every second, one that has a message is killed, and a new one takes its place. There is a
 standard queue with a backlog, and a FIFO queue whose groups must stay in order. With the path of a Python that has Celery, its
-workers do the same with a queue of their own.
+workers run instead.
 
 After each failure, the messages of the backlog are counted that come between the moment when the message is visible again and its
 next receipt.
@@ -238,7 +238,7 @@ def run_celery(python):
     check_waits("Celery", path, pool, count)
 
 
-def main(celery=None):
+def main():
     part("a standard queue with a backlog")
     _, _, waiting = run_pool("pool", backlog=25 * SECONDS, rate=5)
     check(waiting > 2 * AHEAD, f"the backlog had only {waiting} messages")
@@ -249,12 +249,10 @@ def main(celery=None):
     for group in range(GROUPS):
         equal([n for n in first if n % GROUPS == group], list(range(group, sent, GROUPS)), f"group {group}")
 
-    if celery:
-        part("Celery")
-        run_celery(celery)
-
 
 if sys.argv[1:2] == ["work"]:
     work(*sys.argv[2:])
+elif sys.argv[1:]:
+    run_celery(sys.argv[1])
 else:
-    main(*sys.argv[1:])
+    main()

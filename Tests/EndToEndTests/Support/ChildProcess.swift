@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// A process that a test started: its output is collected, and waiting for it always has a deadline.
 final class ChildProcess: @unchecked Sendable {
@@ -43,6 +44,7 @@ final class ChildProcess: @unchecked Sendable {
         process.arguments = arguments
         // An empty value takes a variable away.
         process.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }.filter { !$1.isEmpty }
+        process.environment?["PYTHONFAULTHANDLER"] = "1"
         if let directory { process.currentDirectoryURL = directory }
         let outputPipe = Pipe()
         let errorPipe = Pipe()
@@ -109,7 +111,7 @@ final class ChildProcess: @unchecked Sendable {
             if let value = found(String(decoding: self[keyPath: place], as: UTF8.self)) { return value }
             let hasEnded = status != nil && openPipes == 0
             if hasEnded || !condition.wait(until: deadline) {
-                let text = String(decoding: output + errors, as: UTF8.self)
+                let text = String(decoding: output + errors, as: UTF8.self) + (hasEnded ? "" : nativeStacks())
                 throw TimedOut(description: "\(name): no \(what) within \(seconds) s; it said:\n\(text)")
             }
         }
@@ -127,15 +129,26 @@ final class ChildProcess: @unchecked Sendable {
             if !condition.wait(until: limit) { break }
         }
         guard let status else {
-            kill(process.processIdentifier, SIGKILL)
+            let stacks = nativeStacks()
+            // Python prints the stacks of its threads when it aborts.
+            kill(process.processIdentifier, SIGABRT)
+            let grace = Date(timeIntervalSinceNow: 5)
+            while openPipes > 0, condition.wait(until: grace) {}
+            if self.status == nil { kill(process.processIdentifier, SIGKILL) }
             let text = String(decoding: output + errors, as: UTF8.self)
-            throw TimedOut(description: "\(name) did not end within \(seconds) s; it said:\n\(text)")
+            throw TimedOut(description: "\(name) did not end within \(seconds) s; it said:\n\(text)\n\(stacks)")
         }
         return Result(
             status: status,
             output: String(decoding: output, as: UTF8.self),
             errors: String(decoding: errors, as: UTF8.self)
         )
+    }
+
+    /// The stacks of the process and of everything that it started.
+    private func nativeStacks() -> String {
+        let script = Tools.root.appendingPathComponent("Tests/Runner/processes.py").path
+        return (try? Subprocess.run(["python3", script, "\(identifier)"]).output) ?? "no stacks"
     }
 
     /// Writes a line to the process' standard input.

@@ -25,6 +25,9 @@ enum Tools {
         throw Missing(description: "busbar is not built: run `swift build` first")
     }
 
+    /// The program of an earlier release.
+    static var formerBusbar: String? { variable("BUSBAR_FORMER_BINARY") }
+
     /// A Python that has boto3.
     static func python() throws -> URL {
         guard let python = pythonWithBoto3 else {
@@ -57,7 +60,10 @@ enum Tools {
         ]
         return candidates.compactMap { $0 }.map { URL(fileURLWithPath: $0) }.first { file in
             guard FileManager.default.isExecutableFile(atPath: file.path) else { return false }
-            let check = try? ChildProcess(file, ["-c", "import boto3"])
+            let check = try? ChildProcess(
+                file,
+                ["-c", "import importlib.util; assert importlib.util.find_spec('boto3')"]
+            )
             return (try? check?.wait(within: 30))?.status == 0
         }
     }()

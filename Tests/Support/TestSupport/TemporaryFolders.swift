@@ -2,11 +2,11 @@ import Foundation
 import Synchronization
 
 /// Folders that tests of this process share, or whose paths outlive their makers; they go when the process ends.
-enum TemporaryFolders {
+package enum TemporaryFolders {
     private static let made = Mutex<[URL]>([])
 
     /// Makes a folder whose name begins with `prefix`.
-    static func make(_ prefix: String) throws -> URL {
+    package static func make(_ prefix: String) throws -> URL {
         let folder = FileManager.default.temporaryDirectory.appendingPathComponent("\(prefix)-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         let isFirst = made.withLock { folders in
