@@ -6,6 +6,7 @@ import Logging
 import MemoryPorts
 import NodeSettings
 import SansIO
+import TestSupport
 import Testing
 
 @testable import NodeRuntime

@@ -1,5 +1,6 @@
 import Foundation
 import NodeSettings
+import TestSupport
 import Testing
 
 /// Certificates and keys as people copy them: `busbar config check` loads what a node loads, and names the cause.
@@ -22,13 +23,8 @@ import Testing
             """
         do {
             let folder = try TemporaryFolders.make("busbar-certificates").path
-            let process = Process()
-            process.executableURL = URL(fileURLWithPath: "/bin/bash")
-            process.arguments = ["-c", script, "bash", folder, TestNodeFiles.shared.path("")]
-            process.standardError = FileHandle.nullDevice
-            try process.run()
-            process.waitUntilExit()
-            precondition(process.terminationStatus == 0, "the files could not be made")
+            let result = try Subprocess.run(["bash", "-c", script, "bash", folder, TestNodeFiles.shared.path("")])
+            precondition(result.status == 0, "the files could not be made: \(result.output)")
             return folder
         } catch {
             preconditionFailure("the files could not be made: \(error)")

@@ -6,6 +6,7 @@ import HTTP2
 import Queues
 import Router
 import SansIO
+import TestSupport
 import Testing
 import Transport
 
@@ -109,13 +110,8 @@ import Transport
     @Test func aCertificateThatOthersCannotTakeIsAnObstacle() throws {
         let folder = try TemporaryFolders.make("busbar-many-accounts").path
         let accounts = (0..<300).map { "\(100_000_000_000 + $0)" }.joined(separator: ",")
-        let process = Process()
-        process.executableURL = TestNodeFiles.root.appendingPathComponent("certs/make-cluster-certs")
-        process.arguments = [folder, "dev/dev-1=\(accounts),444455556666"]
-        process.standardOutput = FileHandle.nullDevice
-        try process.run()
-        process.waitUntilExit()
-        #expect(process.terminationStatus == 0)
+        let make = TestNodeFiles.root.appendingPathComponent("certs/make-cluster-certs").path
+        #expect(try Subprocess.run([make, folder, "dev/dev-1=\(accounts),444455556666"]).status == 0)
         let text = (Self.base + Self.cluster).replacingOccurrences(of: Self.pem, with: "\(folder)/dev-1.pem")
             .replacingOccurrences(of: Self.key, with: "\(folder)/dev-1.key")
             .replacingOccurrences(of: Self.roots, with: "\(folder)/ca.pem")

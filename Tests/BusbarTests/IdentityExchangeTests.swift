@@ -2,6 +2,7 @@ import EventModel
 import Foundation
 import MemoryPorts
 import StorePorts
+import TestSupport
 import Testing
 
 @testable import NodeRuntime

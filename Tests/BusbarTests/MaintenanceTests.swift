@@ -4,6 +4,7 @@ import Foundation
 import MemoryPorts
 import NodeSettings
 import Router
+import TestSupport
 import Testing
 
 @testable import NodeRuntime

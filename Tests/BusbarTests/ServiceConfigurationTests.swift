@@ -1,6 +1,7 @@
 import EventModel
 import Foundation
 import SansIO
+import TestSupport
 import Testing
 
 @testable import NodeRuntime

@@ -5,6 +5,7 @@ import MemoryPorts
 import NIOCore
 import NIOPosix
 import StorePorts
+import TestSupport
 import Testing
 
 @testable import NodeRuntime

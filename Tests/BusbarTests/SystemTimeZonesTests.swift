@@ -1,6 +1,7 @@
 import Foundation
 import NodeRuntime
 import Schedules
+import TestSupport
 import Testing
 
 @Suite struct SystemTimeZonesTests {

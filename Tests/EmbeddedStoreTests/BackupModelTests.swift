@@ -1,5 +1,6 @@
 import Glibc
 import StorePorts
+import TestSupport
 import Testing
 
 @testable import EmbeddedStore
@@ -57,7 +58,7 @@ struct BackupModelTests {
         }
     }
 
-    @Test(arguments: 0..<4) func aBackupIsTheStoreAfterOneOperation(run: Int) throws {
+    @Test(arguments: 0..<TestScale.count(1, long: 4)) func aBackupIsTheStoreAfterOneOperation(run: Int) throws {
         let given = getenv("STORE_TEST_SEED").flatMap { UInt64(String(cString: $0)) }
         let seed = given ?? UInt64.random(in: 0...UInt64.max)
         print("BackupModelTests seed \(seed)")

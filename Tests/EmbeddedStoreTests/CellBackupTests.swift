@@ -1,6 +1,7 @@
 import EventModel
 import Glibc
 import StorePorts
+import TestSupport
 import Testing
 
 @testable import EmbeddedStore
@@ -20,7 +21,7 @@ struct CellBackupTests {
     }
 
     /// A backup that is made while the store works, and the changes that follow it, give any later moment.
-    @Test(arguments: 0..<3)
+    @Test(arguments: 0..<TestScale.count(1, long: 3))
     func theLogContinuesABackup(run: Int) throws {
         let seed = getenv("STORE_TEST_SEED").flatMap { UInt64(String(cString: $0)) } ?? .random(in: 0 ... .max)
         print("CellBackupTests seed \(seed)")

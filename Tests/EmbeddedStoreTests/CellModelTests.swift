@@ -1,5 +1,6 @@
 import Glibc
 import SansIO
+import TestSupport
 import Testing
 
 @testable import EmbeddedStore
@@ -7,7 +8,7 @@ import Testing
 /// A standby that repeats the changes of an active store has the same contents, and may take over at any time.
 @Suite("CellModelTests")
 struct CellModelTests {
-    private static let runs = getenv("STORE_TEST_RUNS").flatMap { Int(String(cString: $0)) } ?? 3
+    private static let runs = TestScale.count(1, long: 3, variable: "STORE_TEST_RUNS")
 
     private static func seed() -> UInt64 {
         let given = getenv("STORE_TEST_SEED").flatMap { UInt64(String(cString: $0)) }

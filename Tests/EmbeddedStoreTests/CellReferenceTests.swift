@@ -1,6 +1,7 @@
 import Glibc
 import SansIO
 import StorePorts
+import TestSupport
 import Testing
 
 @testable import EmbeddedStore
@@ -132,7 +133,7 @@ struct CellReferenceTests {
     }
 
     /// Events wait, fail or get into queues in any order, and the standby begins anew now and then.
-    @Test(arguments: 0..<3)
+    @Test(arguments: 0..<TestScale.count(1, long: 3))
     func aMemberBeginsAtAnyMark(run: Int) throws {
         let given = getenv("STORE_TEST_SEED").flatMap { UInt64(String(cString: $0)) }
         let seed = given ?? UInt64.random(in: 0...UInt64.max)

@@ -1,6 +1,7 @@
 import Glibc
 import SansIO
 import StorePorts
+import TestSupport
 import Testing
 
 @testable import EmbeddedStore
@@ -49,7 +50,10 @@ struct CorruptionPropertyTests {
         let seed = getenv("STORE_TEST_SEED").flatMap { UInt64(String(cString: $0)) } ?? 1
         var generator = SeededGenerator(seed: kind.utf8.reduce(seed) { $0 &* 31 &+ UInt64($1) })
         let store = try CorruptibleStore()
-        for fault in Fault.all {
+        // By default each kind of file gets two faults, and the kinds together cover all faults.
+        let first = try #require(Self.kinds.firstIndex(of: kind))
+        let sample = [first, first + 3].map { Fault.all[$0 % Fault.all.count] }
+        for fault in TestScale.isLong ? Fault.all : sample {
             let directory = try store.directory.copy()
             let path = try #require(files(kind, in: directory).randomElement(using: &generator))
             try fault.apply(to: path, &generator)

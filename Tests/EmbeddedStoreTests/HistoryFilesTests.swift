@@ -26,17 +26,25 @@ import Testing
         // Other tests keep the processors busy, and the thread that writes lets them go first.
         settings.longestWait = .seconds(60)
         if let troubleTime { settings.troubleTime = troubleTime }
-        // Each word of a block is a key.
+        // The first thousand words of a block are keys. Without optimization, `while` is much faster than `for`.
         return try HistoryFiles(settings, files: disk) { block, visit in
-            for index in 0..<block.count / 4 { visit(block.loadUnaligned(fromByteOffset: index * 4, as: UInt32.self)) }
+            var offset = min(block.count / 4, 1_000) * 4
+            while offset > 0 {
+                offset -= 4
+                visit(block.loadUnaligned(fromByteOffset: offset, as: UInt32.self))
+            }
         }
     }
 
     /// A block with a thousand keys that no other block has.
     private func block(_ number: Int) -> [UInt8] {
-        (0..<1_000).flatMap { index in
-            withUnsafeBytes(of: key(number, index)) { Array($0) }
+        var keys = [UInt32](repeating: 0, count: 1_000)
+        var index = 0
+        while index < 1_000 {
+            keys[index] = key(number, index)
+            index += 1
         }
+        return keys.withUnsafeBytes { Array($0) }
     }
 
     private func key(_ number: Int, _ index: Int) -> UInt32 { UInt32(number * 1_000 + index) &* 2_654_435_761 }

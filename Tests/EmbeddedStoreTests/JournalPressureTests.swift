@@ -1,5 +1,6 @@
 import Glibc
 import StorePorts
+import TestSupport
 import Testing
 
 @testable import EmbeddedStore
@@ -161,7 +162,7 @@ struct JournalPressureTests {
     }
 
     /// A load balancer that asks hears one answer until there is room to spare, not another every two seconds.
-    @Test(arguments: [4, 5, 6, 7, 8, 16])
+    @Test(arguments: TestScale.isLong ? [4, 5, 6, 7, 8, 16] : [4, 16])
     func aStoreThatWasCrowdedTakesAppendsWhenThereIsRoomToSpare(segments: Int) throws {
         let injector = FaultInjector()
         let test = try StoreUnderTest(files: injector.files) { $0.journalLimitBytes = segments << 18 }

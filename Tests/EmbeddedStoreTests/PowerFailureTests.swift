@@ -1,6 +1,7 @@
 import Glibc
 import SansIO
 import StorePorts
+import TestSupport
 import Testing
 
 @testable import EmbeddedStore
@@ -8,7 +9,7 @@ import Testing
 /// What is left when the machine loses power: of what was written but not synchronised, any sectors or none.
 @Suite("PowerFailureTests")
 struct PowerFailureTests {
-    private static let runs = getenv("STORE_TEST_RUNS").flatMap { Int(String(cString: $0)) } ?? 12
+    private static let runs = TestScale.count(3, long: 12, variable: "STORE_TEST_RUNS")
 
     @Test(arguments: 0..<runs)
     func whatWasAcknowledgedOutlivesThePower(run: Int) throws {

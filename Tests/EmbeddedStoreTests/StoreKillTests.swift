@@ -1,6 +1,7 @@
 import Glibc
 import SansIO
 import StorePorts
+import TestSupport
 import Testing
 
 @testable import EmbeddedStore
@@ -9,10 +10,11 @@ import Testing
 /// an orderly close. The process is this test program again, which runs one test and never ends it.
 @Suite("StoreKillTests")
 struct StoreKillTests {
-    private static let rounds = getenv("STORE_TEST_RUNS").flatMap { Int(String(cString: $0)) } ?? 6
+    private static let rounds = TestScale.count(2, long: 6, variable: "STORE_TEST_RUNS")
     private static let writerDirectory = getenv("STORE_TEST_WRITER").map { String(cString: $0) }
 
     @Test func aKilledWriterLosesNothingAcknowledged() throws {
+        if let directory = Self.writerDirectory { return try writeUntilKilled(in: directory) }
         let seed = UInt64.random(in: 0...UInt64.max)
         print("StoreKillTests seed \(seed)")
         var generator = SeededGenerator(seed: seed)
@@ -22,7 +24,7 @@ struct StoreKillTests {
         for round in 1...Self.rounds {
             let path = "\(log.path)/\(round)"
             let variables = ["STORE_TEST_WRITER": directory.path, "STORE_TEST_LOG": path]
-            let writer = try TestProgram(running: "StoreKillTests/writesUntilItIsKilled", variables)
+            let writer = try TestProgram(running: "StoreKillTests/aKilledWriterLosesNothingAcknowledged", variables)
             let goal = Int.random(in: 1...4000, using: &generator)
             let deadline = monotonicNanoseconds() + 60_000_000_000
             do {
@@ -72,9 +74,9 @@ struct StoreKillTests {
     }
 
     /// The process that is killed.
-    @Test(.enabled(if: writerDirectory != nil)) func writesUntilItIsKilled() throws {
+    private func writeUntilKilled(in directory: String) throws {
         let path = try #require(getenv("STORE_TEST_LOG").map { String(cString: $0) })
-        let writer = try Writer(directory: try #require(Self.writerDirectory), log: path)
+        let writer = try Writer(directory: directory, log: path)
         writer.run()
     }
 }

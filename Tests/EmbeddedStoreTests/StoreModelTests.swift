@@ -1,6 +1,7 @@
 import Glibc
 import SansIO
 import StorePorts
+import TestSupport
 import Testing
 
 @testable import EmbeddedStore
@@ -17,9 +18,9 @@ struct StoreModelTests {
     }
 
     /// How many seeds the tiny journal is tried with; the environment may ask for more.
-    private static let tinyRuns = getenv("STORE_TEST_RUNS").flatMap { Int(String(cString: $0)) } ?? 4
+    private static let tinyRuns = TestScale.count(1, long: 4, variable: "STORE_TEST_RUNS")
 
-    @Test(arguments: 0..<6)
+    @Test(arguments: 0..<TestScale.count(2, long: 6))
     func bothStoresAgree(run: Int) throws {
         try compare(seed: Self.seed())
     }
@@ -39,7 +40,7 @@ struct StoreModelTests {
     }
 
     /// Rows have some kilobytes and files little more, so the janitor rewrites and deletes files all the time.
-    @Test(arguments: 0..<4)
+    @Test(arguments: 0..<TestScale.count(1, long: 4))
     func bothStoresAgreeWhileSpaceIsGivenBack(run: Int) throws {
         try compare(seed: Self.seed(), contentScale: 1000) { configuration in
             configuration.spaceDelayMilliseconds = 0

@@ -131,14 +131,11 @@ import Testing
     @Test func eventsOfAQuietAccountAreWrittenBeforeTheTurnEnds() throws {
         let test = try store()
         let before = test.store.statistics.synchronisations
-        // On a very busy machine, the events of a pair may come too late after each other.
-        for pair: UInt64 in 0..<20 where test.store.statistics.synchronisations == before {
-            for target in [2 * pair + 1, 2 * pair + 2] {
-                test.store.append([.sample(1, targets: [target])], settling: []) { _ in }
-            }
-            let end = monotonicNanoseconds() + 3_000_000_000
-            while test.store.statistics.synchronisations == before, monotonicNanoseconds() < end { sched_yield() }
-        }
+        // Account 1 is busy in a period that does not end, however slowly this test runs.
+        _ = test.embedded?.quiet.note(1, now: .max / 2)
+        test.store.append([.sample(1, targets: [2])], settling: []) { _ in }
+        let end = monotonicNanoseconds() + 60_000_000_000
+        while test.store.statistics.synchronisations == before, monotonicNanoseconds() < end { sched_yield() }
         #expect(test.store.statistics.synchronisations > before)
     }
 

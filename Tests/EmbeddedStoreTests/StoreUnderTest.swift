@@ -374,7 +374,9 @@ extension QueueMessage {
 }
 
 func sampleBytes(_ number: Int, _ count: Int) -> [UInt8] {
-    (0..<count).map { UInt8(truncatingIfNeeded: number &* 31 &+ $0) }
+    var bytes = (0..<min(count, 256)).map { UInt8(truncatingIfNeeded: number &* 31 &+ $0) }
+    while bytes.count < count { bytes += bytes.prefix(count - bytes.count) }
+    return bytes
 }
 
 /// The code of the store's error that `body` throws, or nil. Another error is rethrown.

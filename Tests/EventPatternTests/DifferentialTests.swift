@@ -1,6 +1,7 @@
 import EventModel
 import EventPattern
 import SansIO
+import TestSupport
 import Testing
 
 /// Random patterns and events, decided by the evaluator and by the definition.
@@ -59,7 +60,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [UInt64](1...8)) func evaluatorAgreesWithTheDefinition(_ seed: UInt64) throws {
+    @Test(arguments: TestScale.seeds(1, long: 8)) func evaluatorAgreesWithTheDefinition(_ seed: UInt64) throws {
         var source = Source(generator: SeededGenerator(seed: seed))
         var matches = 0
         var decided = 0

@@ -1,9 +1,10 @@
 import EventPattern
+import TestSupport
 import Testing
 
 /// An excerpt has all that the rules read, so it explains the same as the event.
 @Suite struct EventExcerptTests {
-    @Test(arguments: [UInt64](1...6)) func anExcerptExplainsTheSameAsTheEvent(_ seed: UInt64) throws {
+    @Test(arguments: TestScale.seeds(1, long: 6)) func anExcerptExplainsTheSameAsTheEvent(_ seed: UInt64) throws {
         var source = RuleSource(seed: seed)
         let scratch = SharedMatchScratch()
         var excerpt = EventExcerpt()

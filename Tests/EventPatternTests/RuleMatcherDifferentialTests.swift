@@ -1,11 +1,12 @@
 import EventPattern
 import SansIO
+import TestSupport
 import Testing
 
 /// Many rules at once against the plain evaluator, while rules come and go.
 @Suite struct RuleMatcherDifferentialTests {
     /// How many rounds a seed runs; a long run raises it by an environment variable.
-    private static let rounds = Environment.number("BUSBAR_MATCHER_ROUNDS") ?? 400
+    private static let rounds = TestScale.variable("BUSBAR_MATCHER_ROUNDS") ?? 400
 
     /// A matcher beside the patterns that it should hold.
     private struct Twin {
@@ -27,8 +28,8 @@ import Testing
         }
     }
 
-    @Test(arguments: [UInt64](1...8)) func agreesWithTheEvaluator(_ seed: UInt64) throws {
-        var source = RuleSource(seed: seed &+ (Environment.number("BUSBAR_MATCHER_SEED").map { UInt64($0) } ?? 0))
+    @Test(arguments: TestScale.seeds(2, long: 8)) func agreesWithTheEvaluator(_ seed: UInt64) throws {
+        var source = RuleSource(seed: seed &+ (TestScale.variable("BUSBAR_MATCHER_SEED").map { UInt64($0) } ?? 0))
         var scratch = MatchScratch()
         var twin = Twin()
         var snapshots: [Twin] = []

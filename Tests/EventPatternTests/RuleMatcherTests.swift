@@ -1,5 +1,6 @@
 import EventModel
 import EventPattern
+import TestSupport
 import Testing
 
 @Suite struct RuleMatcherTests {
@@ -104,7 +105,7 @@ import Testing
     }
 
     /// Mutated events are safe to match, and those that are still JSON match as the evaluator says.
-    @Test(arguments: [UInt64](1...4)) func mutatedEvents(_ seed: UInt64) throws {
+    @Test(arguments: TestScale.seeds(1, long: 4)) func mutatedEvents(_ seed: UInt64) throws {
         var source = RuleSource(seed: seed)
         let patterns = try MatchRow.all.map { try Pattern.parse($0.pattern) }
         let set = PatternSet(patterns)

@@ -1,6 +1,7 @@
 import EventModel
 import Membership
 import SansIO
+import TestSupport
 import Testing
 
 /// Attacks by someone who has the key ring and the certificate of one node, and by outsiders. Whatever they do, no
@@ -327,7 +328,7 @@ import Testing
 
     /// Real datagrams that are decrypted, changed by seed and encrypted again, so that they reach the parsers; and
     /// random bytes.
-    @Test(arguments: [41, 42, 43] as [UInt64])
+    @Test(arguments: TestScale.seeds(1, long: 3).map { $0 + 40 })
     func garbageAndTruncatedDatagramsHarmNobody(seed: UInt64) throws {
         print("seed", seed)
         let scene = try Scene(seed: seed)

@@ -7,6 +7,7 @@ import Router
 import SansIO
 import Simulation
 import StorePorts
+import TestSupport
 import Testing
 
 /// An account moves to another cell with its archives and replays.
@@ -106,7 +107,7 @@ import Testing
     @Test(arguments: [0, 1])
     func aCrashAtAnyMomentLosesAndRepeatsNoEvent(killed: Int) throws {
         let expected = (0..<110).map(String.init).sorted()
-        for round in 0..<16 {
+        for round in stride(from: 0, to: 16, by: TestScale.isLong ? 1 : 3) {
             let scene = openScene(seed: UInt64(round + 1))
             try fill(scene, 0..<100, daysAgo: 1)
             for number in 100..<110 { scene.peers.put("\(number)", by: scene.a, on: 0) }

@@ -1,6 +1,7 @@
 import EventModel
 import Queues
 import StorePorts
+import TestSupport
 import Testing
 
 @testable import Delivery
@@ -27,14 +28,14 @@ import Testing
         }.run()
     }
 
-    @Test(arguments: [UInt64](1...3)) func stormsLoseNothingAndLetNothingCross(seed: UInt64) {
+    @Test(arguments: TestScale.seeds(1, long: 3)) func stormsLoseNothingAndLetNothingCross(seed: UInt64) {
         let report = run(seed, hours: 0.25, faults: FaultKind.ofEveryWorkload)
         #expect(report.violations.isEmpty, "seed \(seed): \(report.violations)")
         #expect(report.settlings > 1)
     }
 
     /// Gossip then leads to accounts and nodes that moved, and to edges.
-    @Test(arguments: [UInt64](1...2)) func stormsLoseNothingWhereGossipTellsTheWay(seed: UInt64) {
+    @Test(arguments: TestScale.seeds(1, long: 2)) func stormsLoseNothingWhereGossipTellsTheWay(seed: UInt64) {
         let report = run(seed, hours: 0.25, faults: FaultKind.ofEveryWorkload, isGossiping: true)
         #expect(report.violations.isEmpty, "seed \(seed): \(report.violations)")
         #expect(report.figures["taken in by another cell", default: 0] > 0)
@@ -42,8 +43,9 @@ import Testing
     }
 
     @Test(arguments: [false, true]) func oneSeedGivesOneWorld(isGossiping: Bool) {
-        let first = run(9, hours: 0.1, faults: FaultKind.ofEveryWorkload, isGossiping: isGossiping)
-        let second = run(9, hours: 0.1, faults: FaultKind.ofEveryWorkload, isGossiping: isGossiping)
+        let hours = TestScale.isLong ? 0.1 : 0.04
+        let first = run(9, hours: hours, faults: FaultKind.ofEveryWorkload, isGossiping: isGossiping)
+        let second = run(9, hours: hours, faults: FaultKind.ofEveryWorkload, isGossiping: isGossiping)
         #expect(first == second)
     }
 

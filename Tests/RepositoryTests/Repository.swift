@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// A file of the repository.
@@ -89,34 +90,9 @@ enum Repository {
 
     /// The paths that git tracks; nil when this is no git working tree.
     static let trackedFiles: [String]? = {
-        guard let result = try? Command.run(["git", "ls-files", "-z"], in: root), result.status == 0 else { return nil }
-        return result.output.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
+        guard let result = try? Subprocess.run(["git", "ls-files", "-z"], in: root.path), result.status == 0 else {
+            return nil
+        }
+        return result.output.split(separator: "\0").map(String.init)
     }()
-}
-
-/// Runs a tool found on the path.
-enum Command {
-    struct Result {
-        var status: Int32
-        var output: Data
-    }
-
-    static func run(_ arguments: [String], in folder: URL) throws -> Result {
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
-        process.arguments = arguments
-        process.currentDirectoryURL = folder
-        let pipe = Pipe()
-        process.standardInput = FileHandle.nullDevice
-        process.standardOutput = pipe
-        process.standardError = pipe
-        try process.run()
-        let output = try pipe.fileHandleForReading.readToEnd() ?? Data()
-        process.waitUntilExit()
-        return Result(status: process.terminationStatus, output: output)
-    }
-
-    static func exists(_ arguments: [String]) -> Bool {
-        (try? run(arguments, in: Repository.root))?.status == 0
-    }
 }

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// Rules of the project that no compiler checks.
@@ -56,13 +57,13 @@ import Testing
         }
     }
 
-    @Test(.enabled(if: Command.exists(["swift", "format", "--version"]), "swift format is missing"))
+    @Test(.enabled(if: try Subprocess.run(["swift", "format", "--version"]).status == 0, "swift format is missing"))
     func formattingIsClean() throws {
         let arguments = [
             "swift", "format", "lint", "--strict", "--parallel", "-r", "Sources", "Tests", "Package.swift",
         ]
-        let result = try Command.run(arguments, in: Repository.root)
-        let output = String(decoding: result.output, as: UTF8.self)
+        let result = try Subprocess.run(arguments, in: Repository.root.path)
+        let output = result.output
         #expect(result.status == 0 && output.isEmpty, "\(output)")
     }
 

@@ -1,13 +1,14 @@
 import EventModel
 import MemoryPorts
 import SansIO
+import TestSupport
 import Testing
 
 @testable import Router
 
 /// A replay that is interrupted at random places brings every event at least once.
 @Suite struct ReplayCrashTests {
-    @Test(arguments: 0..<24)
+    @Test(arguments: 0..<UInt64(TestScale.count(4, long: 24)))
     func everyEventComesAtLeastOnce(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
         let scene = ReplayScene()

@@ -2,6 +2,7 @@ import EventModel
 import MemoryPorts
 import SansIO
 import Scheduler
+import TestSupport
 import Testing
 
 /// Random schedules in 20 time zones happen exactly at the times that an independent calculation gives, through restarts and
@@ -9,9 +10,9 @@ import Testing
 ///
 /// With `BUSBAR_SCHEDULE_YEAR=1`, the test runs 10,000 schedules for a year, and `BUSBAR_SCHEDULE_SEED` selects the seed.
 @Suite struct ScheduleYearTests {
-    private static let isYear = Environment.number("BUSBAR_SCHEDULE_YEAR") ?? 0 > 0
-    private static let seeds = isYear ? [Environment.number("BUSBAR_SCHEDULE_SEED") ?? 1] : Array(1...4)
-    private static let count = isYear ? 10_000 : 100
+    private static let isYear = TestScale.variable("BUSBAR_SCHEDULE_YEAR") ?? 0 > 0
+    private static let seeds = isYear ? [TestScale.variable("BUSBAR_SCHEDULE_SEED") ?? 1] : Array(1...4)
+    private static let count = isYear ? 10_000 : TestScale.count(30, long: 100)
     private static let days = isYear ? 365 : 12
     /// Days shortly before clocks change: in March, April and October.
     private static let firstDays = [85, 92, 274, 295]

@@ -1,6 +1,7 @@
 import Foundation
 import SansIO
 import TLS
+import TestSupport
 import Testing
 import Transport
 
@@ -14,16 +15,9 @@ import Transport
 
     @discardableResult
     private func run(_ script: String, _ arguments: String...) throws -> (status: Int32, text: String) {
-        let process = Process()
-        process.executableURL = TestCertificates.script.deletingLastPathComponent().appendingPathComponent(script)
-        process.arguments = [folder.directory.path] + arguments
-        let output = Pipe()
-        process.standardOutput = output
-        process.standardError = output
-        try process.run()
-        let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
-        process.waitUntilExit()
-        return (process.terminationStatus, text)
+        let program = TestCertificates.script.deletingLastPathComponent().appendingPathComponent(script)
+        let result = try Subprocess.run([program.path, folder.directory.path] + arguments)
+        return (result.status, result.output)
     }
 
     private func store(_ node: String) throws -> CertificateStore {

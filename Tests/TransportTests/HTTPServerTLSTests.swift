@@ -1,6 +1,7 @@
 import Foundation
 import SansIO
 import TLS
+import TestSupport
 import Testing
 import Transport
 
@@ -155,8 +156,6 @@ import Transport
     }
 
     @Test func curlSpeaksBothVersions() async throws {
-        let path = "/usr/bin/curl"
-        guard FileManager.default.isExecutableFile(atPath: path) else { return }
         let certificates = try TestCertificates.shared.get()
         try await HTTPServer.forTest(tls: certificates.server()).use { server in
             for (flag, version) in [("--http2", "2"), ("--http1.1", "1.1")] {
@@ -164,25 +163,9 @@ import Transport
                     "-s", flag, "--cacert", certificates.authority, "-d", "hello", "-w", " %{http_version}",
                     "https://localhost:\(server.port)/c",
                 ]
-                let output = try await run(path, arguments)
+                let output = try Subprocess.run(["curl"] + arguments).output
                 #expect(output == "POST /c 5 hello \(version)")
             }
-        }
-    }
-
-    /// Runs a program and waits for its end without holding a thread.
-    private func run(_ path: String, _ arguments: [String]) async throws -> String {
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: path)
-        process.arguments = arguments
-        let output = Pipe()
-        process.standardOutput = output
-        return try await withCheckedThrowingContinuation { continuation in
-            process.terminationHandler = { _ in
-                let data = output.fileHandleForReading.readDataToEndOfFile()
-                continuation.resume(returning: String(decoding: data, as: UTF8.self))
-            }
-            do { try process.run() } catch { continuation.resume(throwing: error) }
         }
     }
 }

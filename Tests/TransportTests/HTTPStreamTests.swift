@@ -83,26 +83,12 @@ private final class StreamHandler: HTTPStreamHandler {
         }
     }
 
-    /// Opens a stream; `first` runs with it before anything else can happen, its timeouts included. On a busy machine a
-    /// short time may be over before there is a stream; then another is opened.
+    /// Opens a stream; `first` runs with it before anything else can happen, its timeouts included.
     private func open(
         _ links: TestLinks,
         _ peer: PeerAddress,
         _ path: String,
         _ first: @escaping @Sendable (any HTTPClientStream) -> Void = { _ in }
-    ) async throws -> Heard {
-        while true {
-            do {
-                return try await openOnce(links, peer, path, first)
-            } catch let error as PeerLinkError where error.code == .timedOut {}
-        }
-    }
-
-    private func openOnce(
-        _ links: TestLinks,
-        _ peer: PeerAddress,
-        _ path: String,
-        _ first: @escaping @Sendable (any HTTPClientStream) -> Void
     ) async throws -> Heard {
         let heard = Heard()
         let eventLoop = links.eventLoop
@@ -271,49 +257,52 @@ private final class StreamHandler: HTTPStreamHandler {
         await peer.stop()
     }
 
-    /// Opens streams until the server has heard of one before its time was over, and expects of each that it times out.
-    private func expectTimeout(
-        _ path: String,
-        _ first: @escaping @Sendable (any HTTPClientStream) -> Void
-    ) async throws {
-        try await withServer({ $0.channelTimeout = .milliseconds(300) }) { links, peer, seen in
-            repeat {
-                let heard = try await open(links, peer, path, first)
-                #expect(try await heard.waitForEnd() == .timedOut)
-                // It is answered after the server has read all that was sent before.
-                _ = try await links.exchange(with: peer).get()
-            } while seen.state.withLock { $0.stream == nil }
-            try await Eventually.holds { seen.state.withLock { $0.ends.last } == .reset(code: 8) }
-            #expect(seen.state.withLock { $0.ends.allSatisfy { $0 == .reset(code: 8) } })
-        }
+    /// Only `advanceClock` reaches it.
+    private static let timeout: Duration = .seconds(3_600)
+
+    private static func expireStreamsOnly(_ settings: inout PeerLinkSettings) {
+        settings.channelTimeout = timeout
+        settings.pingInterval = timeout * 10
+        settings.idleTimeout = timeout * 10
+    }
+
+    /// Expects a stream to time out, and the server to see it cancelled.
+    private func expectTimeout(_ heard: Heard, _ links: TestLinks, _ seen: StreamHandler.Seen) async throws {
+        #expect(heard.value.end == nil)
+        try await links.advanceClock(by: Self.timeout)
+        #expect(try await heard.waitForEnd() == .timedOut)
+        try await Eventually.holds { seen.state.withLock { !$0.ends.isEmpty } }
+        #expect(seen.state.withLock { $0.ends } == [.reset(code: 8)])
     }
 
     @Test func anAnswerThatDoesNotGoOnTimesOutOnceTheRequestHasEnded() async throws {
-        try await expectTimeout("/parts/stuck") { $0.end() }
+        try await withServer(Self.expireStreamsOnly) { links, peer, seen in
+            let heard = try await open(links, peer, "/parts/stuck") { $0.end() }
+            try await Eventually.holds { heard.value.status == 200 }
+            try await expectTimeout(heard, links, seen)
+        }
     }
 
     @Test func anAnswerThatDoesNotBeginTimesOut() async throws {
-        try await expectTimeout("/parts/silent") { _ in }
+        try await withServer(Self.expireStreamsOnly) { links, peer, seen in
+            let heard = try await open(links, peer, "/parts/silent")
+            try await Eventually.holds { seen.state.withLock { $0.stream != nil } }
+            try await expectTimeout(heard, links, seen)
+        }
     }
 
     @Test func anAnswerThatThisSideDoesNotReadDoesNotTimeOut() async throws {
-        try await withServer({ $0.channelTimeout = .milliseconds(300) }) { links, peer, seen in
-            func openPaused() async throws -> Heard {
-                let heard = try await open(links, peer, "/parts/stuck") {
-                    $0.isPaused = true
-                    $0.end()
-                }
-                try await Eventually.holds { heard.value.status == 200 || heard.value.end != nil }
-                return heard
+        try await withServer(Self.expireStreamsOnly) { links, peer, seen in
+            let paused = try await open(links, peer, "/parts/stuck") {
+                $0.isPaused = true
+                $0.end()
             }
-            // On a busy machine the head itself may come too late, which is another matter.
-            var paused = try await openPaused()
-            while paused.value.status == 0 { paused = try await openPaused() }
-            // As long as it takes another one to time out.
             let other = try await open(links, peer, "/parts/stuck") { $0.end() }
-            #expect(try await other.waitForEnd() == .timedOut)
+            try await Eventually.holds { paused.value.status == 200 && other.value.status == 200 }
+            try await expectTimeout(other, links, seen)
             #expect(paused.value.end == nil)
             try await run(links, paused) { $0.isPaused = false }
+            try await links.advanceClock(by: Self.timeout)
             #expect(try await paused.waitForEnd() == .timedOut)
         }
     }

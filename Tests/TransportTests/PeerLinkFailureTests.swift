@@ -1,5 +1,6 @@
 import Glibc
 import HTTP2
+import NIOCore
 import SansIO
 import Synchronization
 import Testing
@@ -207,17 +208,15 @@ import Testing
 
     @Test func aPeerThatNeverFinishesTheHandshakeIsGivenUp() async throws {
         let certificates = try TestCertificates.shared.get()
-        // A listener whose connections nobody reads.
-        let silent = try await SilentListener.start()
-        let links = try await TestLinks.make(certificates.peer()) { $0.connectTimeout = .milliseconds(50) }
-        var error: PeerLinkError?
-        // On a busy machine, the connection itself may come too late, which is another matter.
-        try await Eventually.holds {
-            error = await links.failure(with: TestLinks.address(silent.port))
-            return error?.message.hasSuffix(": timed out") == false
-        }
+        let silent = try await SilentListener.start(reads: true)
+        let links = try await TestLinks.make(certificates.peer()) { $0.connectTimeout = .seconds(3_600) }
+        let peer = TestLinks.address(silent.port)
+        async let failure = links.failure(with: peer, timeout: .seconds(7_200))
+        try await silent.received.get()
+        try await links.advanceClock(by: .seconds(3_600))
+        let error = await failure
         #expect(error?.code == .unreachable)
-        #expect(error?.message.contains("did not finish connecting within 0.05 seconds") == true)
+        #expect(error?.message.contains("did not finish connecting within 3600.0 seconds") == true)
         try await links.close()
         await silent.stop()
     }

@@ -4,6 +4,7 @@ import Foundation
 import MemoryPorts
 import NodeSettings
 import SansIO
+import TestSupport
 
 @testable import NodeRuntime
 

@@ -4,6 +4,7 @@ import Foundation
 import MemoryPorts
 import SansIO
 import StorePorts
+import TestSupport
 
 @testable import EmbeddedStore
 @testable import NodeRuntime

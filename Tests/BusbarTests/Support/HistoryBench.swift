@@ -3,6 +3,7 @@ import EventModel
 import Foundation
 import SansIO
 import StorePorts
+import TestSupport
 
 @testable import EmbeddedStore
 @testable import NodeRuntime

@@ -1,6 +1,7 @@
 import EventModel
 import Foundation
 import NodeRuntime
+import TestSupport
 import Testing
 
 @testable import NodeSettings

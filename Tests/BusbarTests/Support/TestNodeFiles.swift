@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// Certificates and a key ring for the tests of this process, made once.
 final class TestNodeFiles: Sendable {
@@ -43,14 +44,10 @@ final class TestNodeFiles: Sendable {
                 openssl x509 -req -CA "$1/ca.pem" -CAkey "$1/ca.key" -days 30 -set_serial 7 \
                 -extfile "$1/narrow.cnf" -out "$1/narrow.pem" 2>/dev/null
             """
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: "/bin/bash")
         let makeCluster = Self.root.appendingPathComponent("certs/make-cluster-certs").path
-        process.arguments = ["-c", script, "bash", directory.path, make, makeCluster]
         do {
-            try process.run()
-            process.waitUntilExit()
-            precondition(process.terminationStatus == 0, "the certificates could not be made")
+            let result = try Subprocess.run(["bash", "-c", script, "bash", directory.path, make, makeCluster])
+            precondition(result.status == 0, "the certificates could not be made: \(result.output)")
         } catch {
             preconditionFailure("the certificates could not be made: \(error)")
         }

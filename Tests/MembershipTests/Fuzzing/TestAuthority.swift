@@ -51,7 +51,16 @@ final class TestAuthority {
 
     static func checksum(_ bytes: ArraySlice<UInt8>, _ key: UInt64) -> UInt64 {
         var hash = 0xCBF2_9CE4_8422_2325 ^ key
-        bytes.withUnsafeBytes { for byte in $0 { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01B3 } }
+        bytes.withUnsafeBufferPointer { buffer in
+            // Gossip tests spend most of their time here, and without optimization `while` is much faster than `for`.
+            guard let start = buffer.baseAddress else { return }
+            let count = buffer.count
+            var index = 0
+            while index < count {
+                hash = (hash ^ UInt64(start[index])) &* 0x100_0000_01B3
+                index += 1
+            }
+        }
         return (hash ^ hash >> 29) &* 0xBF58_476D_1CE4_E5B9
     }
 }

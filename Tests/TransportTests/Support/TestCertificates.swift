@@ -1,5 +1,6 @@
 import Foundation
 import TLS
+import TestSupport
 import Transport
 
 /// Certificates that `certs/make-dev-certs` made for this run of the tests, in a directory of their own.
@@ -26,16 +27,9 @@ struct TestCertificates {
     /// Runs the script and gives back what it printed.
     @discardableResult
     func make() throws -> String {
-        let process = Process()
-        process.executableURL = Self.script
-        process.arguments = [directory.path] + Self.clients
-        let output = Pipe()
-        process.standardOutput = output
-        try process.run()
-        let text = output.fileHandleForReading.readDataToEndOfFile()
-        process.waitUntilExit()
-        guard process.terminationStatus == 0 else { throw ScriptFailed(status: process.terminationStatus) }
-        return String(decoding: text, as: UTF8.self)
+        let result = try Subprocess.run([Self.script.path, directory.path] + Self.clients)
+        guard result.status == 0 else { throw ScriptFailed(status: result.status) }
+        return result.output
     }
 
     struct ScriptFailed: Error {

@@ -2,7 +2,8 @@ import NIOCore
 import NIOPosix
 import SansIO
 import TLS
-import Transport
+
+@testable import Transport
 
 /// Links on an event loop of their own thread, for tests that run elsewhere.
 final class TestLinks: Sendable {
@@ -72,6 +73,12 @@ final class TestLinks: Sendable {
         case .success: nil
         case .failure(let error): error
         }
+    }
+
+    /// Moves the clock of the links' deadlines forward.
+    func advanceClock(by duration: Duration) async throws {
+        try await eventLoop.submit { [links] in links.value.pools.shard.clockOffset += duration.clampedNanoseconds }
+            .get()
     }
 
     var counters: PeerLinkCounters {

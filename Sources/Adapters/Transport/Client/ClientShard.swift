@@ -66,8 +66,11 @@ final class ClientShard {
     var renewalsLeft = 0
     static let renewalsPerSweep = 8
 
+    /// Nanoseconds by which ``now`` is ahead of the system's clock. Tests raise it to reach a deadline without waiting.
+    var clockOffset: UInt64 = 0
+
     /// Monotonic nanoseconds.
-    var now: UInt64 { NIODeadline.now().uptimeNanoseconds }
+    var now: UInt64 { NIODeadline.now().uptimeNanoseconds + clockOffset }
 
     /// The monotonic instant `duration` from now, at most `.max`.
     func instant(after duration: Duration) -> UInt64 {

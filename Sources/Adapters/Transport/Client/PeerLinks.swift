@@ -18,7 +18,7 @@ public final class PeerLinks: PeerLinkPort {
     /// What has happened so far. Read it on the loop.
     public var counters: PeerLinkCounters { pools.counters }
 
-    private let pools: ConnectionPools
+    let pools: ConnectionPools
 
     /// Creates links without connecting to a peer. May be called from anywhere.
     ///
