@@ -43,7 +43,7 @@ class Executor:
                 for lane in lanes:
                     pool = pools.enter_context(ThreadPoolExecutor(lane.processes))
                     for batch in lane.batches:
-                        futures.append(pool.submit(self.run, ["--no-parallel", "--filter", filter_for(batch)], batch))
+                        futures.append(pool.submit(self.run, ["--no-parallel", "--quiet", "--filter", filter_for(batch)], batch))
                 return [result for future in futures for result in future.result()]
             except BaseException:
                 self.interrupted.set()

@@ -53,7 +53,7 @@ def stacks(leader: int) -> str:
 def native_stacks(pid: int) -> str:
     if not shutil.which("gdb"):
         return "Install gdb to see native stacks."
-    command = ["gdb", "-nx", "-batch", "-readnever", "-iex", "set debuginfod enabled off", "-iex", "set auto-load off"]
+    command = ["gdb", "-nx", "-batch", "-iex", "set debuginfod enabled off", "-iex", "set auto-load off"]
     command += ["-p", str(pid), "-ex", "thread apply all backtrace 40"]
     try:
         trace = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=60, check=False).stdout
