@@ -116,6 +116,7 @@ let modules: [Target] = [
         "Queues",
         ["Accounting", "Metrics", "StorePorts", collections("DequeModule"), collections("HeapModule")]
     ),
+    library(.drivers, "Replication", ["Consensus", "EventModel", "StorePorts"]),
     library(
         .drivers,
         "Router",
@@ -132,13 +133,13 @@ let modules: [Target] = [
         "AWSAPI",
         ["CloudWatchAPI", "EventsAPI", "FunctionsAPI", "IdentityAPI", "QueuesAPI", "SchedulerAPI"]
     ),
-    library(.apis, "AWSWire", ["Authorization", "SigV4"]),
-    library(.apis, "CloudWatchAPI", ["AWSWire", "Router"]),
-    library(.apis, "EventsAPI", ["AWSWire", "Router"]),
-    library(.apis, "FunctionsAPI", ["AWSWire", "Router"]),
+    library(.apis, "AWSWire", ["Router", "SigV4"]),
+    library(.apis, "CloudWatchAPI", ["AWSWire"]),
+    library(.apis, "EventsAPI", ["AWSWire"]),
+    library(.apis, "FunctionsAPI", ["AWSWire"]),
     library(.apis, "IdentityAPI", ["AWSWire"]),
     library(.apis, "QueuesAPI", ["AWSWire"]),
-    library(.apis, "SchedulerAPI", ["AWSWire", "Router"]),
+    library(.apis, "SchedulerAPI", ["AWSWire"]),
     library(.adapters, "Compression", ["CZlib", "SansIO"]),
     library(
         .adapters,
@@ -149,17 +150,17 @@ let modules: [Target] = [
     library(.adapters, "TLS", ["COpenSSL", "SansIO", nio("NIOCore"), nio("NIOPosix")]),
     library(.adapters, "Transport", ["HTTP2", "RetryControl", "TLS", nio("NIOHTTP1")]),
     library(.simulator, "MemoryPorts", ["StorePorts", collections("HeapModule")]),
-    library(.simulator, "Simulation", ["Consensus", "MemoryPorts", "Router"]),
+    library(.simulator, "Simulation", ["MemoryPorts", "Replication", "Router"]),
     library(.node, "FunctionHost", ["NodeSettings"]),
     library(
         .node,
         "NodeRuntime",
         [
-            "AWSAPI", "AccountMigration", "Compression", "Consensus", "NodeSettings", lifecycle("ServiceLifecycle"),
+            "AWSAPI", "AccountMigration", "Compression", "NodeSettings", lifecycle("ServiceLifecycle"),
             lifecycle("UnixSignals"),
         ]
     ),
-    library(.node, "NodeSettings", ["EmbeddedStore", "Router", "SigV4", "Transport", "Yams", logging]),
+    library(.node, "NodeSettings", ["EmbeddedStore", "Replication", "Router", "SigV4", "Transport", "Yams", logging]),
     program(["CAllocator", "FunctionHost", "NodeRuntime", "Simulation", argumentParser]),
 ]
 

@@ -5,6 +5,7 @@ import Transport
 
 @testable import NodeRuntime
 @testable import NodeSettings
+@testable import Replication
 
 /// What a reload makes of a lone node, and of the last member of a cell.
 @Suite("CellChangeTests")

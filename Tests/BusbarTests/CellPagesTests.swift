@@ -5,6 +5,7 @@ import SansIO
 import Testing
 
 @testable import NodeRuntime
+@testable import Replication
 @testable import busbar
 
 @Suite struct CellPagesTests {

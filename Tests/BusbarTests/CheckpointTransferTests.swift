@@ -6,6 +6,7 @@ import StorePorts
 import Testing
 
 @testable import NodeRuntime
+@testable import Replication
 
 @Suite struct CheckpointTransferTests {
     private let bench: CheckpointBench

@@ -3,6 +3,7 @@ import Foundation
 import Testing
 
 @testable import NodeRuntime
+@testable import Replication
 
 /// How far a member repeats its log without the others.
 @Suite struct CommitRecordTests {
@@ -15,7 +16,9 @@ import Testing
         log = try CellLog(files: LogDirectory(path: bench.member + "/cell/log"))
     }
 
-    private func open(boot: UInt64 = 1) -> CommitRecord { CommitRecord(path: path, log: log, boot: boot) }
+    private func open(boot: UInt64 = 1) -> CommitRecord {
+        CommitRecord(file: CommitRecordFile(path: path), log: log, boot: boot)
+    }
 
     @Test func theNextProcessKnowsWhatIsCommitted() {
         #expect(open().index == 0)

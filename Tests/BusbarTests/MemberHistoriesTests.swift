@@ -5,6 +5,7 @@ import StorePorts
 import Testing
 
 @testable import NodeRuntime
+@testable import Replication
 
 /// What a member of a cell learns from the histories of the others.
 @Suite struct MemberHistoriesTests {

@@ -4,6 +4,7 @@ import Testing
 
 @testable import Cluster
 @testable import NodeRuntime
+@testable import Replication
 
 /// What a person hears of the way to an account of another cell.
 @Suite struct RemoteAccountStatusTests {

@@ -9,6 +9,7 @@ import TestSupport
 import Testing
 
 @testable import NodeRuntime
+@testable import Replication
 
 /// What a standby hears of its store. If the store is damaged, the member replaces it; after other failures, it tries again.
 @Suite struct StandbyThreadTests {
@@ -18,9 +19,8 @@ import Testing
         let thread = StandbyThread(EmbeddedStoreConfiguration(directory: directory), eventLoop: loop)
         let promise = loop.makePromise(of: StoreError.Code?.self)
         loop.execute {
-            thread.use { store throws(StoreError) in
-                if let change { try store.apply(change) }
-            } then: { error in
+            let entries = change.map { [LogEntry(term: 1, kind: .change, data: $0)] } ?? []
+            thread.perform(.apply(entries)) { error in
                 thread.close { _ in promise.succeed(error?.code) }
             }
         }

@@ -1,4 +1,5 @@
 import EventModel
+import Replication
 import SansIO
 import Yams
 

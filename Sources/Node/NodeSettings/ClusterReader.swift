@@ -3,6 +3,7 @@ import EventModel
 import Foundation
 import Membership
 import NIOCore
+import Replication
 import SansIO
 import Transport
 import Yams

@@ -3,6 +3,7 @@ import Authorization
 import EmbeddedStore
 import EventModel
 import Logging
+import Replication
 import Router
 import Scheduler
 import TLS

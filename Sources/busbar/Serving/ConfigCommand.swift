@@ -1,5 +1,6 @@
 import ArgumentParser
 import NodeSettings
+import Replication
 
 struct ConfigCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

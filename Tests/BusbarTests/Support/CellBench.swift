@@ -7,6 +7,7 @@ import SansIO
 import TestSupport
 
 @testable import NodeRuntime
+@testable import Replication
 
 /// A member's controls with answers that a test gives.
 final class ScriptedControl: CellControl {
@@ -56,30 +57,6 @@ extension HTTPRequest {
             body: Array(body.utf8),
             connection: HTTPConnectionInfo(remoteAddress: "127.0.0.1", isSecure: false, majorVersion: 1)
         )
-    }
-}
-
-/// The only member of a cell, which is active.
-struct LoneMember {
-    let shard: VirtualShard
-    let log: CellLog
-    let replica: Replica
-
-    init() throws {
-        let folder = try TemporaryFolders.make("busbar-member")
-        let (shard, member) = (VirtualShard(), CellMember.west(1))
-        let log = try CellLog(files: LogDirectory(path: folder.path + "/log"))
-        try log.reset(to: LogBase(index: 1, term: 1, members: [member], membersIndex: 1))
-        let synchronise = { (done: @escaping (LogError?) -> Void) in
-            shard.post {
-                do throws(LogError) { try log.synchronise() } catch { return done(error) }
-                done(nil)
-            }
-        }
-        replica = Replica(id: member.id, log: log, synchronise: synchronise, clock: shard, seed: 1)
-        (self.shard, self.log) = (shard, log)
-        try replica.start()
-        shard.advance(by: .seconds(5))
     }
 }
 

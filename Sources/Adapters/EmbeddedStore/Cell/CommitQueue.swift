@@ -45,11 +45,6 @@ public final class CommitQueue: ChangeLog {
         self.submit = submit
     }
 
-    /// Whether changes are rows. All others belong to the journal.
-    public static func areRows(_ changes: [[UInt8]]) -> Bool {
-        changes.allSatisfy { $0.count >= StoreChange.prefixBytes && $0[1] == StoreChange.Kind.rows.rawValue }
-    }
-
     /// Submits changes, and waits until they are committed.
     public func commit(_ changes: [[UInt8]], referringTo earliest: UInt64?) throws(StoreError) -> UInt64 {
         let number = try shared.withLock { state throws(StoreError) in

@@ -18,7 +18,7 @@ final class ChangePacker: Sendable {
 
     /// Members that read this format of changes read packed ones.
     static let format: UInt8 = 4
-    private static let version: UInt8 = 0x80 | StoreChange.version
+    private static let version: UInt8 = 0x80 | ChangeKind.version
     private static let headBytes = StoreChange.prefixBytes + 4
     /// Smaller changes cost little in any case.
     private static let leastBytes = 4 << 10

@@ -1,4 +1,5 @@
 import Checksums
+import StorePorts
 
 /// The place of the last bytes of an event in the frames of the journal that the log of a cell has. A row that ends with the same bytes
 /// refers to it.
@@ -49,7 +50,7 @@ struct RecentFrames {
     /// Notes a change that was applied.
     mutating func note(_ change: [UInt8]) {
         guard change.count >= StoreChange.prefixBytes else { return }
-        switch StoreChange.Kind(rawValue: change[1]) {
+        switch ChangeKind(rawValue: change[1]) {
         case .mark: pieces = []
         case .frames:
             guard let place = StoreChange.framePlace(change) else { return }

@@ -20,7 +20,7 @@ struct RowChanges {
         var earliest: UInt64
     }
 
-    private(set) var bytes = [StoreChange.version, StoreChange.Kind.rows.rawValue]
+    private(set) var bytes = [ChangeKind.version, ChangeKind.rows.rawValue]
     private var places: Set<StorePlace> = []
     /// The place of the last row, which the next one nearly always shares.
     private var latest: StorePlace?

@@ -17,15 +17,8 @@ enum StoreChange {
     /// What holds for the changes that follow. It changes no file.
     case mark(StoreMark)
 
-    enum Kind: UInt8 {
-        case segment = 1
-        case frames = 2
-        case sequences = 3
-        case rows = 4
-        case mark = 5
-    }
+    typealias Kind = ChangeKind
 
-    static let version: UInt8 = 1
     static let prefixBytes = 2
     /// What a change with frames has in front of them.
     static let frameHeadBytes = prefixBytes + 12
@@ -41,7 +34,7 @@ enum StoreChange {
     init(_ bytes: UnsafeRawBufferPointer) throws(StoreError) {
         var reader = RawReader(bytes)
         guard let version = reader.take(UInt8.self), let number = reader.take(UInt8.self),
-            version == Self.version, let kind = Kind(rawValue: number)
+            version == Kind.version, let kind = Kind(rawValue: number)
         else {
             throw StoreError(
                 .corrupt,
@@ -66,10 +59,7 @@ enum StoreChange {
             return .frames(segment: segment, offset: Int(offset), bytes: bytes)
         case .sequences: return reader.take(UInt64.self).map { .sequences(limit: $0) }
         case .rows: return reader.take(count: reader.remaining).map { .rows($0) }
-        case .mark:
-            // A later version may put more behind the format.
-            guard let time = reader.take(Int64.self), let format = reader.take(UInt8.self) else { return nil }
-            return .mark(StoreMark(time: Timestamp(milliseconds: time), format: format))
+        case .mark: return reader.take(count: reader.remaining).flatMap { StoreMark(body: $0) }.map(StoreChange.mark)
         }
     }
 
@@ -92,13 +82,6 @@ enum StoreChange {
     }
 
     /// A mark.
-    static func encode(_ mark: StoreMark) -> [UInt8] {
-        encode(.mark, byteCount: 9) { writer in
-            writer.put(mark.time.milliseconds)
-            writer.put(mark.format)
-        }
-    }
-
     /// Frames that are written at an offset of a segment, in changes of limited size.
     static func encode(frames: UnsafeRawBufferPointer, segment: UInt64, offset: Int) -> [[UInt8]] {
         var start = 0
@@ -140,7 +123,7 @@ enum StoreChange {
         [UInt8](unsafeUninitializedCapacity: prefixBytes + byteCount) { buffer, count in
             guard let start = buffer.baseAddress else { return }
             var writer = RawWriter(UnsafeMutableRawPointer(start))
-            writer.put(version)
+            writer.put(Kind.version)
             writer.put(kind.rawValue)
             body(&writer)
             count = prefixBytes + byteCount

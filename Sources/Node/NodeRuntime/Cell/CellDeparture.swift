@@ -5,6 +5,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import NodeSettings
+import Replication
 import StorePorts
 import Transport
 
@@ -76,9 +77,7 @@ private final class Departure {
         replica.onRole = { [self] role in
             guard case .active = role else { return }
             // The log goes away.
-            applier.finish { store throws(StoreError) in
-                try store.persist()
-            } completion: { [self] index in
+            applier.finish(with: .persist) { [self] index in
                 replica.stop()
                 promise.succeed(index)
             }

@@ -11,13 +11,15 @@ package struct CellDirectory: Sendable {
     /// Checkpoints that other members fetch.
     var givenCheckpoints: String { path + "/given" }
     /// The checkpoint that this member fetches.
-    var fetchedCheckpoint: String { path + "/fetched" }
+    var fetchedCheckpoint: String { Self.fetchedCheckpoint(in: data) }
     /// See ``CommitRecord``.
     var commitRecord: String { path + "/committed" }
     /// The names of the nodes that the first member of a cell adds.
     var invited: String { path + "/invited" }
 
     package static func path(in data: String) -> String { data + "/cell" }
+
+    static func fetchedCheckpoint(in data: String) -> String { path(in: data) + "/fetched" }
 
     package static func exists(in data: String) -> Bool {
         FileManager.default.fileExists(atPath: path(in: data) + "/member")

@@ -3,6 +3,7 @@ import EmbeddedStore
 import Logging
 import NIOCore
 import NodeSettings
+import Replication
 import SansIO
 import StorePorts
 import TLS
@@ -40,8 +41,9 @@ final class CellEntrance {
         api = CellFront(.api, relay: relay)
         admin = CellFront(.admin, relay: relay)
         control = CellNodeControl(setup, driver, checkpoints)
-        fetching = CellFetching(setup, links: try setup.makeLinks(on: setup.shard, .cell), clock: clock) {
-            [setup] base in
+        let fetchLinks = try setup.makeLinks(on: setup.shard, .cell)
+        let transfer = CheckpointTransfer(setup, links: fetchLinks, clock: clock)
+        fetching = CellFetching(setup.member, links: fetchLinks, clock: clock, transfer: transfer) { [setup] base in
             setup.cellLoop.execute { driver.value.install(base) }
         }
         let requests = RelayedRequests()

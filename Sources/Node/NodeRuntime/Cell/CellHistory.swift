@@ -2,6 +2,7 @@ import Consensus
 import EmbeddedStore
 import EventModel
 import Glibc
+import Replication
 import SansIO
 import StorePorts
 

@@ -1,6 +1,5 @@
-import Consensus
 import NIOCore
-import NodeSettings
+import Replication
 
 /// What operators can ask of a member. Belongs to the shard.
 final class CellNodeControl: CellControl {
@@ -21,23 +20,11 @@ final class CellNodeControl: CellControl {
     }
 
     func add(_ member: CellSettings.Member, completion: @escaping (String?) -> Void) {
-        ask(completion) { driver, answer in
-            guard let replica = driver.replica else { return answer("this member does not take part in the cell yet") }
-            driver.invitations.add(member, to: replica, completion: answer)
-        }
+        ask(completion) { driver, answer in driver.add(member, completion: answer) }
     }
 
     func remove(_ name: String, completion: @escaping (String?) -> Void) {
-        ask(completion) { driver, answer in
-            guard let replica = driver.replica, let member = replica.members.first(where: { $0.name == name }) else {
-                return answer("the cell has no member \(name)")
-            }
-            replica.remove(member.id) { [board = driver.setup.board] text in
-                // The next request may add a new member of this name at once.
-                if text == nil { board.update { $0.members.removeAll { $0.member.id == member.id } } }
-                answer(text)
-            }
-        }
+        ask(completion) { driver, answer in driver.remove(name, completion: answer) }
     }
 
     /// Completes when the hand-over begins, because it waits for all requests under way, the one that asks for it included.

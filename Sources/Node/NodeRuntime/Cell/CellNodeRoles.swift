@@ -5,21 +5,31 @@ import Logging
 import NIOCore
 import NIOPosix
 import NodeSettings
+import Replication
 import ServiceLifecycle
 import TLS
 import Transport
 
 /// One member of a cell: its listeners, its event loops, and what it does in each role.
 final class CellNode: Sendable {
+    private enum Event: Sendable {
+        case driver(CellDriver.Event)
+        /// This member is the last one, and becomes a lone node.
+        case become(CellChange)
+        /// The process ends in an orderly way.
+        case stop
+    }
+
     let listeners: NodeListeners
+    private let standby: StandbyThread
     private let setup: CellSetup
     private let file: String?
     private let settings: LogSettings
     private let entrance: NIOLoopBound<CellEntrance>
     private let driver: NIOLoopBound<CellDriver>
     /// What there is to do, in order.
-    private let events: AsyncStream<CellDriver.Event>
-    private let asked: AsyncStream<CellDriver.Event>.Continuation
+    private let events: AsyncStream<Event>
+    private let asked: AsyncStream<Event>.Continuation
 
     var certificates: CertificateStore { setup.certificates }
 
@@ -27,10 +37,11 @@ final class CellNode: Sendable {
     init(_ configuration: NodeConfiguration, file: String?, settings: LogSettings, log: Logger) async throws {
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: LoopRounds())
         let setup = try CellSetup(configuration, shard: group.next(), log: log)
-        let (events, asked) = AsyncStream.makeStream(of: CellDriver.Event.self)
+        let (events, asked) = AsyncStream.makeStream(of: Event.self)
+        let standby = StandbyThread(setup.configuration.store, integrity: setup.integrity, eventLoop: setup.cellLoop)
         let driver = try await setup.cellLoop.submit {
-            let driver = try CellDriver(setup)
-            driver.onEvent = { asked.yield($0) }
+            let driver = try setup.makeDriver(standby: standby)
+            driver.onEvent = { asked.yield(.driver($0)) }
             return NIOLoopBound(driver, eventLoop: setup.cellLoop)
         }.get()
         let gate = AdminGate(configuration, log: log)
@@ -57,7 +68,7 @@ final class CellNode: Sendable {
         setup.shard.execute { entrance.value.certificates = shown }
         self.listeners = listeners
         (self.setup, self.file, self.settings, self.entrance, self.driver) = (setup, file, settings, entrance, driver)
-        (self.events, self.asked) = (events, asked)
+        (self.events, self.asked, self.standby) = (events, asked, standby)
     }
 
     /// Takes part in the cell until the process ends.
@@ -71,25 +82,25 @@ final class CellNode: Sendable {
                 ServiceManager.own.show(active.map { "standing by, \($0.name) is active" } ?? "no member is active")
                 setup.shard.execute { entrance.value.follow(active) }
             }
-            driver.value.begin(after: .own)
+            driver.value.begin(after: CellRestart.history)
         }.get()
         try await withGracefulShutdownHandler {
             try await withThrowingTaskGroup(of: Void.self) { tasks in
                 var node: RunningNode?
                 for await event in events {
                     switch event {
-                    case .takeOver(let term, let applied, let shared):
-                        guard let active = await takeOver(term, applied, shared) else { continue }
+                    case .driver(.takeOver(let term, let applied)):
+                        guard let active = await takeOver(term, applied, standby.identities) else { continue }
                         node = active
                         if let service = reloads(of: active) { tasks.addTask { try await service.run() } }
-                    case .handOver(let member):
+                    case .driver(.handOver(let member)):
                         guard let node else { continue }
                         await leave(node, to: member)
                         await listeners.closeInCell(within: setup.configuration.stopTimeout)
                         // A signal to end may have come meanwhile. The new image would not know of it.
                         if await isStopping { return await end() }
                         CellRestart.now(.handedOver, log: setup.log)
-                    case .fetch(let active, let leastIndex):
+                    case .driver(.fetch(let active, let leastIndex)):
                         setup.shard.execute {
                             let fetching = entrance.value.fetching
                             fetching.start(from: active.name, at: active.endpoint, notBefore: leastIndex)
@@ -97,7 +108,7 @@ final class CellNode: Sendable {
                     case .become(let change):
                         if let node { return await end(node, for: change) }
                     case .stop: return await stop(node)
-                    case .failed(let failure): throw failure
+                    case .driver(.failed(let reason)): throw StartFailure(description: reason)
                     }
                 }
             }
@@ -157,7 +168,7 @@ final class CellNode: Sendable {
             ServiceManager.own.show("active")
             return node
         } catch {
-            let reason = CellRestart.Reason.failed("the node cannot start as the active member: \(error)")
+            let reason = RestartReason.failed("the node cannot start as the active member: \(error)")
             setup.cellLoop.execute { driver.value.restart(reason) }
             return nil
         }
@@ -223,7 +234,7 @@ final class CellNode: Sendable {
         let sockets = await node.end(for: change)
         await end()
         if await isStopping { return }
-        CellRestart.now(.changed(change), keeping: sockets, log: setup.log)
+        CellRestart.now(.changed(change.description), keeping: sockets, log: setup.log)
     }
 
     /// Ends the member in an orderly way. If it is active, another one takes over first.

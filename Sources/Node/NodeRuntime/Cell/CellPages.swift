@@ -1,6 +1,7 @@
 import Consensus
 import EventModel
 import NodeSettings
+import Replication
 import SansIO
 
 /// What each member of a cell answers itself on the admin address. Belongs to the shard.
@@ -30,12 +31,6 @@ final class CellPages {
         self.control = control
         self.clock = clock
         self.isServing = isServing
-    }
-
-    /// Whether a path is about the cell. A lone node has no such pages.
-    static func isMeant(by target: String) -> Bool {
-        let path = target.prefix { $0 != "?" }
-        return path == "/cell" || path.hasPrefix("/cell/")
     }
 
     /// Answers a request; false if the node itself or the active member has to.

@@ -1,7 +1,6 @@
-import Consensus
-import Foundation
 import NIOCore
 import PeerProtocol
+import Replication
 import SansIO
 import StorePorts
 import Transport
@@ -30,10 +29,15 @@ final class CellPeerHandler: HTTPStreamHandler {
         self.driver = driver
         self.requests = requests
         self.checkpoints = checkpoints
+        let callers = CellCallers(setup.member) { member, channel in
+            ShardCaller(member, channel, shard: setup.shard)
+        } deliver: { event, caller in
+            setup.cellLoop.execute { driver.value.channels.handle(event, from: caller) }
+        }
         channels = PeerChannelHandler(
             paths: [CellChannels.path],
-            acceptor: CellCallers(setup, driver),
-            limits: CellChannels.limits,
+            acceptor: callers,
+            limits: .cell,
             otherwise: NoPeers(),
             clock: clock
         )
@@ -66,12 +70,7 @@ final class CellPeerHandler: HTTPStreamHandler {
         switch path {
         case RelayedRequests.path: requests.answer(request, reply)
         case CellGreeting.path: ask(reply) { $0.greeting?.encoded }
-        case CellCheckpointEnd.path:
-            let index = UInt64(String(decoding: request.body, as: UTF8.self)) ?? 0
-            ask(reply) { driver in
-                let end = driver.replica?.base(at: index).map(CellCheckpointEnd.init)
-                return end.flatMap { try? JSONEncoder().encode($0) }.map(Array.init)
-            }
+        case CellCheckpointEnd.path: ask(reply) { [body = request.body] in $0.checkpointEnd(for: body) }
         case MemberHistories.path:
             guard let history else { return reply.send(HTTPResponse(status: 200, body: HistoryFindings().encoded)) }
             history.answer(request, reply)

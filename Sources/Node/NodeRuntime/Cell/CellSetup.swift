@@ -6,6 +6,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import NodeSettings
+import Replication
 import SansIO
 import TLS
 import Transport
@@ -13,15 +14,9 @@ import Transport
 /// What all parts of a member know from its start on.
 struct CellSetup: Sendable {
     let configuration: NodeConfiguration
-    let members: CellSettings
-    let identities: CellIdentities
-    /// This member.
-    let own: CellMember
-    /// What it says of itself as long as it has no log.
-    let greeting: CellGreeting
+    let member: MemberSetup
     let directory: CellDirectory
     let certificates: CertificateStore
-    let board: CellBoard
     /// The known corruption of this member's store, in every role.
     let integrity: StoreIntegrity
     /// The event loop of the listeners and, on the active member, of the router.
@@ -29,6 +24,9 @@ struct CellSetup: Sendable {
     /// The event loop of the log and of what this member asks others. A busy shard does not delay it.
     let cellLoop: any EventLoop
     let log: Logger
+
+    var identities: CellIdentities { member.identities }
+    var board: CellBoard { member.board }
 
     /// - Throws: ``StartFailure`` if the configuration does not suit a member, or if its directory is in use.
     init(_ configuration: NodeConfiguration, shard: any EventLoop, log: Logger) throws {
@@ -50,33 +48,26 @@ struct CellSetup: Sendable {
         }
         directory = try CellDirectory(in: configuration.dataDirectory)
         integrity = .logging(configuration, to: log)
-        own = CellMember(id: directory.id, name: place.name, endpoint: place.endpoint)
-        var greeting = CellGreeting(name: own.name, id: own.id)
-        greeting.configured = members.configured
-        greeting.hasStore = directory.hasStore
-        self.greeting = greeting
+        var member = MemberSetup(
+            own: CellMember(id: directory.id, name: place.name, endpoint: place.endpoint),
+            members: members,
+            identities: CellIdentities(own: identity, trustDomain: cluster.trustDomain),
+            hasStore: directory.hasStore,
+            log: CellLogger(writingTo: log)
+        )
+        member.minimumFreeBytes = configuration.store.minimumFreeBytes
+        self.member = member
         self.configuration = configuration.withRoomForRelays()
-        self.members = members
         self.certificates = certificates
         self.shard = shard
         self.log = log
-        identities = CellIdentities(own: identity, trustDomain: cluster.trustDomain)
         cellLoop = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: LoopRounds()).next()
-        board = CellBoard(CellStatus(node: own.name, role: .standby(active: nil), obstacle: "starting"))
-    }
-
-    /// What this member's part in the log depends on.
-    var replicaSettings: Replica.Settings {
-        var settings = Replica.Settings()
-        settings.keptBytes = members.logBytes
-        settings.format = StoreMark.newestFormat
-        return settings
     }
 
     /// The other members as they are now, for questions about their histories.
     var others: [MemberHistories.Other] {
         let (status, now) = (board.status, Uptime.system().milliseconds)
-        return status.members.filter { $0.member.id != own.id }.compactMap { other in
+        return status.members.filter { $0.member.id != member.own.id }.compactMap { other in
             identities.address(of: other.member.name, at: other.member.endpoint).map { address in
                 let isAway = status.silence(of: other, now: now).map { $0 > MemberHistories.patience } ?? false
                 return MemberHistories.Other(name: other.member.name, address: address, isAway: isAway)
@@ -93,20 +84,6 @@ struct CellSetup: Sendable {
             applicationProtocols: .http2
         )
         return PeerLinks(eventLoop: eventLoop, tls: tls, settings: settings, seed: .random(in: .min ... .max))
-    }
-}
-
-extension PeerLinkSettings {
-    /// For the log of a cell: a member that is gone or back must be noticed soon.
-    static var cell: PeerLinkSettings {
-        var settings = PeerLinkSettings()
-        settings.connectTimeout = .seconds(2)
-        settings.reconnectCap = .milliseconds(500)
-        settings.pingInterval = .seconds(1)
-        settings.pingTimeout = .seconds(2)
-        settings.channelTimeout = .seconds(5)
-        settings.channel = CellChannels.limits
-        return settings
     }
 }
 

@@ -1,5 +1,6 @@
 import Consensus
 import EventModel
+import Replication
 
 extension CellStatus {
     /// The answer of `GET /cell`.

@@ -65,10 +65,3 @@ struct CheckpointPiece: Equatable, Sendable {
         self.init(id: id, file: file, offset: offset, count: count)
     }
 }
-
-/// The checkpoints that a member gave to others since its process began.
-struct CheckpointCounters: Equatable, Sendable {
-    var made: UInt64 = 0
-    var failed: UInt64 = 0
-    var sentBytes: UInt64 = 0
-}

@@ -1,5 +1,6 @@
 import EmbeddedStore
 import Foundation
+import Replication
 import SansIO
 import StorePorts
 

@@ -3,6 +3,7 @@ import EventModel
 import Membership
 import NodeSettings
 import Queues
+import Replication
 import Router
 import SansIO
 

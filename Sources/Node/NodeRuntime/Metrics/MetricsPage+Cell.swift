@@ -1,4 +1,5 @@
 import Consensus
+import Replication
 
 extension MetricsPage {
     /// What a member knows of its cell. The figures of other members are known on the active one only.

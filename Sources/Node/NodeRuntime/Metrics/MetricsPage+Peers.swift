@@ -2,6 +2,7 @@ import Cluster
 import EventModel
 import Membership
 import Queues
+import Replication
 import Router
 import SansIO
 import TLS

@@ -3,6 +3,7 @@ import EmbeddedStore
 import EventModel
 import NodeSettings
 import Queues
+import Replication
 import Router
 import SansIO
 import StorePorts
@@ -90,7 +91,7 @@ final class AdminEndpoints: HTTPRequestHandler {
             reply.send(AdminResponse.json(["error": .string(text)], status: 404))
             return true
         }
-        if cellStatus == nil, CellPages.isMeant(by: request.target) {
+        if cellStatus == nil, AdminRoutes.isAboutCell(request.target) {
             let text = "this node is the only one of its cell: its configuration has no `cell.members`"
             reply.send(AdminResponse.json(["error": .string(text)], status: 404))
             return true

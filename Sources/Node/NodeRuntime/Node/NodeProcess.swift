@@ -1,5 +1,6 @@
 import Logging
 import NodeSettings
+import Replication
 import ServiceLifecycle
 import Transport
 import UnixSignals
@@ -80,7 +81,7 @@ private struct NodeService: Service {
             let sockets = await node.end(for: change)
             // A signal to end may have come meanwhile. The new image would not know of it.
             if Task.isShuttingDownGracefully { return node.log.info("stopped") }
-            CellRestart.now(.changed(change), keeping: sockets, log: node.log)
+            CellRestart.now(.changed(change.description), keeping: sockets, log: node.log)
         }
         await node.stop()
     }

@@ -1,0 +1,444 @@
+import Consensus
+import SansIO
+import StorePorts
+
+/// One member's part in its cell: the log, the store while it is a standby, and what it asks others. Belongs to the event loop of the
+/// cell.
+package final class CellDriver {
+    /// What the rest of the process must do.
+    package enum Event: Sendable {
+        /// This member is active, and its store contains everything up to the entry. Nobody uses the store's directory.
+        case takeOver(term: UInt64, applied: UInt64)
+        /// The operator wants another member to be active.
+        case handOver(to: UInt64?)
+        /// This member needs a checkpoint that does not end before an entry.
+        case fetch(from: CellMember, notBefore: UInt64)
+        /// The member cannot begin.
+        case failed(String)
+    }
+
+    private enum Phase {
+        case standby
+        case active
+        /// Another member is asked to take over.
+        case leaving
+        case left
+    }
+
+    let setup: MemberSetup
+    let ports: MemberPorts
+    var clock: any ClockPort { ports.clock }
+    package let channels: CellChannels
+    let invitations: CellInvitations
+    let gathering: CellGathering
+    private let seed: UInt64
+    /// Hears what to do.
+    package var onEvent: ((Event) -> Void)?
+    /// Hears which other member is active; nil if none is known, or this one is.
+    package var onActive: ((CellMember?) -> Void)?
+    package private(set) var replica: Replica?
+    private(set) var cellLog: CellLog?
+    private(set) var applier: CellApplier?
+    private(set) var commitRecord: CommitRecord?
+    /// The changes of this member's own store, while it is active.
+    private(set) var queue: (any CommitQueuePort)?
+    /// Whether the process ends soon: then nothing begins anew.
+    package var isStopping = false
+    /// Whether the log is open, or there is none.
+    var hasLookedForLog = false
+    private var phase = Phase.standby
+    var isStandingBy: Bool { phase == .standby }
+    /// Whether the store of this standby waits to be replaced, because it is damaged.
+    private(set) var isStoreDamaged = false
+    /// Whether the store needs a replacement. Unless it is also damaged, it stays in use until then.
+    var isStoreCorrupt: Bool { isStoreDamaged || ports.integrity.isCorrupt }
+    /// Whether other members fetch a checkpoint. Meanwhile the base of the log stays, so that this member can tell them who the members
+    /// were at its end.
+    private var isGivingCheckpoint = false
+    /// What the store has on disk since then.
+    private var latePersistedIndex: UInt64?
+    private var onLeft: ((Bool) -> Void)?
+    private var hasEndedChanges = false
+    private var timer: TimerToken?
+    private var ticks: UInt64 = 0
+    /// Has the store of the active member put its files on disk.
+    private var persistence: CellPersistence?
+    private let marks: CellMarks
+    /// The changes of this member's own store that are not in the log yet.
+    private var submissions: CellSubmissions?
+    private var reach = LogReach()
+    private var room: CellRoom
+
+    private static let tickInterval = Duration.milliseconds(100)
+    private static let ticksPerSecond: UInt64 = 10
+    /// How long another member may take to take over.
+    private static let handOverLimit = Duration.seconds(4)
+
+    /// Creates a member, which does nothing before ``begin(after:)``. The seed determines its election timeouts.
+    package init(_ setup: MemberSetup, ports: MemberPorts, seed: UInt64) {
+        (self.setup, self.ports, self.seed) = (setup, ports, seed)
+        marks = CellMarks(clock: ports.clock)
+        room = CellRoom(minimum: setup.minimumFreeBytes) { ports.disk.freeBytes }
+        channels = CellChannels(
+            setup.greeting,
+            identities: setup.identities,
+            links: ports.links,
+            clock: ports.clock,
+            log: setup.log
+        )
+        invitations = CellInvitations(setup, links: ports.links, disk: ports.disk)
+        gathering = CellGathering(setup, links: ports.links, clock: ports.clock)
+    }
+
+    /// Begins to take part.
+    func takePart(_ cellLog: CellLog) throws(LogError) {
+        let replica = Replica(
+            id: setup.own.id,
+            log: cellLog,
+            synchronise: ports.disk.synchroniser(of: cellLog),
+            clock: clock,
+            seed: seed,
+            settings: setup.replicaSettings
+        )
+        replica.send = { [channels] message, member, isReply in channels.send(message, to: member, isReply: isReply) }
+        replica.onRole = { [weak self] in self?.take($0) }
+        replica.onCommit = { [weak self] in self?.committed(upTo: $0) }
+        replica.onCheckpointNeeded = { [weak self] in self?.onEvent?(.fetch(from: $0, notBefore: 0)) }
+        replica.onFailure = { [weak self] error in
+            guard let self else { return }
+            // Damage is examined when the log is opened again, but then nothing tells of a conflict any more.
+            if error.code == .conflict { return leaveConflict(error) }
+            restart(error.code == .full ? .full(error.message) : .failed("the log failed: \(error)"))
+        }
+        channels.onMessage = { [weak self] message, member in
+            self?.replica?.receive(message, from: member)
+            self?.updateLease()
+        }
+        let applier = CellApplier(cellLog, on: ports.standby, clock: clock, persistInterval: setup.persistInterval)
+        applier.onPersisted = { [weak self] in self?.persisted(upTo: $0) }
+        applier.onMark = { [weak self] in self?.replica?.use(format: $0.format) }
+        applier.onFailure = { [weak self] in self?.standbyFailed($0) }
+        (self.replica, self.cellLog, self.applier) = (replica, cellLog, applier)
+        let record = CommitRecord(file: ports.disk.openCommitRecord(), log: cellLog, boot: clock.uptime.boot)
+        (commitRecord, replica.committedBefore) = (record, record.index)
+        replica.isCorrupt = isStoreCorrupt
+        try replica.start()
+        applier.commit(upTo: record.index)
+        tick()
+    }
+
+    /// Takes no further part. The completion runs when nobody uses the store's directory.
+    package func stop(completion: @escaping () -> Void) {
+        phase = .left
+        if let timer { clock.cancel(timer) }
+        replica?.stop()
+        channels.close()
+        guard let applier else { return completion() }
+        applier.save { [log = setup.log] result in
+            switch result {
+            case .success(let last)?: log.notice("the store is on disk", metadata: ["entry": "\(last)"])
+            case .failure(let error)?:
+                log.warning("the store lacks changes that the log has", metadata: ["reason": "\(error.message)"])
+            case nil: break
+            }
+            completion()
+        }
+    }
+
+    /// Restarts the process as a standby, at once. This returns only in the simulator, so callers must do nothing afterwards.
+    package func restart(_ reason: RestartReason) {
+        if isStopping {
+            setup.log.error("the member ends early", metadata: ["reason": "\(reason)"])
+            ports.host.abort()
+        } else {
+            ports.host.restart(reason)
+        }
+        giveUp()
+    }
+
+    private func take(_ role: CellRole) {
+        switch (role, phase) {
+        case (.active, .standby) where isStopping: try? replica?.handOver(to: nil)
+        // The next look at the store hands over. If all stores are damaged, the members do not do so without a pause.
+        case (.active, .standby) where !mayServe: break
+        case (.active, .left): try? replica?.handOver(to: nil)
+        case (.active(let term), .standby):
+            phase = .active
+            ports.integrity.acceptsLoss = replica?.areOthersCorrupt ?? false
+            setup.board.update { status in
+                status.takeovers += 1
+                status.activeSince = clock.uptime.milliseconds
+            }
+            onActive?(nil)
+            setup.log.notice("this member takes over", metadata: ["term": "\(term)"])
+            applyAll(term)
+        case (.standby(let active), .standby):
+            if active != nil { applier?.open() }
+            follow(active)
+        case (.standby(let active?), .leaving) where active.id != setup.own.id:
+            phase = .left
+            follow(active)
+            onLeft?(true)
+        case (.standby(let active), .active) where isStopping:
+            // The other members may stop, too. What the store still has to write waits for them no longer.
+            phase = .left
+            endChanges()
+            follow(active)
+        case (.standby, .active): return restart(.lostRole)
+        case (.standby(let active), .left): follow(active)
+        case (.active, _), (.standby, .leaving): break
+        }
+        updateLease()
+    }
+
+    private func follow(_ active: CellMember?) {
+        if let active {
+            setup.board.update { $0.changesOfActive += 1 }
+            setup.log.notice("the member stands by", metadata: ["active": "\(active.name)"])
+        } else {
+            setup.log.notice("the cell has no active member at the moment")
+        }
+        onActive?(active)
+    }
+
+    private func applyAll(_ term: UInt64) {
+        guard phase == .active, let replica, let applier else { return }
+        applier.commit(upTo: replica.commitIndex)
+        setup.log.info(
+            "applying what is committed",
+            metadata: ["from": "\(applier.appliedIndex)", "to": "\(replica.commitIndex)"]
+        )
+        applier.finish(with: .prepareTakeover) { [weak self] applied in
+            self?.onEvent?(.takeOver(term: term, applied: applied))
+        }
+    }
+
+    private func standbyFailed(_ error: StoreError) {
+        guard error.code == .corrupt, !isStopping, let replica, replica.members.count > 1 else {
+            return restart(error.code == .full ? .full(error.message) : .failed("the standby's store failed: \(error)"))
+        }
+        setup.log.critical(
+            "the store of this member is damaged. Restore no backup: a copy of the active member's store will replace it",
+            metadata: ["damage": "\(error.message)", "member": "\(setup.own.name)"]
+        )
+        isStoreDamaged = true
+        // This member may have won an election meanwhile.
+        phase = .standby
+        ports.standby.close { _ in }
+        replaceStore()
+    }
+
+    /// Whether this member serves if it is elected. A corrupt table only fails some reads, which is better than an outage. A corrupt
+    /// journal loses events for good, so the cell waits for any member that may have them.
+    private var mayServe: Bool {
+        guard !isStoreDamaged, let replica else { return false }
+        guard isStoreCorrupt else { return true }
+        return ports.integrity.hasCorruptJournal ? replica.areOthersCorrupt : replica.intactHeir == nil
+    }
+
+    /// Hands over and asks for a checkpoint if the store is corrupt. Called about once in a second.
+    ///
+    /// The log is sound, and has everything that this member has confirmed since the store was last on disk. Others have what came
+    /// before, and the log keeps those from being elected that do not. So the member still votes and confirms entries, but it cannot
+    /// be active.
+    private func replaceStore() {
+        guard let replica, let cellLog else { return }
+        replica.isCorrupt = isStoreCorrupt
+        ports.integrity.acceptsLoss = phase == .active && replica.areOthersCorrupt
+        switch (replica.role, phase) {
+        case (.active, .standby) where mayServe: if !replica.isHandingOver { take(replica.role) }
+        case (.active, .standby): try? replica.handOver(to: nil)
+        case (.active, .active) where isStoreCorrupt:
+            guard let heir = replica.intactHeir, beginHandOver(to: heir.name) == nil else { return }
+            setup.log.warning(
+                "the store is corrupt, so another member takes over",
+                metadata: ["member": "\(heir.name)"]
+            )
+        case (.standby(let active?), .standby) where isStoreCorrupt:
+            onEvent?(.fetch(from: active, notBefore: min(cellLog.firstIndex, cellLog.base.index)))
+        default: break
+        }
+    }
+
+    /// Begins to hand over to a member, or to the one that is most up to date. Returns why that is not possible.
+    package func beginHandOver(to name: String?) -> String? {
+        guard phase == .active, queue != nil, let replica else { return "this member is not active" }
+        let others = replica.members.filter { $0.id != setup.own.id && $0.votes }
+        guard let name else {
+            guard !others.isEmpty else { return "no other member can take over" }
+            onEvent?(.handOver(to: nil))
+            return nil
+        }
+        guard let member = others.first(where: { $0.name == name }) else { return "\(name) cannot take over" }
+        onEvent?(.handOver(to: member.id))
+        return nil
+    }
+
+    /// Makes another member active. Completes with whether it worked. If not, it may be tried again.
+    package func handOver(to member: UInt64?, completion: @escaping (Bool) -> Void) {
+        guard phase == .active || phase == .leaving && onLeft == nil, let replica else {
+            return completion(phase == .left)
+        }
+        phase = .leaving
+        let timer = clock.schedule(after: Self.handOverLimit) { [weak self] in self?.onLeft?(false) }
+        onLeft = { [weak self] hasWorked in
+            self?.clock.cancel(timer)
+            self?.onLeft = nil
+            completion(hasWorked)
+        }
+        do {
+            try replica.handOver(to: member)
+            // The other member may be active a moment later.
+            updateLease()
+        } catch {
+            setup.log.warning("no other member can take over", metadata: ["reason": "\(error)"])
+            onLeft?(false)
+        }
+    }
+
+    /// Takes no further part in the log, so that the others choose an active member without being asked.
+    package func giveUp() {
+        phase = .left
+        replica?.stop()
+    }
+
+    /// Takes the queue of the store that this member opens as the active one.
+    package func use(_ queue: any CommitQueuePort, persist: @escaping CellPersistence.Persist) {
+        self.queue = queue
+        // A backup needs a mark, also when nothing has changed since.
+        if let replica { _ = try? marks.submit([], behind: marks.next(for: replica), to: replica, queue) }
+        queue.committed(upTo: replica?.commitIndex ?? 0)
+        submissions = CellSubmissions(clock: clock) { [weak self] in self?.add($0) }
+        let persistence = CellPersistence(
+            queue,
+            clock: clock,
+            interval: setup.persistInterval,
+            from: applier?.persistedIndex ?? 0,
+            persist: persist
+        )
+        persistence.onPersisted = { [weak self] in self?.persisted(upTo: $0) }
+        persistence.onFailure = { [weak self] in self?.storeFailed($0) }
+        self.persistence = persistence
+    }
+
+    /// Takes changes of this member's own store for the log.
+    package func submit(_ changes: [[UInt8]], _ number: UInt64) {
+        submissions?.add(CellSubmissions.Submission(changes: changes, number: number))
+    }
+
+    /// Puts submissions into the log. Returns the index of the last entry.
+    private func add(_ submissions: [CellSubmissions.Submission]) -> UInt64? {
+        guard let queue, let replica, let cellLog else { return nil }
+        let mark = marks.next(for: replica)
+        let end = cellLog.lastIndex + UInt64(submissions.reduce(1) { $0 + $1.changes.count })
+        // What is refused comes again, without references.
+        let taken = submissions.filter { !queue.refuseOld($0.number, at: end, isMarked: mark != nil) }
+        let changes = taken.flatMap(\.changes)
+        do {
+            let last = try marks.submit(changes, behind: mark, to: replica, queue)
+            var index = last
+            for submission in taken.reversed() {
+                queue.accepted(submission.number, index: index)
+                index -= UInt64(submission.changes.count)
+            }
+            persistence?.add(changes.reduce(0) { $0 + $1.count })
+            return last
+        } catch {
+            // A member that is not active any more begins anew at once. Until then, its store waits.
+            guard error == .full else { return nil }
+            let full = StoreError(.full, "most members of the cell have too little room on their disks")
+            for submission in taken { queue.refused(submission.number, full) }
+            return nil
+        }
+    }
+
+    /// Gives up changes that too few members take, so that the store can close.
+    package func endChanges() {
+        hasEndedChanges = true
+        queue?.end(StoreError(.closed, "too few members of the cell answer"))
+    }
+
+    /// The store of the active member has ended, which may be what this member wanted.
+    package func storeFailed(_ error: StoreError) {
+        guard phase == .active, !hasEndedChanges else { return }
+        restart(error.code == .full ? .full(error.message) : .failed("the store failed: \(error)"))
+    }
+
+    private func committed(upTo index: UInt64) {
+        commitRecord?.note(index)
+        guard let queue else {
+            applier?.commit(upTo: index)
+            return
+        }
+        queue.committed(upTo: index)
+        submissions?.committed(upTo: index)
+    }
+
+    private func persisted(upTo index: UInt64) {
+        // The log must also reach back to the checkpoint that this member fetches.
+        if isGivingCheckpoint || (isStandingBy && isStoreCorrupt), replica?.hasRoomForLog ?? true {
+            latePersistedIndex = index
+        } else {
+            replica?.persisted(upTo: index)
+        }
+    }
+
+    /// Prepares the log for a checkpoint, which another member needs. With a new mark, it can end behind all entries that the other
+    /// member has confirmed, also if its disk has lost them. If the mark comes too late for this checkpoint, the next one ends there.
+    package func beginCheckpoint() {
+        isGivingCheckpoint = true
+        if let replica, let queue { marks.markEnd(of: replica, queue) }
+    }
+
+    /// Keeps the log after the end of a checkpoint, until nobody fetches it any more.
+    package func keep(after index: UInt64?) {
+        replica?.keep(after: index)
+        isGivingCheckpoint = index != nil
+        guard !isGivingCheckpoint, let late = latePersistedIndex else { return }
+        latePersistedIndex = nil
+        persisted(upTo: late)
+    }
+
+    /// After how many bytes of changes the store is put on disk: half of what the log keeps, because a restart repeats the changes since
+    /// then. What the store replaces or removes before never has to be on disk.
+    private func persistBytes(_ replica: Replica) -> Int {
+        let range = CellApplier.persistBytesRange
+        let half = replica.hasRoomForLog ? setup.members.logBytes / 2 : 0
+        return min(max(half, range.lowerBound), range.upperBound)
+    }
+
+    private func updateLease() {
+        setup.board.leaseEnd = phase == .active || phase == .leaving ? replica?.leaseEnd ?? .min : .min
+    }
+
+    private func tick() {
+        timer = clock.schedule(after: Self.tickInterval) { [weak self] in self?.tick() }
+        guard let replica else { return }
+        updateLease()
+        setup.board.update(
+            replica,
+            own: setup.own.id,
+            firstIndex: cellLog?.firstIndex ?? 0,
+            lastIndex: cellLog?.lastIndex ?? 0,
+            appliedIndex: queue?.appliedIndex ?? applier?.appliedIndex ?? 0,
+            logSince: reach.since,
+            obstacle: isStandingBy && isStoreCorrupt
+                ? "its store is damaged and waits for a copy of the active node's" : nil
+        )
+        ticks += 1
+        guard ticks % Self.ticksPerSecond == 1 else { return }
+        channels.connect(to: replica.members.filter { $0.id != setup.own.id })
+        if let cellLog { reach.look(at: cellLog) }
+        let heir = room.look(replica, queue)
+        let persistBytes = persistBytes(replica)
+        applier?.persistBytes = persistBytes
+        replaceStore()
+        if phase == .active {
+            invitations.goOn(replica)
+            persistence?.look(after: persistBytes)
+            if let heir, beginHandOver(to: heir.name) == nil {
+                setup.log.warning("the disk is full, and another member has room", metadata: ["member": "\(heir.name)"])
+            }
+        }
+    }
+}

@@ -1,0 +1,25 @@
+import SansIO
+
+/// The members of a cell of several nodes, from the configuration.
+package struct CellSettings: Sendable, Equatable {
+    package struct Member: Sendable, Hashable {
+        /// The name of the node, as in its own configuration and its certificate.
+        package var name: String
+        /// Its peer listener.
+        package var endpoint: NodeEndpoint
+
+        package init(name: String, endpoint: NodeEndpoint) {
+            self.name = name
+            self.endpoint = endpoint
+        }
+    }
+
+    /// All members, this node included, in the order of their names.
+    package var members: [Member]
+    /// What the configurations of all members must have in common.
+    package var configured: [String] { members.map { "\($0.name) \($0.endpoint)" } }
+    /// Bytes of the log that are kept after its changes are in the store.
+    package var logBytes = 1 << 30
+
+    package init(members: [Member]) { self.members = members }
+}

@@ -1,0 +1,33 @@
+import Consensus
+import NIOCore
+import Replication
+
+/// A member's files in its data directory. Belongs to the event loop of the cell.
+final class MemberFiles: MemberDiskPort {
+    private let directory: CellDirectory
+    private let eventLoop: any EventLoop
+
+    init(_ directory: CellDirectory, eventLoop: any EventLoop) {
+        (self.directory, self.eventLoop) = (directory, eventLoop)
+    }
+
+    var location: String { directory.data }
+    var freeBytes: UInt64? { FilePart.freeBytes(in: directory.data) }
+    var invitedNames: [String] { directory.invitedNames }
+
+    func openLog() throws(LogError) -> CellLog { try CellLog(files: LogDirectory(path: directory.log)) }
+
+    func synchroniser(of log: CellLog) -> (@escaping (LogError?) -> Void) -> Void {
+        LogSynchroniser(log) { [eventLoop] work in eventLoop.execute(work) }.synchronise
+    }
+
+    func openCommitRecord() -> (any CommitRecordPort)? { CommitRecordFile(path: directory.commitRecord) }
+
+    func writeInvited(_ names: [String]) throws { try directory.writeInvited(names) }
+
+    func writeCheckpointIndex(_ index: UInt64) throws { try directory.writeCheckpointIndex(index) }
+
+    func noteReplacedStore() { CellDirectory.noteReplacedStore(in: directory.data) }
+
+    func putAside() throws { try directory.putAside() }
+}

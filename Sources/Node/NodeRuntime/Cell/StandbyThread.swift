@@ -1,0 +1,123 @@
+import Consensus
+import EmbeddedStore
+import Foundation
+import NIOCore
+import NIOPosix
+import Replication
+import StorePorts
+
+/// The store of a standby on a thread of its own.
+final class StandbyThread: StandbyPort, @unchecked Sendable {
+    // Unchecked because only work on the one thread of the pool uses the store.
+    private var store: StandbyStore?
+    private let configuration: EmbeddedStoreConfiguration
+    private let integrity: StoreIntegrity?
+    private let threads = NIOThreadPool(numberOfThreads: 1)
+    private let eventLoop: any EventLoop
+    private let found: SharedIdentities.Reading = SharedIdentities.Reading()
+
+    /// Completions run on the event loop.
+    init(_ configuration: EmbeddedStoreConfiguration, integrity: StoreIntegrity? = nil, eventLoop: any EventLoop) {
+        self.integrity = integrity
+        self.configuration = configuration
+        self.eventLoop = eventLoop
+        threads.start()
+    }
+
+    /// The identities in the store when the takeover was prepared.
+    var identities: SharedIdentities { found.identities }
+
+    private var checkpoint: String { CellDirectory.fetchedCheckpoint(in: configuration.directory) }
+
+    func perform(_ operation: StandbyOperation, then completion: @escaping (StoreError?) -> Void) {
+        let work = { @Sendable [found] (store: StandbyStore) throws(StoreError) in
+            switch operation {
+            case .open: break
+            case .apply(let entries): for entry in entries where entry.kind == .change { try store.apply(entry.data) }
+            case .persist: try store.persist()
+            case .prepareTakeover:
+                try found.read(store)
+                try store.persistRows()
+            }
+        }
+        use(work, then: completion)
+    }
+
+    func close(then completion: @escaping (StoreError?) -> Void) { close({}, then: completion) }
+
+    func installCheckpoint(keepsFormer: Bool, then completion: @escaping (StoreError?) -> Void) {
+        let install = { @Sendable [checkpoint, configuration] () throws(StoreError) in
+            try StandbyStore.install(checkpointAt: checkpoint, to: configuration, keepsFormer: keepsFormer)
+        }
+        close(install, then: completion)
+    }
+
+    func discardCheckpoint(then completion: @escaping (StoreError?) -> Void) {
+        close({ [checkpoint] in _ = try? FileManager.default.removeItem(atPath: checkpoint) }, then: completion)
+    }
+
+    /// Uses the store, which is opened for the first use. Uses run one after the other. Only if the files of the store are damaged, they
+    /// fail with `corrupt`.
+    private func use(
+        _ work: @escaping @Sendable (StandbyStore) throws(StoreError) -> Void,
+        then completion: @escaping (StoreError?) -> Void
+    ) {
+        run(
+            { [self] () throws(StoreError) in
+                let opened: StandbyStore
+                if let store { opened = store } else { opened = try open() }
+                store = opened
+                do throws(StoreError) { try work(opened) } catch {
+                    // The log may have an entry that this version of the program cannot read.
+                    throw Self.told(error, isDamage: opened.isDamaged)
+                }
+            },
+            then: completion
+        )
+    }
+
+    private func open() throws(StoreError) -> StandbyStore {
+        do throws(StoreError) { return try StandbyStore.open(configuration: configuration, integrity: integrity) } catch
+        {
+            // A later version may have written the store.
+            let isLater = (try? StoreDescription(of: configuration.directory))?.isFromLaterVersion ?? false
+            throw Self.told(error, isDamage: !isLater)
+        }
+    }
+
+    private static func told(_ error: StoreError, isDamage: Bool) -> StoreError {
+        error.code == .corrupt && !isDamage ? StoreError(.failed, error.message) : error
+    }
+
+    /// Closes the store, and then works on its directory.
+    private func close(
+        _ work: @escaping @Sendable () throws(StoreError) -> Void,
+        then completion: @escaping (StoreError?) -> Void
+    ) {
+        run(
+            { [self] () throws(StoreError) in
+                store?.close()
+                store = nil
+                try work()
+            },
+            then: completion
+        )
+    }
+
+    private func run(
+        _ work: @escaping @Sendable () throws(StoreError) -> Void,
+        then completion: @escaping (StoreError?) -> Void
+    ) {
+        let completion = NIOLoopBound(completion, eventLoop: eventLoop)
+        threads.runIfActive(eventLoop: eventLoop) { () -> StoreError? in
+            do throws(StoreError) {
+                try work()
+                return nil
+            } catch {
+                return error
+            }
+        }.whenComplete { result in
+            if case .success(let error) = result { completion.value(error) }
+        }
+    }
+}
