@@ -1,5 +1,6 @@
 import Consensus
 import SansIO
+import StorePorts
 
 /// Checks what a cell promises to its clients, with a record of its own of all entries and answers.
 ///
@@ -43,7 +44,9 @@ public final class CellChecker: Checker {
     func applied(_ index: UInt64, _ entry: LogEntry, sum: UInt64?, by member: String) {
         trace.fold(index)
         let change = entry.kind == .change ? CellChange(entry.data)?.number : nil
-        if entry.kind == .change, change == nil { report("\(member) applies a damaged change at \(index)") }
+        if entry.kind == .change, change == nil, StoreMark(entry.data) == nil {
+            report("\(member) applies a damaged change at \(index)")
+        }
         if let known = applied[index] {
             if known.change != change || (sum != nil && sum != known.sum) {
                 report("\(member) applies \(text(change)) at \(index), where another member has \(text(known.change))")
@@ -101,6 +104,9 @@ public final class CellChecker: Checker {
         world.run(for: .seconds(2))
         var texts = violations(at: world)
         if figures["acknowledged", default: 0] == before { texts.append("no member serves: \(workload.summary)") }
+        for site in workload.sites where site.isCorrupt && !site.isGone {
+            texts.append("the corrupt store of \(site.name) was not replaced: \(workload.summary)")
+        }
         let states = workload.sites.filter { !$0.isGone }.map(\.store.state)
         if Set(states.map(\.index)).count != 1 || Set(states.map(\.sum)).count != 1 {
             texts.append("the members are not equal: \(workload.summary)")
@@ -113,45 +119,4 @@ public final class CellChecker: Checker {
     }
 
     private func text(_ change: UInt64?) -> String { change.map { "change \($0)" } ?? "no change" }
-}
-
-/// The content of a simulated change: a number, and bytes that follow from it, so that damage is noticed.
-///
-/// As in the product, a change may refer to an earlier one, back to the latest mark.
-struct CellChange {
-    /// The place and the number of another change.
-    struct Reference: Equatable {
-        var index: UInt64
-        var number: UInt64
-    }
-
-    var number: UInt64
-    var size: Int
-    /// Whether the change is a mark. Later changes refer only to changes behind it.
-    var isMark = false
-    var reference: Reference?
-
-    var bytes: [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(size + 33)
-        let other = reference ?? Reference(index: 0, number: 0)
-        for value in [number, UInt64(size), other.index, other.number] { bytes.appendInteger(value) }
-        bytes.append(isMark ? 1 : 0)
-        bytes.append(contentsOf: repeatElement(UInt8(truncatingIfNeeded: number), count: size))
-        return bytes
-    }
-}
-
-extension CellChange {
-    /// Nil if the change is damaged.
-    init?(_ bytes: [UInt8]) {
-        var reader = ByteReader(bytes)
-        guard let number = reader.integer(UInt64.self), let size = reader.integer(UInt64.self),
-            let index = reader.integer(UInt64.self), let other = reader.integer(UInt64.self), let flag = reader.byte()
-        else { return nil }
-        let filler = UInt8(truncatingIfNeeded: number)
-        guard reader.remaining == size, bytes[reader.position...].allSatisfy({ $0 == filler }) else { return nil }
-        let reference = index > 0 ? Reference(index: index, number: other) : nil
-        self.init(number: number, size: Int(size), isMark: flag == 1, reference: reference)
-    }
 }

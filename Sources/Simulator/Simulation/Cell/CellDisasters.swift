@@ -1,3 +1,4 @@
+import Replication
 import SansIO
 
 /// Faults that hit a cell where it hurts: its active member, or all members at once.
@@ -15,6 +16,8 @@ final class CellDisasters {
         case loss
         /// A member's log is damaged.
         case damage
+        /// A scrub finds a corrupt table in a member's store.
+        case corruption
 
         /// The general kind of fault.
         var kind: FaultKind {
@@ -23,7 +26,7 @@ final class CellDisasters {
             case .pause: .pause
             case .isolation: .partition
             case .handOver: .leave
-            case .loss, .damage: .disk
+            case .loss, .damage, .corruption: .disk
             }
         }
     }
@@ -74,8 +77,8 @@ final class CellDisasters {
             guard let machine = active?.machine, let world = workload.world else { return }
             isolate(machine, in: world, workload)
         case .handOver:
-            active?.machine.later(1) { active?.process?.leave() }
-        case .loss, .damage:
+            active?.machine.later(1) { _ = active?.process?.driver.beginHandOver(to: nil) }
+        case .loss, .damage, .corruption:
             lose(disaster, workload)
         }
     }
@@ -95,7 +98,9 @@ final class CellDisasters {
     /// A cell of three survives the loss of one member's data. The next loss must wait until another member has replaced it.
     private func lose(_ disaster: Disaster, _ workload: CellWorkload) {
         guard workload.isWhole, let site = generator.pick(workload.sites.filter({ !$0.isGone })) else { return }
-        if disaster == .damage {
+        if disaster == .corruption {
+            site.isCorrupt = true
+        } else if disaster == .damage {
             workload.restart(site, after: .milliseconds(10 + generator.below(2000)))
             site.damage()
         } else if workload.sites.count == 3, generator.chance(0.3) {

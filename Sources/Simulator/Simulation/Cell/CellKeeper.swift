@@ -1,4 +1,5 @@
 import Consensus
+import Replication
 
 /// The operator of a cell: removes members that lost their data, and adds those that wait.
 final class CellKeeper {
@@ -20,14 +21,19 @@ final class CellKeeper {
     private func look() {
         guard let active = workload.sites.first(where: \.mayAnswer), active.machine.isRunning else { return }
         active.machine.later(1) { [self] in
-            guard !isBusy, let replica = active.process?.replica, !replica.isChangingMembers else { return }
+            guard !isBusy, let driver = active.process?.driver, let replica = driver.replica, !replica.isChangingMembers
+            else { return }
             let sites = workload.sites.filter { !$0.isGone }
             let members = replica.members
             // A member that lost its data must be removed before its successor comes, or the successor cannot vote.
             if let lost = members.first(where: { member in !sites.contains { $0.id == member.id } }) {
-                change("removals") { replica.remove(lost.id, completion: $0) }
+                change("removals") { driver.remove(lost.name, completion: $0) }
             } else if let new = sites.first(where: { site in !members.contains { $0.id == site.id } }) {
-                change("additions") { replica.add(new.member, completion: $0) }
+                // A failover may have undone an addition. The driver then tells the operator to clear the node.
+                if active.mayAnswer, new.process?.driver.greeting?.members.isEmpty == false {
+                    return workload.replace(new)
+                }
+                change("additions") { driver.add(new.configured, completion: $0) }
             }
         }
     }

@@ -1,8 +1,9 @@
 import Consensus
+import Replication
 import SansIO
 
 /// A member as far as it survives its process: a machine, the files of the log, the store, and who it is.
-final class CellSite {
+final class CellSite: IntegrityPort {
     let machine: Machine
     /// The name of the member, which survives the loss of its data.
     let name: String
@@ -10,10 +11,15 @@ final class CellSite {
     private(set) var id: UInt64
     private(set) var files: SimulatedLogFiles
     var store = StoreModel()
-    /// The last entry that a process knew to be committed.
-    var committed: (index: UInt64, term: UInt64)?
-    /// The base of a new log, for a machine that is there when the cell is formed; nil for one that waits to be added.
-    var founding: LogBase?
+    /// Whether a process has opened the store.
+    var hasStore: Bool = false
+    /// Whether a scrub has found a corrupt table, so that the store must be replaced.
+    var isCorrupt: Bool = false
+    let hasCorruptJournal: Bool = false
+    var acceptsLoss: Bool = false
+    var commitRecord: [UInt8]?
+    var invitedNames: [String] = []
+    var restarts: RestartHistory = RestartHistory()
     /// True once another machine has taken its place.
     var isGone = false
     /// True after a fault has damaged the files of the log.
@@ -32,18 +38,31 @@ final class CellSite {
     }
 
     /// The process, unless it is down.
-    var process: MemberProcess? { machine.node as? MemberProcess }
+    var process: SimulatedMember? { machine.node as? SimulatedMember }
 
     /// Whether the member would answer a request now. If it is paused, it may do so when it wakes.
     var mayAnswer: Bool { process?.mayAnswer ?? false }
 
     var member: Consensus.CellMember { Consensus.CellMember(id: id, name: name, endpoint: machine.endpoint) }
 
+    var configured: CellSettings.Member { CellSettings.Member(name: name, endpoint: machine.endpoint) }
+
     /// Begins a process with the files as the last one has left them.
-    func boot(for workload: CellWorkload) -> MemberProcess {
-        if !keepsCache { files.crash() }
+    func boot(for workload: CellWorkload) -> SimulatedMember {
+        if !keepsCache {
+            files.crash()
+            // Both count only until the machine restarts.
+            (commitRecord, restarts) = (nil, RestartHistory())
+        }
         keepsCache = false
-        return MemberProcess(self, workload: workload)
+        return SimulatedMember(self, setup: workload.setup(of: self), workload: workload)
+    }
+
+    /// Applies the next entry to the store, and shows it to the checker.
+    func apply(_ entry: LogEntry, checker: CellChecker) {
+        let isWhole = store.apply(entry)
+        if !isWhole { checker.report("\(name) does not know to what the change at \(store.state.index) refers") }
+        checker.applied(store.state.index, entry, sum: store.whole == nil ? store.state.sum : nil, by: name)
     }
 
     /// Changes a bit or removes the end of a file, while the process is down.
@@ -60,10 +79,14 @@ final class CellSite {
 
     /// Removes all data. The machine comes back as another member, which waits to be added.
     func wipe() {
+        (store, hasStore, isCorrupt) = (StoreModel(), false, false)
+        loseLog()
+    }
+
+    /// Removes the log and the member's id, and leaves the store.
+    func loseLog() {
         files = SimulatedLogFiles(seed: machine.generator.next())
-        store = StoreModel()
-        committed = nil
-        founding = nil
+        (commitRecord, invitedNames) = (nil, [])
         isDamaged = false
         id = machine.generator.next() | 1
     }

@@ -1,10 +1,10 @@
 import Consensus
+import EventModel
+import Replication
 import SansIO
 
 /// A cell of several members whose clients change it all the time.
 public final class CellWorkload: Workload {
-    /// The timings of all members.
-    public var settings = Replica.Settings()
     /// The sizes of all logs.
     public var logSettings = CellLog.Settings()
     /// True if the disks lose synchronised writes in a crash, which no cell survives: a test of the checker.
@@ -15,8 +15,7 @@ public final class CellWorkload: Workload {
     private(set) var world: World?
     private var generator = SeededGenerator(seed: 0)
     private var lastChange: UInt64 = 0
-    private var lastOffer: UInt64 = 0
-    private var offers: [UInt64: CellCheckpoint] = [:]
+    private var logBytes: Int = 0
     /// The number of periods with work so far; odd while there is one.
     private var period = 0
     private let disasters: CellDisasters
@@ -33,15 +32,12 @@ public final class CellWorkload: Workload {
     public func prepare(_ world: World, nodes count: Int) {
         self.world = world
         generator = world.generator(for: "cell")
-        settings.keptBytes = generator.below(1 << 16)
+        logBytes = generator.below(1 << 16)
         logSettings.fileBytes = 1 << (10 + generator.below(8))
         logSettings.cacheBytes = 1 << (8 + generator.below(12))
         logSettings.aheadBytes = generator.chance(0.5) ? 0 : 1 << 12
         for _ in 0..<count { addSite() }
-        let members = sites.map(\.member)
         for site in sites {
-            site.store = StoreModel(StoreModel.State(index: 1))
-            site.founding = LogBase(index: 1, term: 1, members: members, membersIndex: 1)
             world.after(.milliseconds(generator.below(500))) { site.machine.start() }
         }
         keeper.begin()
@@ -94,13 +90,13 @@ public final class CellWorkload: Workload {
     /// Sends changes to each member that serves: a former active one may not know yet that it is replaced.
     private func submit() {
         for site in sites where site.process?.isServing == true {
-            let changes = (0..<(1 + generator.below(4))).map { _ in (number: nextChange(), size: size()) }
+            let changes = (0..<(1 + generator.below(4))).map { _ in CellChange(number: nextChange(), size: size()) }
             site.machine.later(Int64(200 + generator.below(2000))) { site.process?.submit(changes) }
         }
     }
 
     /// The number of a new change, which is about to be submitted.
-    func nextChange() -> UInt64 {
+    private func nextChange() -> UInt64 {
         lastChange += 1
         checker.submitted(lastChange)
         return lastChange
@@ -126,12 +122,6 @@ public final class CellWorkload: Workload {
         world?.after(delay) { site.machine.start() }
     }
 
-    /// Has a member with damaged files take everything from another one.
-    func foundDamage(at site: CellSite, _ error: LogError) {
-        if !site.isDamaged, !disksLie { checker.report("\(site.name) finds damage that nobody made: \(error)") }
-        replace(site)
-    }
-
     /// Removes a member's data. The machine comes back empty.
     func replace(_ site: CellSite) {
         checker.count("lost members")
@@ -143,26 +133,36 @@ public final class CellWorkload: Workload {
     /// Whether all members have their data and vote, so that the cell survives the loss of one. One that is behind may need entries that
     /// only the lost one and the active one have, and which the log does not keep for long here.
     var isWhole: Bool {
-        guard let replica = sites.first(where: \.mayAnswer)?.process?.replica, !replica.isChangingMembers else {
+        guard let replica = sites.first(where: \.mayAnswer)?.process?.driver.replica, !replica.isChangingMembers else {
             return false
         }
         let present = sites.filter { !$0.isGone }
-        guard !present.contains(where: \.isDamaged), replica.members.count == present.count else { return false }
+        guard !present.contains(where: { $0.isDamaged || $0.isCorrupt }), replica.members.count == present.count else {
+            return false
+        }
         return replica.members.allSatisfy { member in
             let lastIndex = replica.lastIndex(of: member.id) ?? 0
             return member.votes && lastIndex + 20 > replica.commitIndex && present.contains { $0.id == member.id }
         }
     }
 
-    func offer(_ checkpoint: CellCheckpoint) -> UInt64 {
-        lastOffer += 1
-        offers = [lastOffer: checkpoint]
-        return lastOffer
-    }
-
-    func checkpoint(_ body: [UInt8]) -> CellCheckpoint? {
-        var reader = ByteReader(body)
-        return reader.integer(UInt64.self).flatMap { offers[$0] }
+    /// The configuration with which a member starts now. Stores are flushed often, so that short runs truncate their logs.
+    func setup(of site: CellSite) -> MemberSetup {
+        guard let identity = NodeIdentity(authority: "example.com", cell: "west", node: site.name) else {
+            preconditionFailure("\(site.name) is no name of a node")
+        }
+        var members = CellSettings(members: sites.filter { !$0.isGone }.map(\.configured))
+        members.logBytes = logBytes
+        var setup = MemberSetup(
+            own: site.member,
+            members: members,
+            identities: CellIdentities(own: identity, trustDomain: identity.authority),
+            hasStore: site.hasStore,
+            log: CellLogger { _, _, _ in }
+        )
+        setup.minimumFreeBytes = 1 << 20
+        setup.persistInterval = .milliseconds(200 + generator.below(4000))
+        return setup
     }
 
     /// The state of all members, for reports.

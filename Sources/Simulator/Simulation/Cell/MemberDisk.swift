@@ -1,86 +1,63 @@
 import Consensus
 import MemoryPorts
+import Replication
 
-/// The disk under a member's log, with the faults of its machine, and the thread that synchronises the log.
-final class MemberDisk: LogFilePort {
+/// The files of a simulated member other than its store, as one process sees them.
+final class MemberDisk: MemberDiskPort, CommitRecordPort {
+    /// The log, once the driver has opened it.
+    private(set) var log: CellLog?
     private let site: CellSite
-    private let machine: Machine
-    private let files: SimulatedLogFiles
-    private let life: Int
-    private var waiting: [(LogError?) -> Void] = []
+    private let files: LogDisk
+    private unowned let workload: CellWorkload
 
-    init(_ site: CellSite) {
-        self.site = site
-        machine = site.machine
-        files = site.files
-        life = machine.life
+    init(_ site: CellSite, workload: CellWorkload) {
+        (self.site, files, self.workload) = (site, LogDisk(site), workload)
     }
 
-    func synchronise(_ log: CellLog, _ completion: @escaping (LogError?) -> Void) {
-        waiting.append(completion)
-        if waiting.count == 1 { next(log) }
+    var location: String { site.name }
+    var freeBytes: UInt64? { site.machine.store.faults.isFull ? 0 : 1 << 40 }
+    var invitedNames: [String] { site.invitedNames }
+    /// Whether writes fail now.
+    var isFaulty: Bool { site.machine.store.faults.isFull || site.machine.store.faults.isFailing }
+
+    func openLog() throws(LogError) -> CellLog {
+        let log = try CellLog(files: files, settings: workload.logSettings)
+        self.log = log
+        return log
     }
 
-    /// What is appended while the disk works may be on it afterwards, or not.
-    private func next(_ log: CellLog) {
-        let isEarly = machine.generator.chance(0.5)
-        let early = isEarly ? attempt(log) : nil
-        let hiccup = machine.generator.chance(0.002) ? machine.generator.below(1_500_000) : 0
-        finish(after: 100 + machine.generator.below(site.diskTime) + hiccup) { [self] in
-            isEarly ? early : attempt(log)
-        } then: {
-            [self] in
-            if !waiting.isEmpty { next(log) }
-        }
+    func synchroniser(of log: CellLog) -> (@escaping (LogError?) -> Void) -> Void {
+        { [files] completion in files.synchronise(log, completion) }
     }
 
-    private func finish(after microseconds: Int, _ result: @escaping () -> LogError?, then: @escaping () -> Void) {
-        machine.world.after(.microseconds(microseconds)) { [self] in
-            guard machine.life == life else { return }
-            if machine.store.faults.isStalled { return finish(after: 50_000, result, then: then) }
-            let error = result()
-            let completion = waiting.removeFirst()
-            machine.later(1) { completion(error) }
-            then()
-        }
+    func writeInvited(_ names: [String]) throws {
+        try checkWrite()
+        site.invitedNames = names
     }
 
-    private func attempt(_ log: CellLog) -> LogError? {
-        do throws(LogError) { try log.synchronise() } catch { return error }
-        return nil
+    /// Only offline commands read this index and the note below.
+    func writeCheckpointIndex(_ index: UInt64) throws { try checkWrite() }
+
+    func noteReplacedStore() {}
+
+    func putAside() {
+        if !site.isDamaged, !workload.disksLie { workload.checker.report("\(site.name) finds damage that nobody made") }
+        workload.checker.count("unusable logs")
+        site.loseLog()
     }
 
-    private func check(isWriting: Bool) throws(LogError) {
-        if machine.store.faults.isFailing { throw LogError(.failed, "the disk fails") }
-        if isWriting, machine.store.faults.isFull { throw LogError(.full, "the disk is full") }
+    func openCommitRecord() -> (any CommitRecordPort)? { self }
+
+    func read(count: Int) -> [UInt8]? { site.commitRecord }
+
+    func write(_ bytes: [UInt8]) -> Bool {
+        if !isFaulty { site.commitRecord = bytes }
+        return !isFaulty
     }
 
-    func names() throws(LogError) -> [String] { try files.names() }
+    func remove() { site.commitRecord = nil }
 
-    func size(of name: String) throws(LogError) -> Int { try files.size(of: name) }
-
-    func read(_ name: String, from offset: Int, count: Int) throws(LogError) -> [UInt8] {
-        try check(isWriting: false)
-        return try files.read(name, from: offset, count: count)
-    }
-
-    func write(_ name: String, _ bytes: [UInt8], at offset: Int) throws(LogError) {
-        try check(isWriting: true)
-        try files.write(name, bytes, at: offset)
-    }
-
-    func truncate(_ name: String, to size: Int) throws(LogError) {
-        try check(isWriting: false)
-        try files.truncate(name, to: size)
-    }
-
-    func synchronise(_ name: String) throws(LogError) {
-        try check(isWriting: false)
-        try files.synchronise(name)
-    }
-
-    func remove(_ name: String) throws(LogError) {
-        try check(isWriting: false)
-        try files.remove(name)
+    private func checkWrite() throws(LogError) {
+        if isFaulty { throw LogError(.failed, "the disk fails") }
     }
 }

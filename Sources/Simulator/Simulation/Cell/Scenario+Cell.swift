@@ -20,7 +20,8 @@ extension SimulationOptions {
         faults: [FaultKind] = FaultKind.ofEveryWorkload
     ) -> SimulationOptions {
         var options = SimulationOptions(seed: seed, nodes: 3, duration: duration, faults: faults)
-        options.settling = .seconds(25)
+        // A member that has failed repeatedly waits up to 30 s before it starts.
+        options.settling = .seconds(55)
         options.storm = .seconds(40)
         options.faultInterval = .seconds(4)
         options.longestFault = .seconds(15)

@@ -1,8 +1,9 @@
 import Consensus
+import StorePorts
 
 /// The store of a member: instead of rows, it has one number that depends on all entries in their order.
 ///
-/// As in the product, a crash can undo what was applied after the last ``persisted(_:)``, and a process that starts repeats
+/// As in the product, a crash can undo what was applied after the last ``persisted(upTo:)``, and a process that starts repeats
 /// everything after the base of its log. The base is a mark, because changes refer to earlier ones, back to the latest mark.
 struct StoreModel {
     /// The store after one entry.
@@ -15,8 +16,9 @@ struct StoreModel {
 
     /// The present state. After ``reopen(at:)`` behind ``whole``, its sum means nothing.
     private(set) var state = State()
-    /// States whose files are on disk, the oldest first.
-    private var kept = [State()]
+    /// The state after each entry since the last checkpoint.
+    private var kept: [State]
+    private var durableIndex: UInt64
     /// The files contain this state, although earlier entries are being repeated: a crash came between a checkpoint and the log
     /// that belongs to it.
     private(set) var whole: State?
@@ -26,14 +28,12 @@ struct StoreModel {
     /// The changes that this process has applied since the latest mark.
     private var recent: [CellChange.Reference] = []
 
-    /// An empty store.
-    init() {}
-
-    /// A store that was copied.
-    init(_ state: State) {
+    /// A store that was copied, or the empty one with which a cell begins.
+    init(_ state: State = State(index: 1)) {
         self.state = state
         marked = state
         kept = [state]
+        durableIndex = state.index
     }
 
     /// The first change after an entry to which others may refer.
@@ -50,28 +50,28 @@ struct StoreModel {
             state = whole
             self.whole = nil
         }
-        guard entry.kind == .change, let change = CellChange(entry.data) else { return true }
-        guard !change.isMark else {
+        if state.index == kept[0].index + UInt64(kept.count) { kept.append(state) }
+        guard entry.kind == .change else { return true }
+        guard StoreMark(entry.data) == nil else {
             recent = []
             if whole == nil { marked = state }
             return true
         }
+        guard let change = CellChange(entry.data) else { return true }
         recent.append(CellChange.Reference(index: state.index, number: change.number))
         return change.reference.map { recent.contains($0) } ?? true
     }
 
-    /// Notes that a state is on disk.
-    mutating func persisted(_ state: State) {
-        if let last = kept.last, last.index < state.index { kept.append(state) }
-    }
+    /// Notes that everything up to an entry is on disk.
+    mutating func persisted(upTo index: UInt64) { durableIndex = max(durableIndex, index) }
 
     /// Goes back to a state from which a new process repeats the log; false if the files lack entries before it.
     mutating func reopen(at index: UInt64) -> Bool {
         (whole, recent) = (nil, [])
+        kept.removeAll { [durableIndex] in $0.index > durableIndex }
         if let place = kept.firstIndex(where: { $0.index == index }) {
             state = kept[place]
             marked = state
-            kept.removeFirst(place)
             return true
         }
         guard let first = kept.first, index < first.index else { return false }

@@ -1,7 +1,7 @@
 import SansIO
 
 /// Creates the machines of a world and the nodes on them, and gives them work.
-public protocol Workload: AnyObject {
+public protocol Workload: WorkloadFaults {
     /// Adds machines to the world and starts their nodes; `count` of them, if the workload has a choice.
     func prepare(_ world: World, nodes count: Int)
 
@@ -10,14 +10,6 @@ public protocol Workload: AnyObject {
 
     /// Stops creating work, so that everything under way can complete while there are no faults.
     func rest()
-
-    /// Starts a fault that only this kind of workload supports; the injector decides when it ends.
-    func fail(_ kind: FaultKind, lasting duration: Duration, by injector: FaultInjector)
-}
-
-extension Workload {
-    /// Supports no such fault.
-    public func fail(_ kind: FaultKind, lasting duration: Duration, by injector: FaultInjector) {}
 }
 
 /// Checks what must be true in a world. It shares no code with the nodes that it checks.

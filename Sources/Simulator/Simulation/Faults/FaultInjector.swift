@@ -17,7 +17,7 @@ public final class FaultInjector {
     public var spared: Set<Int> = []
 
     /// Makes the faults that only the workload supports.
-    weak var workload: (any Workload)?
+    weak var workload: (any WorkloadFaults)?
 
     let world: World
     var generator: SeededGenerator

@@ -1,18 +1,18 @@
-import Foundation
 import Simulation
+import TestSupport
 import Testing
 
-/// Goal: a cell loses nothing that it has acknowledged, and serves again after faults. Method: the real log and replicas in
+/// Goal: a cell loses nothing that it has acknowledged, and serves again after faults. Method: the real driver, log and replicas in
 /// simulated worlds; each failure names its seed.
 @Suite struct CellWorldTests {
     private func run(_ seed: UInt64, disksLie: Bool = false) -> SimulationReport {
-        let options = SimulationOptions.cell(seed: seed, duration: .seconds(60))
+        let options = SimulationOptions.cell(seed: seed, duration: .seconds(90))
         return SimulationRun(options) { _ in .cell(faults: options.faults, disksLie: disksLie) }.run()
     }
 
     /// `BUSBAR_CELL_WORLDS=10000` runs that many worlds.
     @Test func cellsKeepTheirPromises() {
-        let count = ProcessInfo.processInfo.environment["BUSBAR_CELL_WORLDS"].flatMap { UInt64($0) } ?? 100
+        let count = UInt64(TestScale.count(4, long: 100, variable: "BUSBAR_CELL_WORLDS"))
         for seed in 1...max(1, count) {
             let report = run(seed)
             #expect(report.violations == [], "seed \(seed)")
@@ -26,7 +26,8 @@ import Testing
     }
 
     @Test func disksThatLoseSynchronisedWritesAreCaught() {
-        let caught = (1...20 as ClosedRange<UInt64>).filter { !run($0, disksLie: true).violations.isEmpty }
-        #expect(caught.count >= 5, "\(caught)")
+        let seeds = TestScale.seeds(4, long: 20)
+        let caught = seeds.filter { !run($0, disksLie: true).violations.isEmpty }
+        #expect(caught.count >= seeds.count / 4, "\(caught)")
     }
 }

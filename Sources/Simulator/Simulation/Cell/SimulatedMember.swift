@@ -1,0 +1,135 @@
+import Consensus
+import Replication
+import SansIO
+
+/// The process of a member: the product's ``CellDriver`` on the ports of a simulated machine.
+final class SimulatedMember: SimulatedNode {
+    let driver: CellDriver
+    /// The store while this member is the leader.
+    private(set) var store: LeaderStore?
+    /// True while clients can submit changes.
+    private(set) var isServing: Bool = false
+
+    private let site: CellSite
+    private let machine: Machine
+    private let checker: CellChecker
+    private let board: CellBoard
+    private let disk: MemberDisk
+    private let host: MemberHost
+    private let fetching: CellFetching
+    private let listener: MemberListener
+    private var isLeaving: Bool = false
+
+    init(_ site: CellSite, setup: MemberSetup, workload: CellWorkload) {
+        (self.site, machine, checker, board) = (site, site.machine, workload.checker, setup.board)
+        disk = MemberDisk(site, workload: workload)
+        host = MemberHost(site, workload: workload)
+        let transfer = SimulatedTransfer(machine)
+        let standby = SimulatedStandby(site, disk: disk, transfer: transfer, host: host, checker: checker)
+        let ports = MemberPorts(
+            clock: machine,
+            links: machine.links,
+            disk: disk,
+            standby: standby,
+            integrity: site,
+            host: host
+        )
+        driver = CellDriver(setup, ports: ports, seed: machine.generator.next())
+        fetching = CellFetching(
+            setup,
+            links: machine.links,
+            clock: machine,
+            transfer: transfer,
+            install: driver.install
+        )
+        listener = MemberListener(site, setup: setup, driver: driver)
+    }
+
+    /// Whether the member may answer a request now. Responses still leave during a handover, so only the lease guards them.
+    var mayAnswer: Bool { store != nil && !host.hasEnded && machine.uptime.milliseconds < board.leaseEnd }
+
+    func start() {
+        machine.channelAcceptor = listener
+        machine.requestHandler = listener
+        // The product handles events on other threads.
+        driver.onEvent = { [weak self] event in self?.machine.later(1) { self?.handle(event) } }
+        driver.begin(after: site.restarts)
+    }
+
+    private func handle(_ event: CellDriver.Event) {
+        switch event {
+        case .takeOver(_, let applied): takeOver(at: applied)
+        case .handOver(let member): handOver(to: member)
+        case .fetch(let leader, let index): fetching.start(from: leader.name, at: leader.endpoint, notBefore: index)
+        case .failed(let reason):
+            if !disk.isFaulty { checker.report("\(site.name) cannot start: \(reason)") }
+            host.abort()
+        }
+    }
+
+    private func takeOver(at applied: UInt64) {
+        guard !isLeaving else { return }
+        checker.count("takeovers")
+        if site.store.whole != nil { checker.report("\(site.name) serves files that are ahead of its log") }
+        if site.store.state.index != applied {
+            checker.report("\(site.name) takes over at \(applied) with a store at \(site.store.state.index)")
+        }
+        let store = LeaderStore(site, driver: driver, disk: disk, checker: checker)
+        self.store = store
+        driver.use(store, persist: store.persist)
+        machine.later(Int64(5000 + machine.generator.below(200_000))) { [self] in isServing = !isLeaving }
+    }
+
+    /// Stops as after SIGTERM.
+    func leave() {
+        driver.isStopping = true
+        handOver(to: nil)
+    }
+
+    /// Closes the leader's store, has another member take over, and ends the process.
+    private func handOver(to member: UInt64?) {
+        guard !isLeaving else { return }
+        (isLeaving, isServing) = (true, false)
+        guard let store else { return end() }
+        checker.count("hand-overs")
+        let limit = machine.schedule(after: .seconds(3), driver.endChanges)
+        store.close { [unowned self] in
+            machine.cancel(limit)
+            driver.handOver(to: member) { [unowned self] hasWorked in
+                machine.later(1) { [self] in
+                    if !hasWorked {
+                        checker.count("refused hand-overs")
+                        driver.giveUp()
+                    }
+                    self.store = nil
+                    end()
+                }
+            }
+        }
+    }
+
+    private func end() {
+        if driver.isStopping { driver.stop(completion: host.abort) } else { host.restart(.handedOver) }
+    }
+
+    /// Takes changes of clients.
+    func submit(_ changes: [CellChange]) {
+        if isServing { store?.submit(changes) }
+    }
+
+    /// Answers a read of a client.
+    func read() {
+        guard mayAnswer else { return }
+        checker.answered(upTo: site.store.state.index, by: site.name)
+        checker.checkLease(of: site)
+    }
+
+    /// The state, for reports.
+    var summary: String {
+        let status = board.status
+        let members = status.members.map(\.member).map { $0.votes ? $0.name : "(\($0.name))" }.joined(separator: " ")
+        let role = status.isActive ? "leader" : "standby"
+        let obstacle = status.obstacle.map { ", \($0)" } ?? ""
+        return "\(role) of \(members), committed \(status.commitIndex), log to \(disk.log?.lastIndex ?? 0)\(obstacle)"
+    }
+}
