@@ -1,5 +1,6 @@
 import Checksums
 import Simulation
+import TestSupport
 import Testing
 
 @testable import Consensus
@@ -8,7 +9,7 @@ import Testing
 @Suite("CellLogTests")
 struct CellLogTests {
     @Test func agreesWithAModelThroughCrashesAndFullDisks() throws {
-        for seed in 0..<600 as Range<UInt64> {
+        for seed in 0..<UInt64(TestScale.count(30, long: 600)) {
             var run = try CellLogRun(seed: seed)
             for _ in 0..<40 {
                 let wrong = try run.step()
@@ -21,16 +22,17 @@ struct CellLogTests {
     @Test(arguments: CellLogDamage.Kind.allCases)
     func damageIsFoundOrHarmless(_ kind: CellLogDamage.Kind) throws {
         var corrupt = 0
-        for seed in 0..<100 as Range<UInt64> {
+        let count = TestScale.count(20, long: 100)
+        for seed in 0..<UInt64(count) {
             let outcome = try CellLogDamage.run(kind, seed: seed)
             if outcome == .corrupt { corrupt += 1 }
             #expect(outcome == .corrupt || outcome == .unchanged, "seed \(seed)")
         }
-        #expect(corrupt > 10)
+        #expect(corrupt > count / 10)
     }
 
     @Test func refusesArbitraryBytes() throws {
-        for seed in 0..<500 as Range<UInt64> {
+        for seed in 0..<UInt64(TestScale.count(50, long: 500)) {
             #expect(CellLogDamage.openNoise(seed: seed) == nil, "seed \(seed)")
         }
     }

@@ -1,6 +1,7 @@
 import Checksums
 import MemoryPorts
 import SansIO
+import TestSupport
 import Testing
 
 @testable import Consensus
@@ -89,7 +90,7 @@ struct ReplicaMessageTests {
     @Test func strangeMessagesDoNoHarm() {
         var random = SeededGenerator(seed: 2)
         var passed = 0
-        for _ in 0..<20_000 {
+        for _ in 0..<TestScale.count(2000, long: 20_000) {
             let bytes = Self.messages.randomElement(using: &random)?.bytes ?? []
             guard let message = ReplicaMessage(Self.alter(bytes, &random)) else { continue }
             passed += 1
@@ -102,7 +103,7 @@ struct ReplicaMessageTests {
     }
 
     /// Replicas go on, or say that their log is damaged, whatever another one tells them.
-    @Test(arguments: 1...UInt64(5))
+    @Test(arguments: TestScale.seeds(1, long: 5))
     func strangeMessagesEndNoProcess(seed: UInt64) throws {
         let net = try ReplicaNet(seed: seed)
         var random = SeededGenerator(seed: seed)

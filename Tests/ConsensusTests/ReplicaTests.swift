@@ -1,6 +1,7 @@
 import Consensus
 import MemoryPorts
 import SansIO
+import TestSupport
 import Testing
 
 struct ReplicaTests {
@@ -110,7 +111,7 @@ struct ReplicaTests {
     }
 
     /// The member may still get what it has missed when it is asked.
-    @Test(arguments: 1...40) func aMemberThatHasJustComeBackTakesOver(seed: UInt64) throws {
+    @Test(arguments: TestScale.seeds(4, long: 40)) func aMemberThatHasJustComeBackTakesOver(seed: UInt64) throws {
         let net = try ReplicaNet(seed: seed)
         #expect(net.run { net.active != nil })
         let old = try #require(net.active)

@@ -1,11 +1,12 @@
 import Consensus
 import MemoryPorts
 import SansIO
+import TestSupport
 import Testing
 
 struct ReplicaWorldTests {
     /// Machines crash, and the network fails; in the end, all members have the same.
-    @Test(arguments: 1...UInt64(6))
+    @Test(arguments: TestScale.seeds(1, long: 6))
     func everythingFails(seed: UInt64) throws {
         let problems = try ReplicaWorld(seed: seed).run()
         #expect(problems.isEmpty, "seed \(seed)")

@@ -1,4 +1,5 @@
 import Simulation
+import TestSupport
 
 /// Runs that once found a bug, with its description. All of them must now be without violations.
 enum KeptSeeds {
@@ -23,6 +24,11 @@ enum KeptSeeds {
         }
 
         var description: String { "\(options.summary): \(reason)" }
+    }
+
+    /// All runs with `deploy/test --long`, otherwise the small ones. A shortened run would not reach its bug.
+    static func selected(from runs: [Kept]) -> [Kept] {
+        runs.filter { TestScale.isLong || ($0.nodes + $0.edges) * $0.minutes <= 140 }
     }
 
     /// The first kinds of faults, and the two that were added next.

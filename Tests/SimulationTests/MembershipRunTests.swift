@@ -1,6 +1,7 @@
 import Cluster
 import Membership
 import Simulation
+import TestSupport
 import Testing
 
 /// Goal: membership keeps its promises under faults, and the checker notices if it does not. Method: the state machine
@@ -15,26 +16,31 @@ import Testing
         }.run()
     }
 
-    @Test(arguments: KeptSeeds.membership) func keptRunIsClean(kept: KeptSeeds.Kept) {
+    @Test(arguments: KeptSeeds.selected(from: KeptSeeds.membership)) func keptRunIsClean(kept: KeptSeeds.Kept) {
         let report = run(kept.options)
         #expect(report.violations == [], "\(kept)")
         #expect(report.settlings > 1)
     }
 
     @Test func runOfOneSeedDoneTwiceEndsWithTheSameNumber() {
-        let options = SimulationOptions(seed: 77, nodes: 7, duration: .seconds(1200))
+        let options = SimulationOptions(seed: 77, nodes: 7, duration: .seconds(TestScale.count(400, long: 1200)))
         let first = run(options)
         #expect(first == run(options))
     }
 
-    @Test(arguments: [21, 29] as [UInt64]) func harmlessFaultsKillNobody(seed: UInt64) {
+    @Test(arguments: TestScale.isLong ? [21, 29] : [UInt64(21)]) func harmlessFaultsKillNobody(seed: UInt64) {
         let faults = FaultKind.allCases.filter { MembershipChecker.harmless.contains($0) }
-        let options = SimulationOptions(seed: seed, nodes: 8, duration: .seconds(1800), faults: faults)
+        let options = SimulationOptions(
+            seed: seed,
+            nodes: 8,
+            duration: .seconds(TestScale.count(400, long: 1800)),
+            faults: faults
+        )
         #expect(run(options).violations == [], "\(options.summary)")
     }
 
     /// The seed that a node finds first is random; the groups around all seeds must still become one.
-    @Test(arguments: 1...12 as ClosedRange<UInt64>) func nodesThatBeginTogetherFindEachOther(seed: UInt64) {
+    @Test(arguments: TestScale.seeds(3, long: 12)) func nodesThatBeginTogetherFindEachOther(seed: UInt64) {
         let options = SimulationOptions(seed: seed, nodes: 8, duration: .seconds(1), faults: [])
         #expect(run(options).violations == [], "\(options.summary)")
     }
@@ -82,7 +88,12 @@ import Testing
     /// There are no faults except the crash of an edge in some calms. One of the nodes that edges dial ignores some
     /// changes of uplinks.
     private func runWithEdges(seed: UInt64, deafTo: @escaping (UplinkRegistry.Change) -> Bool) -> SimulationReport {
-        var options = SimulationOptions(seed: seed, nodes: 5, duration: .seconds(1200), faults: [])
+        var options = SimulationOptions(
+            seed: seed,
+            nodes: 5,
+            duration: .seconds(TestScale.count(400, long: 1200)),
+            faults: []
+        )
         options.storm = .seconds(60)
         options.edges = 4
         return run(options) { node in
@@ -92,7 +103,12 @@ import Testing
 
     /// Plain SWIM accepts the death of a node from any other node.
     @Test func beliefInLiesIsCaught() {
-        let options = SimulationOptions(seed: 33, nodes: 6, duration: .seconds(1200), faults: [.lie])
+        let options = SimulationOptions(
+            seed: 33,
+            nodes: 6,
+            duration: .seconds(TestScale.count(400, long: 1200)),
+            faults: [.lie]
+        )
         let report = SimulationRun(options) { world in
             Scenario.membership(in: world, faults: options.faults, configuration: .lan.withoutLifeguard)
         }.run()
@@ -102,7 +118,12 @@ import Testing
 
     /// One node continues with the first key.
     @Test func nodeThatMissesANewKeyIsCaught() {
-        let options = SimulationOptions(seed: 34, nodes: 6, duration: .seconds(1200), faults: [.keys])
+        let options = SimulationOptions(
+            seed: 34,
+            nodes: 6,
+            duration: .seconds(TestScale.count(400, long: 1200)),
+            faults: [.keys]
+        )
         let report = run(options) { node in
             // The number of the key comes after the message, and before nonce and tag.
             if node.machine.index == 4 { node.isDeaf = { bytes, _ in bytes[bytes.count - 29] > 1 } }
@@ -112,7 +133,12 @@ import Testing
 
     @Test(arguments: [[.leap], [.rush], [.roots], [.keys, .lie, .renew]] as [[FaultKind]])
     func runOfOneKindIsClean(faults: [FaultKind]) {
-        var options = SimulationOptions(seed: 35, nodes: 6, duration: .seconds(1200), faults: faults)
+        var options = SimulationOptions(
+            seed: 35,
+            nodes: 6,
+            duration: .seconds(TestScale.count(400, long: 1200)),
+            faults: faults
+        )
         options.edges = 1
         let report = run(options)
         #expect(report.violations == [], "\(options.summary)")
@@ -121,7 +147,12 @@ import Testing
 
     /// The state machine requires signatures; the bug is in the code that verifies them.
     @Test func beliefInForgedMessagesIsCaught() {
-        let options = SimulationOptions(seed: 32, nodes: 6, duration: .seconds(3600), faults: [.forge])
+        let options = SimulationOptions(
+            seed: 32,
+            nodes: 6,
+            duration: .seconds(TestScale.count(600, long: 3600)),
+            faults: [.forge]
+        )
         let report = run(options) { $0.crypto.believesEverything = true }
         #expect(!report.violations.isEmpty)
     }

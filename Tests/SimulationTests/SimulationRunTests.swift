@@ -1,4 +1,5 @@
 import Simulation
+import TestSupport
 import Testing
 
 /// Goal: a run depends only on its seed, has the requested faults, and finds a bug that was added. Method: a small
@@ -8,7 +9,7 @@ import Testing
         SimulationOptions(seed: seed, nodes: 6, duration: .seconds(60 * minutes))
     }
 
-    @Test(arguments: [1, 2, 3] as [UInt64]) func runOfOneSeedDoneTwiceEndsWithTheSameNumber(seed: UInt64) {
+    @Test(arguments: TestScale.seeds(1, long: 3)) func runOfOneSeedDoneTwiceEndsWithTheSameNumber(seed: UInt64) {
         let first = HeartbeatScenario.run(options(seed))
         let second = HeartbeatScenario.run(options(seed))
         #expect(first == second)
@@ -18,7 +19,9 @@ import Testing
     }
 
     @Test func runsOfDifferentSeedsEndWithDifferentNumbers() {
-        #expect(HeartbeatScenario.run(options(1)).unseed != HeartbeatScenario.run(options(2)).unseed)
+        #expect(
+            HeartbeatScenario.run(options(1, minutes: 3)).unseed != HeartbeatScenario.run(options(2, minutes: 3)).unseed
+        )
     }
 
     @Test func plantedBugIsCaught() {
@@ -47,13 +50,15 @@ import Testing
         #expect(node == nil)
     }
 
-    @Test(arguments: KeptSeeds.forwarding) func keptRunOfForwardingIsClean(kept: KeptSeeds.Kept) {
+    @Test(arguments: KeptSeeds.selected(from: KeptSeeds.forwarding)) func keptRunOfForwardingIsClean(
+        kept: KeptSeeds.Kept
+    ) {
         let report = SimulationRun(kept.options) { Scenario.forwarding(in: $0, cells: kept.nodes) }.run()
         #expect(report.violations == [], "\(kept)")
     }
 
     @Test func runWithoutFaultsLosesNothing() {
-        var calm = options(6)
+        var calm = options(6, minutes: TestScale.count(5, long: 40))
         calm.faults = []
         let report = HeartbeatScenario.run(calm)
         #expect(report.network.lost == 0 && report.network.blocked == 0)
