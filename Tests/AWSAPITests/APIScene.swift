@@ -36,6 +36,9 @@ final class APIScene {
             seed: 3,
             settings: settings
         )
+        router.installHTTPTargets()
+        router.installFunctions()
+        router.installArchiving()
         var keys = AccessKeys()
         for (account, name) in zip(accounts, ["AKIAAAAAAAAAAAAAAAAA", "AKIABBBBBBBBBBBBBBBB"]) {
             keys[name] = AccessKeys.Key(

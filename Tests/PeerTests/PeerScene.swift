@@ -69,6 +69,10 @@ final class PeerScene {
             plan.tellsAccounts = tellsAccounts
             plan.compressor = compressor
             let cell = ForwardingNode(machine, plan, directory: directory)
+            cell.router.installHTTPTargets()
+            cell.router.installFunctions()
+            cell.router.installArchiving()
+            cell.router.installExplain()
             cell.router.notice = { [unowned self] in notices[index].append($0) }
             onBoot(index, cell)
             return cell

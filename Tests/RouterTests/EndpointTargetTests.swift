@@ -160,8 +160,8 @@ import Testing
 
     @Test func retryAfterCanBeFarAheadOrInThePast() {
         let now = Timestamp(milliseconds: 1_800_000_000_000)
-        func read(_ value: String) -> AnswerRules.RetryAfter? {
-            AnswerRules.retryAfter(HTTPResponse(status: 429, headers: [HTTPField("retry-after", value)]), now: now)
+        func read(_ value: String) -> RetryAfter? {
+            RetryAfter.read(HTTPResponse(status: 429, headers: [HTTPField("retry-after", value)]), now: now)
         }
         #expect(read("99999999999999999999") == .wait(.seconds(86_400 * 365)))
         #expect(read((now + .seconds(-5)).httpDate) == .wait(.zero))

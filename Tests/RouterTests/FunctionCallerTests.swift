@@ -206,7 +206,9 @@ import Testing
         scene.put("till")
         scene.shard.advance(by: .seconds(600))
         let told = scene.notices.compactMap { notice -> String? in
-            guard case .functionPaused(let function, let reason) = notice else { return nil }
+            guard case .service(let line) = notice, line.kind == "functionPaused",
+                let function = line.fields["function"], let reason = line.fields["reason"]
+            else { return nil }
             return "\(function) \(reason)"
         }
         #expect(told == ["\(function.arn) f.test:9000: connection refused"])

@@ -14,11 +14,11 @@ final class RecordingTarget: TargetKind {
     let target: RuleTarget
     private var recorder: String { ARN(target.revision.target.arn)?.resource ?? "" }
 
-    init(_ target: RuleTarget, intake: BusIntake) {
+    init(_ target: RuleTarget, host: any TargetHost, backend: Void) {
         self.target = target
     }
 
-    static func covers(_ arn: ARN, in context: RouterContext) -> Bool { arn.service == "test" }
+    static func covers(_ arn: ARN, backend: Void) -> Bool { arn.service == "test" }
 
     static func check(_ request: TargetRequest) throws(TargetFault) {
         if request.arn.resource == "none" { throw .malformed("\(request.arn)") }
@@ -43,7 +43,7 @@ final class RecordingTarget: TargetKind {
         }
     }
 
-    func foresee(_ event: ForeseenEvent, in walk: inout EventWalk) -> WalkStep {
-        WalkStep(.target, target.revision.target.arn, .delivered, reasons: ["recorded"])
+    func foresee(_ event: ForeseenEvent) -> TargetForecast {
+        .delivered(["recorded"])
     }
 }

@@ -52,7 +52,9 @@ extension EventService {
         let name = checker.string("Name", required: true, length: 1...64, pattern: .name) ?? ""
         try also(&checker)
         try checker.finish()
-        return resources.endpoint(ResourceKey(kind, region: call.region, account: call.caller.account, name: name))
+        return router.endpoints.resolve(
+            ResourceKey(kind, region: call.region, account: call.caller.account, name: name)
+        )
     }
 
     private func readConnection(

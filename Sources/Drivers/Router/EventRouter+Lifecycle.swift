@@ -80,7 +80,7 @@ extension EventRouter {
                 )
             }
             targets.retireUnused()
-            isServing = true
+            context.isServing = true
             for service in durableServices.all { service.start() }
             migration?.resume()
             completion(.success(report))
@@ -95,7 +95,7 @@ extension EventRouter {
 
     /// Ends waiting receives and starts no further attempts. Waiting deliveries stay in the store.
     public func stop() {
-        isServing = false
+        context.isServing = false
         for service in durableServices.all { service.stop() }
         context.marks.stop()
     }

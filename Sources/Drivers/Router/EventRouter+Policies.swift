@@ -129,3 +129,22 @@ extension EventRouter {
         return "This policy is not valid: \(error)"
     }
 }
+
+/// Targets whose policies this cell does not know.
+extension EventRouter {
+    /// Why this cell's policies do not let a rule have a bus of a remote cell as its target; nil when they do, or for a bus of
+    /// this cell. The remote cell asks the policy of the bus for each event.
+    public func refusalToTarget(_ bus: BusAddress, request: AccessRequest) -> String? {
+        guard context.isRemote(bus.account) else { return nil }
+        var request = request
+        request.policy = DeliveryAuthorizer.openPolicy
+        let explanation = decider.explain(request)
+        guard case .denied(let text) = explanation.verdict else { return nil }
+        // A statement with conditions about the event may still allow an actual event.
+        let misses = explanation.lines.filter { $0.hasPrefix("  ") }.map { $0.drop { $0 == " " } }
+        return !misses.isEmpty && misses.allSatisfy { $0.hasPrefix("condition ") } ? nil : text
+    }
+
+    /// Whether a target is at an external service, so that no resource policy of this cell applies to it.
+    public func isElsewhere(_ arn: String) -> Bool { ARN(arn).flatMap(targets.kinds.entry)?.kind.isExternal ?? false }
+}

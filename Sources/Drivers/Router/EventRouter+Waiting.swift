@@ -1,5 +1,6 @@
 import Delivery
 import EventModel
+import SansIO
 import StorePorts
 
 extension EventRouter {
@@ -15,5 +16,37 @@ extension EventRouter {
             if count > 0 { waiting[account] = count }
         }
         return waiting
+    }
+}
+
+extension EventRouter {
+    /// The bytes that wait for targets, by the bus of their rules, and how full the fullest limited queue is, in thousandths.
+    public var waitingBytes: (byBus: [BusAddress: UInt64], fullest: Int) {
+        var sum = WaitingBytes()
+        for target in targets.delivery.targets { add(target, to: &sum) }
+        return (sum.byBus, sum.fullest)
+    }
+
+    /// Counts the same with a part of the targets in each turn.
+    public func countWaitingBytes(then: @escaping (_ byBus: [BusAddress: UInt64], _ fullest: Int) -> Void) {
+        var sum = WaitingBytes()
+        context.clock.inPieces(targets.delivery.targets[...], of: 1_024) { [self] target in
+            add(target, to: &sum)
+        } then: {
+            then(sum.byBus, sum.fullest)
+        }
+    }
+
+    private struct WaitingBytes {
+        var byBus: [BusAddress: UInt64] = [:]
+        var fullest = 0
+    }
+
+    private func add(_ target: UInt64, to sum: inout WaitingBytes) {
+        let size = targets.delivery.backlog(of: target)
+        guard size != .zero, !context.duplicates.keys.contains(target) else { return }
+        if let bus = catalog.state.revision(target)?.bus { sum.byBus[bus, default: 0] += size.bytes }
+        let others = targets.others(beside: target)
+        sum.fullest = max(sum.fullest, targets.delivery.fullness(of: target, beside: others) ?? 0)
     }
 }

@@ -20,10 +20,10 @@ public final class EventRouter {
     public var catalog: Catalog { context.catalog }
     /// The queues of this cell.
     public var queues: QueueDriver { context.queues }
-    /// The workers of the functions of this cell.
-    public var functions: FunctionWorkers { context.functions }
     /// What each account uses, and its quotas.
     public var ledger: AccountLedger { context.ledger }
+    /// Resolves addresses into the resources that policies are checked against.
+    public var resources: ResourceResolver { context.resources }
     /// The policy engine.
     public var decider: any AccessDecider { context.decider }
     /// Counters that belong to no bus.
@@ -44,9 +44,6 @@ public final class EventRouter {
     /// The schedules of this cell, also those of rules.
     public var schedules: ScheduleDriver { context.schedules }
 
-    /// Connections and API destinations.
-    public var endpoints: Endpoints { context.endpoints }
-
     /// Receives what an operator may want to know.
     public var notice: (RouterNotice) -> Void {
         get { context.notice }
@@ -58,15 +55,9 @@ public final class EventRouter {
         get { context.forwarder }
         set {
             context.forwarder = newValue
-            context.forwarder?.origin = origin
+            context.forwarder?.origin = context.origin
             context.forwarder?.organization = { [decider = context.decider] in decider.organization(of: $0) }
         }
-    }
-
-    /// The HTTP clients of deliveries; nil if the node makes no HTTP calls. Set it before the start.
-    public var clients: TargetClients? {
-        get { context.clients }
-        set { context.clients = newValue }
     }
 
     /// Makes the spans of events whose trace is recorded; nil to make none. Set it before the start.
@@ -104,14 +95,24 @@ public final class EventRouter {
     /// The figures for CloudWatch.
     public private(set) lazy var metrics = MetricStore(context)
 
-    /// The replays of this cell.
-    public private(set) lazy var replays = Replays(self)
-
     /// The dead letters of this cell.
-    public private(set) lazy var deadLetters = DeadLetters(self)
+    public private(set) lazy var deadLetters = DeadLetters(intake: intake, targets: targets, scheduleRunner: self)
 
     /// Whoever watches the events of a bus of this cell.
     public var tails: EventTails { context.tails }
+
+    /// Begins a tail of a bus, and returns its number, which nobody can guess.
+    public func beginTail(on bus: BusAddress, pattern: String?) throws(EventTails.Fault) -> UInt64 {
+        let id = context.generator.next()
+        try tails.begin(id, on: bus, pattern: pattern)
+        return id
+    }
+
+    /// The operations that schedules can use as targets; nil without a service. The router does not keep it alive.
+    public var operations: (any OperationPort)? {
+        get { context.operations }
+        set { context.operations = newValue }
+    }
 
     /// The answers to PutEvents that wait until an endpoint has caught up.
     private(set) lazy var heldPuts = HeldAnswers(clock: context.clock) { [unowned self] in targets.isCatchingUp($0) }
@@ -122,15 +123,13 @@ public final class EventRouter {
     /// Gives the schedules of rules to ``schedules``.
     let ruleSchedules: RuleSchedules
     let scheduledTargets: ScheduledTargets
-    /// Whether ``recheckSchedules()`` is about to happen.
-    var isRechecking = false
     /// Accounts whose cell is reachable again; forwards to them are about to be retried.
     private var returned: Set<AccountID> = []
-    /// The number of this store, for the receivers of its events (``ForwardFrame/origin``); 0 before the start.
-    package var origin: UInt64 = 0 {
-        didSet { context.forwarder?.origin = origin }
-    }
-    package var isServing = false
+    package var isServing: Bool { context.isServing }
+    /// The objects that services have attached, by type.
+    var attachments: [ObjectIdentifier: AnyObject] = [:]
+    /// Adds to the response to a remote cell's question about an event; returns nil if there is nothing to add.
+    var annotateVerdict: (ArrivingEvent, IntakePath) -> (any VerdictAnnotation)? = { _, _ in nil }
 
     /// Creates a router; call ``start(completion:)`` before anything else.
     ///
@@ -164,14 +163,15 @@ public final class EventRouter {
         intake = BusIntake(context, targets: targets)
         ruleSchedules = RuleSchedules(context)
         scheduledTargets = ScheduledTargets(context, targets)
-        targets.intake = intake
-        targets.scheduledTargets = scheduledTargets
+        register(QueueTarget.self, backend: queues)
+        register(RemoteBusTarget.self, backend: intake)
+        register(LocalBusTarget.self, backend: intake)
+        register(OperationTarget.self, backend: context)
+        targets.onScheduledTargetDrained = { [weak scheduledTargets] in scheduledTargets?.rest($0) }
         catalog.onScheduledRules = { [weak ruleSchedules, unowned catalog] in
             ruleSchedules?.take(catalog.takeScheduledRules())
         }
-        context.onClockStep = { [weak self] in self?.recheckSchedules() }
         addCoreServices()
-        addFeatureServices()
     }
 
     deinit { targets.close() }
@@ -215,10 +215,7 @@ public final class EventRouter {
 
     /// Checks a target of PutTargets for a rule of a bus (spec: patterns §4.7).
     public func checkTarget(id: String, arn: ARN, definition: JSONObject, on bus: BusAddress) throws(TargetFault) {
-        if let gap = context.services.gap(for: arn, usedBy: bus.account) {
-            throw .invalid("Parameter \(arn) is not valid. Reason: \(gap)")
-        }
-        try targets.check(TargetRequest(definition: definition, id: id, arn: arn, bus: bus))
+        try targets.kinds.check(TargetRequest(definition: definition, id: id, arn: arn, bus: bus))
     }
 
     /// Puts targets to a rule. Replaced revisions are kept while deliveries wait for them.

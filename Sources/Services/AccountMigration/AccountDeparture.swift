@@ -115,7 +115,7 @@ final class AccountDeparture {
             let usage = context.ledger[account]
             var offer = MoveOffer(
                 now: context.clock.now,
-                origin: moves.router.origin,
+                origin: moves.router.context.origin,
                 bytes: UInt64(max(0, usage.storedBytes + usage.archivedBytes))
             )
             for service in moves.router.durableServices.all { service.addRequirements(of: account, to: &offer) }

@@ -17,7 +17,7 @@ final class AccountSource {
     private static let identityBytes = 7 << 20
 
     init(_ account: AccountID, to cell: String, _ moves: AccountMoves) {
-        let move = MoveContext(account: account, peer: cell, origin: moves.router.origin)
+        let move = MoveContext(account: account, peer: cell, origin: moves.router.context.origin)
         self.move = move
         steps = ExportStage.allCases.flatMap { stage in
             moves.router.durableServices.all.flatMap { $0.export(stage, in: move) }

@@ -39,7 +39,7 @@ extension Catalog {
     func adopt(_ piece: MovePiece, completion: @escaping MoveCompletion<Void>, adapt: (CatalogDelta) -> CatalogDelta?) {
         var deltas: [CatalogDelta] = []
         for row in piece.rows {
-            guard let delta = CatalogDelta(entry: ConfigurationEntry(row)).flatMap(adapt) else {
+            guard let delta = state.decode(ConfigurationEntry(row)).flatMap(adapt) else {
                 return completion(.failure(.unreadable(row.key)))
             }
             deltas.append(delta)

@@ -7,17 +7,20 @@ import StorePorts
 final class CatalogData: DurableService {
     let name: String = "catalog"
     let keyPrefixes: [String] = [CatalogDelta.busPrefix, CatalogDelta.rulePrefix]
-    private unowned let router: EventRouter
-    private var context: RouterContext { router.context }
+    private let context: RouterContext
+    private let dispatcher: TargetDispatcher
 
-    init(_ router: EventRouter) { self.router = router }
+    init(_ context: RouterContext, _ dispatcher: TargetDispatcher) {
+        self.context = context
+        self.dispatcher = dispatcher
+    }
 
     func load(completion: @escaping StoreCompletion<[String]>) {
-        router.catalog.load { completion($0.mapError(StoreError.init)) }
+        context.catalog.load { completion($0.mapError(StoreError.init)) }
     }
 
     func inventory(of account: AccountID) -> [String: Int] {
-        let state = router.catalog.state
+        let state = context.catalog.state
         let buses = state.storedBuses(of: account)
         return [
             "buses": buses.count, "rules": buses.reduce(0) { $0 + state.ruleCount(on: $1) },
@@ -27,28 +30,28 @@ final class CatalogData: DurableService {
 
     func quiesce(_ account: AccountID) -> () -> AccountActivity {
         var activity = AccountActivity.writing
-        router.catalog.afterChanges(of: account) { activity = .idle }
+        context.catalog.afterChanges(of: account) { activity = .idle }
         return { activity }
     }
 
     func remove(_ account: AccountID, completion: @escaping StoreCompletion<Void>) {
-        let state = router.catalog.state
+        let state = context.catalog.state
         let buses = state.storedBuses(of: account)
         let revisions = state.index.revisions(of: account).sorted()
         var deltas = buses.flatMap { bus in state.ruleNames(on: bus).map { CatalogDelta.rule(bus, name: $0, nil) } }
         deltas += revisions.map { .revision(key: $0, nil) }
         deltas += buses.map { .bus($0, nil) }
-        for key in revisions { router.targets.forget(key) }
-        router.catalog.write(whilePaused: deltas) { [router] result in
+        for key in revisions { dispatcher.forget(key) }
+        context.catalog.write(whilePaused: deltas) { [self] result in
             // A target may have been prepared again during the write.
-            for key in revisions { router.targets.forget(key) }
-            router.context.books = router.context.books.filter { $0.key.account != account }
+            for key in revisions { dispatcher.forget(key) }
+            context.books = context.books.filter { $0.key.account != account }
             completion(result)
         }
     }
 
     func obstacle(toMoving account: AccountID) -> String? {
-        router.catalog.undecodableRecord(of: account).map { MoveFault.undecodable($0).text }
+        context.catalog.undecodableRecord(of: account).map { MoveFault.undecodable($0).text }
     }
 
     /// Every release that moves accounts reads these pieces.
@@ -71,7 +74,7 @@ final class CatalogData: DurableService {
             move.totals.buses += 1
             move.totals.rules += UInt64(state.ruleCount(on: bus))
         }
-        return router.catalog.export(entities) { entity, state in
+        return context.catalog.export(entities) { entity, state in
             switch entity {
             case .revision(let key): .revision(key: key, state.revision(key))
             case .bus(let bus): .bus(bus, state.bus(bus))
@@ -83,7 +86,7 @@ final class CatalogData: DurableService {
     func owns(_ piece: MovePiece) -> Bool { piece.hasRows(under: keyPrefixes + [CatalogDelta.revisionPrefix]) }
 
     func adopt(_ piece: MovePiece, in move: MoveContext, completion: @escaping MoveCompletion<Void>) {
-        let (catalog, renumbering) = (router.catalog, move[TargetRenumbering.self])
+        let (catalog, renumbering) = (context.catalog, move[TargetRenumbering.self])
         catalog.adopt(piece, completion: completion) { delta in
             switch delta {
             case .bus(let bus, _) where bus.account == move.account:

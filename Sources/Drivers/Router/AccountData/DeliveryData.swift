@@ -8,16 +8,19 @@ import StorePorts
 /// The events that wait for the targets of accounts.
 final class DeliveryData: DurableService {
     let name: String = "deliveries"
-    private unowned let router: EventRouter
-    private var context: RouterContext { router.context }
+    private let context: RouterContext
+    private let dispatcher: TargetDispatcher
 
-    init(_ router: EventRouter) { self.router = router }
+    init(_ context: RouterContext, _ dispatcher: TargetDispatcher) {
+        self.context = context
+        self.dispatcher = dispatcher
+    }
 
-    func stop() { router.targets.delivery.stop() }
+    func stop() { dispatcher.delivery.stop() }
 
     /// The revisions of all targets, including those that no rule has any more.
     private func targets(of account: AccountID) -> [UInt64] {
-        router.catalog.state.index.revisions(of: account).sorted()
+        context.catalog.state.index.revisions(of: account).sorted()
     }
 
     /// Deliveries exist only for targets, which the catalog counts.
@@ -27,7 +30,7 @@ final class DeliveryData: DurableService {
         let writes = context.writes.begun
         return { [self] in
             guard context.writes.ended >= writes else { return .writing }
-            return targets(of: account).allSatisfy(router.targets.delivery.isAtRest) ? .idle : .delivering
+            return targets(of: account).allSatisfy(dispatcher.delivery.isAtRest) ? .idle : .delivering
         }
     }
 
@@ -86,7 +89,7 @@ final class DeliveryData: DurableService {
                 if let bus = context.catalog.state.revision(target)?.bus {
                     context.books[bus, default: BusBook()].recovered += UInt64(parked.count)
                 }
-                router.targets.delivery.adopt(parked)
+                dispatcher.delivery.adopt(parked)
             }
             completion(result.map { _ in }.mapError(MoveFault.init))
         }

@@ -7,10 +7,11 @@ import StorePorts
 /// The ids of deliveries that the buses of accounts took in lately.
 final class DuplicateWindowData: DurableService {
     let name: String = "duplicate-window"
-    private unowned let router: EventRouter
-    private var context: RouterContext { router.context }
+    private let context: RouterContext
 
-    init(_ router: EventRouter) { self.router = router }
+    init(_ context: RouterContext) {
+        self.context = context
+    }
 
     func load(completion: @escaping StoreCompletion<[String]>) { loadWindow { completion($0.map { [] }) } }
 
@@ -24,13 +25,13 @@ final class DuplicateWindowData: DurableService {
                 case .failure(let error): completion(.failure(error))
                 case .success(let entries):
                     if let entry = entries.first, let number = UInt64(String(decoding: entry.value, as: UTF8.self)) {
-                        router.origin = number
+                        context.origin = number
                         return completion(.success(()))
                     }
                     let number = context.generator.next() | 1
                     let change = ConfigurationChange(key: key, value: Array(String(number).utf8))
                     context.store.configure([change]) { [self] result in
-                        if case .success = result { router.origin = number }
+                        if case .success = result { context.origin = number }
                         completion(result)
                     }
                 }

@@ -7,16 +7,18 @@ import StorePorts
 final class MetricData: DurableService {
     let name: String = "metrics"
     let keyPrefixes: [String] = [MetricStore.prefix]
-    private unowned let router: EventRouter
+    private let metrics: MetricStore
 
-    init(_ router: EventRouter) { self.router = router }
+    init(_ metrics: MetricStore) {
+        self.metrics = metrics
+    }
 
-    func start() { router.metrics.start() }
-    func stop() { router.metrics.stop() }
+    func start() { metrics.start() }
+    func stop() { metrics.stop() }
     func inventory(of account: AccountID) -> [String: Int] { [:] }
 
     func remove(_ account: AccountID, completion: @escaping StoreCompletion<Void>) {
-        router.metrics.remove(account, completion: completion)
+        metrics.remove(account, completion: completion)
     }
 
     func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep] { [] }

@@ -10,27 +10,30 @@ import StorePorts
 final class QueueData: DurableService {
     let name: String = "queues"
     let keyPrefixes: [String] = [QueueKey.configurationPrefix]
-    private unowned let router: EventRouter
-    private var context: RouterContext { router.context }
+    private let context: RouterContext
+    private let dispatcher: TargetDispatcher
 
-    init(_ router: EventRouter) { self.router = router }
+    init(_ context: RouterContext, _ dispatcher: TargetDispatcher) {
+        self.context = context
+        self.dispatcher = dispatcher
+    }
 
-    func load(completion: @escaping StoreCompletion<[String]>) { router.queues.load(completion: completion) }
-    func start() { router.queues.pause(router.catalog.state.paused) }
-    func drain(_ isDraining: Bool) { router.queues.isDraining = isDraining }
-    func stop() { router.queues.shutDown() }
-    func accountChanged(_ account: AccountID) { router.queues.pause(router.catalog.state.paused) }
-    func inventory(of account: AccountID) -> [String: Int] { ["queues": router.queues.count(of: account)] }
+    func load(completion: @escaping StoreCompletion<[String]>) { context.queues.load(completion: completion) }
+    func start() { context.queues.pause(context.catalog.state.paused) }
+    func drain(_ isDraining: Bool) { context.queues.isDraining = isDraining }
+    func stop() { context.queues.shutDown() }
+    func accountChanged(_ account: AccountID) { context.queues.pause(context.catalog.state.paused) }
+    func inventory(of account: AccountID) -> [String: Int] { ["queues": context.queues.count(of: account)] }
 
     func quiesce(_ account: AccountID) -> () -> AccountActivity {
         var hasChanges = true
-        router.queues.afterChanges(of: account) { hasChanges = false }
-        return { [queues = router.queues] in hasChanges || !queues.isAtRest(account) ? .writing : .idle }
+        context.queues.afterChanges(of: account) { hasChanges = false }
+        return { [queues = context.queues] in hasChanges || !queues.isAtRest(account) ? .writing : .idle }
     }
 
     func remove(_ account: AccountID, completion: @escaping StoreCompletion<Void>) {
-        guard let key = router.queues.anyQueue(of: account) else { return completion(.success(())) }
-        router.queues.remove(key, isMove: true) { [self] result in
+        guard let key = context.queues.anyQueue(of: account) else { return completion(.success(())) }
+        context.queues.remove(key, isMove: true) { [self] result in
             guard case .success = result else {
                 return completion(.failure(StoreError(.failed, "the queue \(key) cannot be removed")))
             }
@@ -46,7 +49,7 @@ final class QueueData: DurableService {
             let user = revision.bus.account
             let isSchedule = revision.scheduleGroup != nil
             // The schedule may be gone. What still waits for its queue would be stranded.
-            if isSchedule, user == account, router.targets.delivery.isDrained(key) { continue }
+            if isSchedule, user == account, dispatcher.delivery.isDrained(key) { continue }
             for queue in Self.queues(of: revision.target.arn, revision.target.definition) where queue.owner != user {
                 guard queue.owner == account || user == account else { continue }
                 return isSchedule
@@ -77,7 +80,7 @@ final class QueueData: DurableService {
 
     func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep] {
         guard stage != .prerequisites else { return [] }
-        let entries = router.queues.entries(of: move.account)
+        let entries = context.queues.entries(of: move.account)
         guard stage == .contents else {
             move.totals.queues = UInt64(entries.count)
             return ExportStep.pieces(of: entries.map { MoveEntry($0.entry) }, as: MovePiece.configuration)
@@ -136,7 +139,7 @@ final class QueueData: DurableService {
         case .messages(let queue, let messages):
             guard let number = move[Renumbering.self].numbers[queue] else { return completion(.failure(unknown)) }
             move.totals.messages += UInt64(messages.count)
-            router.queues.adopt(messages.map { $0.later(by: move.clockOffset) }, into: number) {
+            context.queues.adopt(messages.map { $0.later(by: move.clockOffset) }, into: number) {
                 completion($0.mapError(MoveFault.init))
             }
         case .remembered(let queue, let messages):
@@ -151,7 +154,7 @@ final class QueueData: DurableService {
     }
 
     private func create(_ row: MoveEntry, in move: MoveContext, completion: @escaping MoveCompletion<Void>) {
-        router.queues.adopt(ConfigurationEntry(row), of: move.account) { result in
+        context.queues.adopt(ConfigurationEntry(row), of: move.account) { result in
             guard case .success(let queue) = result else {
                 return completion(.failure(MoveFault("\(row.key) cannot be written")))
             }

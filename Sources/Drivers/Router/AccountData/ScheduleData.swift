@@ -1,5 +1,6 @@
 import EventModel
 import PeerProtocol
+import SansIO
 import Scheduler
 import ServiceKit
 import StorePorts
@@ -7,45 +8,68 @@ import StorePorts
 /// The schedules of accounts and their groups. They load when the router resumes the intake, which tells what has occurred.
 final class ScheduleData: DurableService {
     let name: String = "schedules"
-    private unowned let router: EventRouter
+    private let context: RouterContext
+    private let ruleSchedules: RuleSchedules
+    private let scheduledTargets: ScheduledTargets
+    /// Whether ``recheck()`` is about to run.
+    private var isRechecking: Bool = false
 
-    init(_ router: EventRouter) { self.router = router }
+    init(_ context: RouterContext, _ ruleSchedules: RuleSchedules, _ scheduledTargets: ScheduledTargets) {
+        self.context = context
+        self.ruleSchedules = ruleSchedules
+        self.scheduledTargets = scheduledTargets
+        context.onClockStep = { [weak self] in self?.recheck() }
+    }
+
+    /// Lets the driver look at all schedules anew on a later turn.
+    private func recheck() {
+        guard context.isServing, !isRechecking else { return }
+        isRechecking = true
+        _ = context.clock.schedule(after: .zero) { [weak self] in
+            guard let self else { return }
+            isRechecking = false
+            guard context.isServing else { return }
+            context.schedules.recheck()
+            ruleSchedules.resume()
+            scheduledTargets.review()
+        }
+    }
 
     func start() {
-        router.ruleSchedules.start()
-        router.scheduledTargets.review()
+        ruleSchedules.start()
+        scheduledTargets.review()
     }
 
     func drain(_ isDraining: Bool) {
-        if !isDraining { router.recheckSchedules() }
+        if !isDraining { recheck() }
     }
 
     func stop() {
-        router.schedules.stop()
-        router.ruleSchedules.stop()
+        context.schedules.stop()
+        ruleSchedules.stop()
     }
 
-    func accountChanged(_ account: AccountID) { router.recheckSchedules() }
+    func accountChanged(_ account: AccountID) { recheck() }
 
     func inventory(of account: AccountID) -> [String: Int] {
         [
-            "schedules": router.schedules.count(of: account),
-            "schedule groups": router.schedules.groupEntries(of: account).count,
+            "schedules": context.schedules.count(of: account),
+            "schedule groups": context.schedules.groupEntries(of: account).count,
         ]
     }
 
     func quiesce(_ account: AccountID) -> () -> AccountActivity {
-        { [schedules = router.schedules] in schedules.isAtRest(account) ? .idle : .writing }
+        { [schedules = context.schedules] in schedules.isAtRest(account) ? .idle : .writing }
     }
 
     func remove(_ account: AccountID, completion: @escaping StoreCompletion<Void>) {
-        router.schedules.removeAll(of: account, completion: completion)
+        context.schedules.removeAll(of: account, completion: completion)
     }
 
     func addRequirements(of account: AccountID, to offer: inout MoveOffer) {
-        let state = router.catalog.state
+        let state = context.catalog.state
         offer.hasSchedules =
-            router.schedules.hasAny(of: account)
+            context.schedules.hasAny(of: account)
             || state.index.revisions(of: account).contains { state.revision($0)?.scheduleGroup != nil }
             || state.storedBuses(of: account).contains { bus in
                 bus.name == BusAddress.defaultName
@@ -55,13 +79,13 @@ final class ScheduleData: DurableService {
 
     func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep] {
         guard stage == .contents else { return [] }
-        let groups = router.schedules.groupEntries(of: move.account).map(MoveEntry.init)
+        let groups = context.schedules.groupEntries(of: move.account).map(MoveEntry.init)
         return ExportStep.pieces(of: groups, as: MovePiece.schedules) + [schedules(from: .init(), in: move)]
     }
 
     private func schedules(from position: ScheduleDriver.Position, in move: MoveContext) -> ExportStep {
         .read { [self] in
-            router.schedules.copies(of: move.account, from: position, completion: $0)
+            context.schedules.copies(of: move.account, from: position, completion: $0)
         } then: { [self] (page: (copies: [ScheduleDriver.Copy], next: ScheduleDriver.Position?)) in
             for copy in page.copies {
                 let target = copy.schedule.members["Target"]?.object ?? [:]
@@ -80,7 +104,7 @@ final class ScheduleData: DurableService {
     }
 
     func adopt(_ piece: MovePiece, in move: MoveContext, completion: @escaping MoveCompletion<Void>) {
-        router.schedules.adopt(piece.rows.map(ConfigurationEntry.init), of: move.account) { result in
+        context.schedules.adopt(piece.rows.map(ConfigurationEntry.init), of: move.account) { result in
             completion(result.map { move.totals.schedules += UInt64($0) }.mapError(MoveFault.init))
         }
     }

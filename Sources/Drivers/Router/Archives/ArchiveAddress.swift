@@ -1,3 +1,4 @@
+import Authorization
 import EventModel
 
 /// The address of an archive. Names are unique in an account and region.
@@ -42,4 +43,12 @@ public struct ArchiveAddress: Hashable, Sendable {
     public var rule: String { Self.rulePrefix + name }
 
     static let rulePrefix = "Events-Archive-"
+}
+
+extension ResourceResolver {
+    /// Resolves an archive.
+    public func archive(_ address: ArchiveAddress) -> Resolved<ArchiveAddress> {
+        let resource = PolicyResource(arn: address.arn, account: address.account, region: address.region)
+        return Resolved(address: address, resource: resource)
+    }
 }

@@ -7,7 +7,7 @@ import StorePorts
 /// The archives of accounts, with their events.
 final class ArchiveData: DurableService {
     let name: String = "archives"
-    let keyPrefixes: [String] = [CatalogDelta.archivePrefix]
+    let keyPrefixes: [String] = [ArchiveRecord.prefix]
     private unowned let router: EventRouter
     private var context: RouterContext { router.context }
 
@@ -56,7 +56,7 @@ final class ArchiveData: DurableService {
 
     /// Archives that have stopped for lack of space resume at this level.
     func reservedBytes(for offer: MoveOffer) -> UInt64 {
-        offer.hasArchives ? context.settings.archives.reservedBytes / 8 * 9 : 0
+        offer.hasArchives ? router.archives.settings.reservedBytes / 8 * 9 : 0
     }
 
     func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep] {
@@ -134,9 +134,11 @@ final class ArchiveData: DurableService {
     }
 
     private func renumbered(_ delta: CatalogDelta, in move: MoveContext) -> CatalogDelta? {
-        guard case .archive(let address, let former?) = delta, address.account == move.account,
+        guard case .record(let record as ArchiveRecord) = delta, let former = record.archive,
+            record.address.account == move.account,
             former.bus.account == move.account
         else { return nil }
+        let address = record.address
         var archive = former
         archive.number = router.catalog.nextKey()
         let renumbering = move[ArchiveRenumbering.self]

@@ -23,15 +23,16 @@ public final class Archives {
     private var changed: Set<UInt64> = []
     private var nextLookAtDisk = Timestamp.zero
     private var isStopped = false
-    private var settings: ArchiveSettings { context.settings.archives }
+    let settings: ArchiveSettings
     private var state: CatalogState { context.catalog.state }
     /// How often the sizes are looked up of archives that get events.
     private static let sizeInterval = Duration.seconds(60)
 
-    init(_ context: RouterContext) {
+    init(_ context: RouterContext, settings: ArchiveSettings) {
+        self.settings = settings
         self.context = context
-        writer = ArchiveWriter(store: context.store, clock: context.clock, settings: context.settings.archives)
-        writer.isKept = { [unowned context] in context.catalog.state.archiveOwners[$0] != nil }
+        writer = ArchiveWriter(store: context.store, clock: context.clock, settings: settings)
+        writer.isKept = { [unowned context] in context.catalog.state.owner(ofArchive: $0) != nil }
         writer.onWrite = { [weak self] in self?.changed.insert($0) }
         writer.onLoss = { [weak self] in self?.lostEvents += UInt64($0) }
         writer.onFailure = { [weak self] in self?.context.notice(.storeFailed($0)) }
@@ -168,7 +169,7 @@ public final class Archives {
 
     private func measure(_ number: UInt64) {
         context.store.archiveDays(number) { [weak self] result in
-            guard let self, let owner = state.archiveOwners[number] else { return }
+            guard let self, let owner = state.owner(ofArchive: number) else { return }
             switch result {
             case .success(let days): note(days.reduce(.zero) { $0 + $1.size }, of: number, owner)
             // The next look comes in a minute.

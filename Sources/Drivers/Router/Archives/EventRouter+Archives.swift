@@ -5,7 +5,7 @@ import StorePorts
 /// Archives (spec: control §4.7, patterns §7).
 extension EventRouter {
     /// The archives of this cell.
-    public var archives: Archives { context.archives }
+    public var archives: Archives { attached(Archives.self) }
 
     /// Creates an archive of a bus.
     public func createArchive(

@@ -11,6 +11,9 @@ import ServiceKit
 public struct ResourceResolver {
     let context: RouterContext
 
+    /// The catalog, for services that resolve their own resources in an extension.
+    var catalog: CatalogState { context.catalog.state }
+
     /// Resolves a bus.
     public func bus(_ address: BusAddress) -> Resolved<BusAddress> {
         var resource = PolicyResource(arn: address.arn, account: address.account, region: address.region)
@@ -40,48 +43,6 @@ public struct ResourceResolver {
         case .rule(let name, let place):
             Resolved(address: address, resource: rule(name, on: place, caller: caller).resource)
         }
-    }
-
-    /// Resolves an archive.
-    public func archive(_ address: ArchiveAddress) -> Resolved<ArchiveAddress> {
-        let resource = PolicyResource(arn: address.arn, account: address.account, region: address.region)
-        return Resolved(address: address, resource: resource)
-    }
-
-    /// Resolves a replay.
-    public func replay(_ address: ReplayAddress) -> Resolved<ReplayAddress> {
-        let resource = PolicyResource(arn: address.arn, account: address.account, region: address.region)
-        return Resolved(address: address, resource: resource)
-    }
-
-    /// Resolves a connection or an API destination by name. The ARN of one that does not exist has no id.
-    public func endpoint(_ key: ResourceKey) -> Resolved<ResourceKey> {
-        let endpoints = context.endpoints
-        let uuid = key.kind == .connection ? endpoints.connection(key)?.uuid : endpoints.destination(key)?.uuid
-        return Resolved(address: key, resource: endpoint(key, uuid: uuid))
-    }
-
-    /// Resolves the ARN of a connection; nil for any other text.
-    public func connection(arn text: String) -> Resolved<ARN>? {
-        guard let arn = ARN(text), let (key, uuid) = ResourceKey.parse(arn), key.kind == .connection else { return nil }
-        return Resolved(address: arn.canonical, resource: endpoint(key, uuid: uuid))
-    }
-
-    /// A Deny holds with and without the id.
-    func endpoint(_ key: ResourceKey, uuid: String?) -> PolicyResource {
-        let name =
-            "arn:\(ARN.partition(of: key.region)):events:\(key.region):\(key.account):\(key.kind.rawValue)/\(key.name)"
-        let (arn, alias) = uuid.map { ("\(name)/\($0)", name) } ?? (name, "\(name)/*")
-        return PolicyResource(arn: arn, account: key.account, region: key.region, aliases: [alias])
-    }
-
-    /// Resolves a function. All qualifiers lead to the same workers, so a Deny on the function holds for each of them.
-    public func function(_ reference: FunctionReference) -> Resolved<FunctionReference> {
-        let function = reference.function
-        var resource = PolicyResource(arn: reference.arn, account: function.account, region: function.region)
-        resource.policy = context.catalog.state.functions[function]?.policy(reference.qualifier)
-        if reference.qualifier != nil { resource.aliases = [function.arn] }
-        return Resolved(address: reference, resource: resource)
     }
 
     /// Resolves a schedule.
@@ -122,19 +83,6 @@ public struct ResourceResolver {
         ARN(text).flatMap { QueueKey($0) }.flatMap(context.queues.queue).map { Resolved($0) }
     }
 
-    /// Resolves a resource of an external service, which checks the resource's policy itself; nil without an account.
-    func service(_ given: ARN, caller: AccountID) -> Resolved<ARN>? {
-        guard let owner = AccountID(given.account) else { return nil }
-        let arn = given.canonical
-        var resource = PolicyResource(arn: arn.description, account: owner, region: arn.region)
-        if owner != caller { resource.policy = DeliveryAuthorizer.openPolicy }
-        // A version, an alias or `:*` can follow the name.
-        var base = arn
-        base.resource = arn.resource.split(separator: ":").prefix(2).joined(separator: ":")
-        if base != arn { resource.aliases = [base.description] }
-        if base == arn, arn.service == "logs" { resource.aliases = ["\(arn):*"] }
-        return Resolved(address: arn, resource: resource)
-    }
 }
 
 /// ARNs of any kind, for explanations and for the values of condition keys.
@@ -144,17 +92,10 @@ extension ResourceResolver {
         guard let arn = ARN(text)?.canonical else { return PolicyResource(arn: text, account: caller, region: region) }
         if arn.service == "iam", let role = role(text, in: region) { return role.resource }
         if let queue = queue(arn.description) { return queue.resource }
-        if context.services.endpoint(for: arn) != nil, let found = service(arn, caller: caller) {
-            return found.resource
-        }
+        if let found = context.resolveServiceResource(arn, caller) { return found }
         if let address = TaggedResource(arn: arn.description) { return tagged(address, caller: caller).resource }
-        if let reference = FunctionReference(arn) { return function(reference).resource }
-        if let (key, uuid) = ResourceKey.parse(arn) { return endpoint(key, uuid: uuid) }
         let owner = AccountID(arn.account) ?? caller
         let parts = arn.resource.split(separator: "/").map(String.init)
-        if arn.service == "events", parts.count == 2, let kind = ResourceKey.Kind(endpoint: parts[0]) {
-            return endpoint(ResourceKey(kind, region: arn.region, account: owner, name: parts[1])).resource
-        }
         if arn.service == "scheduler", parts.count > 1 {
             let name = parts.count == 3 ? parts[2] : ""
             let address = ScheduleAddress(region: arn.region, account: owner, group: parts[1], name: name)
@@ -173,9 +114,4 @@ extension ResourceResolver {
 
 extension RouterContext {
     var resources: ResourceResolver { ResourceResolver(context: self) }
-}
-
-extension EventRouter {
-    /// Resolves addresses into the resources that policies are checked against.
-    public var resources: ResourceResolver { context.resources }
 }

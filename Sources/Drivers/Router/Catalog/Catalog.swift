@@ -47,6 +47,13 @@ public final class Catalog {
         self.clock = clock
     }
 
+    /// Adds a type of record. Call it before ``load(completion:)``.
+    public func register(_ type: any CatalogRecord.Type) {
+        precondition(!isLoaded, "\(type) must be registered before the catalog is loaded")
+        precondition(!state.prefixes.contains(type.prefix), "the prefix \(type.prefix) is already in use")
+        state.register(type)
+    }
+
     /// Reads the catalog from the store.
     ///
     /// - Parameter completion: receives the store's error, or the keys of unreadable entries, which the catalog leaves alone.
@@ -135,9 +142,9 @@ public final class Catalog {
             return true
         }
         guard
-            CatalogDelta.prefixes.contains(where: { entry.key.utf8.starts(with: $0.utf8) })
+            state.prefixes.contains(where: { entry.key.utf8.starts(with: $0.utf8) })
         else { return true }
-        guard let delta = CatalogDelta(entry: entry) else { return false }
+        guard let delta = state.decode(entry) else { return false }
         budget.set(entry.key, bytes: delta.footprint(record: entry.value), of: delta.owner)
         state.apply(delta)
         return true

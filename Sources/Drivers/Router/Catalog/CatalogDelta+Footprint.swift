@@ -13,9 +13,7 @@ extension CatalogDelta {
         switch self {
         case .bus(let address, _), .rule(let address, _, _): address.account
         case .revision(_, let revision): revision?.scheduleGroup == nil ? revision?.bus.account : nil
-        case .function(let address, _): address.account
-        case .archive(let address, _): address.account
-        case .deletedArchive: nil
+        case .record(let record): record.owner
         }
     }
 
@@ -35,7 +33,7 @@ extension CatalogDelta {
         switch self {
         case .rule(_, _, let rule): return parsed + (rule?.pattern.map(Self.footprint(ofPattern:)) ?? 0)
         case .revision: return parsed + steps * Self.stepBytes
-        case .bus, .function, .archive, .deletedArchive: return parsed
+        case .bus, .record: return parsed
         }
     }
 

@@ -2,19 +2,15 @@ import EventModel
 import StorePorts
 
 /// One change of one catalog entity, written to the store and then applied in memory; nil removes the entity.
-public enum CatalogDelta: Sendable, Equatable {
+public enum CatalogDelta: Sendable {
     /// A bus.
     case bus(BusAddress, Bus?)
     /// A rule with its targets.
     case rule(BusAddress, name: String, Rule?)
     /// A target revision.
     case revision(key: UInt64, TargetRevision?)
-    /// A function.
-    case function(FunctionAddress, Function?)
-    /// An archive.
-    case archive(ArchiveAddress, Archive?)
-    /// A deleted archive, by its number, whose events the store may still have.
-    case deletedArchive(UInt64, isEmpty: Bool)
+    /// A record of a service.
+    case record(any CatalogRecord)
 
     /// The configuration entry that holds the entity.
     var change: ConfigurationChange {
@@ -31,18 +27,7 @@ public enum CatalogDelta: Sendable, Equatable {
                 key: "\(Self.revisionPrefix)\(key)",
                 value: revision.map { CatalogCoding.encode($0).bytes }
             )
-        case .function(let address, let function):
-            ConfigurationChange(
-                key: "\(Self.functionPrefix)\(address.region)/\(address.account)/\(address.name)",
-                value: function.map { CatalogCoding.encode($0).bytes }
-            )
-        case .archive(let address, let archive):
-            ConfigurationChange(
-                key: "\(Self.archivePrefix)\(address.region)/\(address.account)/\(address.name)",
-                value: archive.map { CatalogCoding.encode($0).bytes }
-            )
-        case .deletedArchive(let number, let isEmpty):
-            ConfigurationChange(key: "\(Self.deletedArchivePrefix)\(number)", value: isEmpty ? nil : Array("{}".utf8))
+        case .record(let record): ConfigurationChange(key: record.key, value: record.value?.bytes)
         }
     }
 
@@ -51,21 +36,14 @@ public enum CatalogDelta: Sendable, Equatable {
         switch self {
         case .bus(let address, _), .rule(let address, _, _): accounts.contains(address.account)
         case .revision(_, let revision): revision.map { accounts.contains($0.bus.account) } ?? false
-        case .function(let address, _): accounts.contains(address.account)
-        case .archive(let address, _): accounts.contains(address.account)
-        case .deletedArchive: false
+        case .record(let record): record.owner.map(accounts.contains) ?? false
         }
     }
 
     static let busPrefix = "bus/"
     static let rulePrefix = "rule/"
     static let revisionPrefix = "target/"
-    static let functionPrefix = "function/"
-    static let archivePrefix = "archive/"
-    static let deletedArchivePrefix = "deleted-archive/"
-    static let prefixes = [
-        busPrefix, rulePrefix, revisionPrefix, functionPrefix, archivePrefix, deletedArchivePrefix,
-    ]
+    static let prefixes: [String] = [busPrefix, rulePrefix, revisionPrefix]
 
     private static func busKey(_ address: BusAddress) -> String {
         "\(busPrefix)\(address.region)/\(address.account)/\(address.name)"
@@ -76,7 +54,7 @@ public enum CatalogDelta: Sendable, Equatable {
     }
 
     /// Reads an entry; nil for a key of another kind or a value that this version cannot read.
-    init?(entry: ConfigurationEntry) {
+    init?(entry: ConfigurationEntry, recordTypes: [any CatalogRecord.Type]) {
         guard let object = CatalogCoding.object(entry.value) else { return nil }
         if let path = Self.path(entry.key, behind: Self.busPrefix, parts: 3) {
             guard let address = Self.address(path), let bus = CatalogCoding.bus(object) else { return nil }
@@ -89,15 +67,10 @@ public enum CatalogDelta: Sendable, Equatable {
         } else if let path = Self.path(entry.key, behind: Self.revisionPrefix, parts: 1) {
             guard let key = UInt64(path[0]), let revision = CatalogCoding.revision(object) else { return nil }
             self = .revision(key: key, revision)
-        } else if let path = Self.path(entry.key, behind: Self.functionPrefix, parts: 3) {
-            guard let account = AccountID(path[1]), let function = CatalogCoding.function(object) else { return nil }
-            self = .function(FunctionAddress(region: path[0], account: account, name: path[2]), function)
-        } else if let path = Self.path(entry.key, behind: Self.archivePrefix, parts: 3) {
-            guard let account = AccountID(path[1]), let archive = CatalogCoding.archive(object) else { return nil }
-            self = .archive(ArchiveAddress(region: path[0], account: account, name: path[2]), archive)
-        } else if let path = Self.path(entry.key, behind: Self.deletedArchivePrefix, parts: 1) {
-            guard let number = UInt64(path[0]) else { return nil }
-            self = .deletedArchive(number, isEmpty: false)
+        } else if let type = recordTypes.first(where: { entry.key.utf8.starts(with: $0.prefix.utf8) }) {
+            let path = entry.key.dropFirst(type.prefix.count).split(separator: "/", omittingEmptySubsequences: false)
+            guard let record = type.init(path: path.map(String.init), object: object) else { return nil }
+            self = .record(record)
         } else {
             return nil
         }

@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import StorePorts
 
 /// The content of the catalog, for questions and for mutations that compute their deltas.
 public struct CatalogState {
@@ -62,14 +63,14 @@ public struct CatalogState {
     var index = CatalogIndex()
     /// What the catalog contains for schedules.
     var schedules = CatalogSchedules()
-    /// The functions of all accounts.
-    public private(set) var functions: [FunctionAddress: Function] = [:]
-    /// The archives of all accounts.
-    public private(set) var archives: [ArchiveAddress: Archive] = [:]
-    /// The owners of the archives, by number.
-    private(set) var archiveOwners: [UInt64: AccountID] = [:]
-    /// The numbers of deleted archives whose events the store may still have.
-    private(set) var deletedArchives: Set<UInt64> = []
+    /// The accounts that own the storage of services.
+    var storageOwners: [StorePlace: AccountID] = [:]
+    /// The key prefixes of all entities and registered records.
+    private(set) var prefixes: [String] = CatalogDelta.prefixes
+    private var recordTypes: [any CatalogRecord.Type] = []
+    private var sections: [ObjectIdentifier: Any] = [:]
+    /// The target revisions that services use without a rule.
+    private var pinned: Set<UInt64> = []
 
     init(accounts: Set<AccountID>, quotas: Quotas, regions: Set<String>?) {
         self.accounts = accounts
@@ -190,31 +191,44 @@ public struct CatalogState {
             guard let revision else { return }
             schedules.add(revision)
             let rule = entries[revision.bus]?.rules[revision.rule]
-            let isUsed = rule?.targets.contains { $0.key == key } ?? false || isOfFunction(revision)
+            let isUsed = rule?.targets.contains { $0.key == key } ?? false || pinned.contains(key)
             // Whoever runs schedules forgets their revisions.
             let isKept = isUsed || revision.scheduleGroup != nil
             index.add(revision: key, of: revision.bus.account, isUsed: isKept)
-        case .function(let address, let function):
-            let former = functions[address]?.invocations
-            functions[address] = function
-            guard former != function?.invocations else { return }
-            if let former, revisions[former] != nil { index.retire(former) }
-            if let key = function?.invocations { index.use(key) }
-        case .archive(let address, let archive):
-            if let former = archives[address] { archiveOwners[former.number] = nil }
-            archives[address] = archive
-            if let archive { archiveOwners[archive.number] = address.account }
-        case .deletedArchive(let number, let isEmpty):
-            if isEmpty { deletedArchives.remove(number) } else { deletedArchives.insert(number) }
+        case .record(let record): record.apply(to: &self)
         }
     }
 
-    /// Whether a revision is the one for which the accepted invocations of a function wait.
-    private func isOfFunction(_ revision: TargetRevision) -> Bool {
-        guard revision.isInvocation, let arn = ARN(revision.target.arn), let reference = FunctionReference(arn) else {
-            return false
-        }
-        return functions[reference.function]?.invocations == revision.target.key
+    /// Keeps a target revision that no rule has, until ``unpin(_:)``.
+    mutating func pin(_ key: UInt64) {
+        pinned.insert(key)
+        index.use(key)
+    }
+
+    /// Lets a pinned revision be deleted once no delivery waits for it.
+    mutating func unpin(_ key: UInt64) {
+        pinned.remove(key)
+        if revisions[key] != nil { index.retire(key) }
+    }
+
+    mutating func register(_ type: any CatalogRecord.Type) {
+        recordTypes.append(type)
+        prefixes.append(type.prefix)
+    }
+
+    /// Decodes an entry of the store; nil if it is malformed or does not belong to the catalog.
+    func decode(_ entry: ConfigurationEntry) -> CatalogDelta? { CatalogDelta(entry: entry, recordTypes: recordTypes) }
+
+    /// The section of a service.
+    func section<Section: CatalogSection>(_ type: Section.Type) -> Section {
+        sections[ObjectIdentifier(type)] as? Section ?? Section()
+    }
+
+    /// Changes the section of a service. It is taken out meanwhile, so that its collections are not copied.
+    mutating func update<Section: CatalogSection>(_ type: Section.Type, _ change: (inout Section) -> Void) {
+        var section = sections.removeValue(forKey: ObjectIdentifier(type)) as? Section ?? Section()
+        change(&section)
+        sections[ObjectIdentifier(type)] = section
     }
 
     /// Notes that a rule has other targets than before.

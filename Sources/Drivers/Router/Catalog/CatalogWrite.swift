@@ -26,7 +26,7 @@ struct CatalogWrite {
             {
                 throw .tooLarge(text)
             }
-            guard CatalogDelta(entry: ConfigurationEntry(key: change.key, value: record, revision: 0)) != nil else {
+            guard state.decode(ConfigurationEntry(key: change.key, value: record, revision: 0)) != nil else {
                 throw .invalid("The resource cannot be stored, because its record could not be loaded again.")
             }
             if case .rule(let bus, let name, let rule?) = deltas[index],

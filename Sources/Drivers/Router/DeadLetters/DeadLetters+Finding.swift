@@ -10,7 +10,7 @@ extension DeadLetters {
     func delivery(of letter: StoredLetter, _ work: inout LetterWork) -> Result<RepeatedDelivery, LetterFault> {
         if letter.isScheduled { return occurrence(of: letter, &work) }
         let refuse = { (text: String) in Result<RepeatedDelivery, LetterFault>.failure(LetterFault(text: text)) }
-        let state = router.catalog.state
+        let state = context.catalog.state
         guard let (bus, name) = BusAddress.rule(arn: letter.rule), state.accounts.contains(bus.account) else {
             return refuse("this cell does not host the account of the rule")
         }
@@ -22,11 +22,11 @@ extension DeadLetters {
         }
         guard let found else { return refuse("the rule does not have the target any more") }
         guard !state.paused.contains(bus.account) else { return refuse("the account of the rule is moving") }
-        guard let target = router.targets.target(found.key)?.target else {
+        guard let target = targets.target(found.key)?.target else {
             return refuse("the target's definition cannot be read")
         }
         // A second failure would lose the event.
-        let obstacle: String? = work.obstacles[found.key] ?? router.targets.deadLetterObstacle(of: target)
+        let obstacle: String? = work.obstacles[found.key] ?? targets.deadLetterObstacle(of: target)
         work.obstacles[found.key] = .some(obstacle)
         if let obstacle { return refuse(obstacle) }
         let event: [UInt8]

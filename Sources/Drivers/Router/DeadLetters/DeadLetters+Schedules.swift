@@ -14,7 +14,7 @@ extension DeadLetters {
         var open = addresses.count
         guard open > 0 else { return completion(found) }
         for address in addresses {
-            router.schedules.read(address) { result in
+            context.schedules.read(address) { result in
                 found[address.arn] = try? result.get()
                 open -= 1
                 if open == 0 { completion(found) }
@@ -51,7 +51,7 @@ extension DeadLetters {
         let target = Target(key: 0, id: "schedule", arn: definition["Arn"]?.string ?? "", definition: definition)
         let rule = TargetRevision.rule(ofGroup: address.group)
         let revision = TargetRevision(bus: BusAddress(address), rule: rule, target: target)
-        return router.targets.deadLetterObstacle(of: RuleTarget(revision))
+        return targets.deadLetterObstacle(of: RuleTarget(revision))
     }
 
     /// Lets occurrences happen again, and removes the letters of those that are durable.
@@ -62,7 +62,7 @@ extension DeadLetters {
         completion: @escaping (Result<LetterPage, LetterFault>) -> Void
     ) {
         guard !work.occurrences.isEmpty else { return completion(.success(page)) }
-        router.run(work.occurrences.map(\.occurrence)) { [self] outcomes, release in
+        scheduleRunner.run(work.occurrences.map(\.occurrence)) { [self] outcomes, release in
             var page = page
             var taken: [MessageKey] = []
             for ((_, letter), outcome) in zip(work.occurrences, outcomes) {

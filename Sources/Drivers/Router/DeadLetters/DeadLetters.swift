@@ -10,8 +10,10 @@ import StorePorts
 ///
 /// Whoever asks goes from page to page, so nothing here outlives a request, and a restart needs no recovery.
 public final class DeadLetters {
-    unowned let router: EventRouter
-    private var context: RouterContext { router.context }
+    private let intake: BusIntake
+    let targets: TargetDispatcher
+    unowned let scheduleRunner: any ScheduleRunner
+    var context: RouterContext { intake.context }
     /// The queues whose letters are being redriven or removed by a page.
     private var busy: Set<QueueKey> = []
     /// The most queues that ``queues(of:completion:)`` finds.
@@ -20,7 +22,11 @@ public final class DeadLetters {
     /// Deliveries that may wait for a target before further letters follow, so that live events do not wait behind many.
     private static let crowd: UInt64 = 256
 
-    init(_ router: EventRouter) { self.router = router }
+    init(intake: BusIntake, targets: TargetDispatcher, scheduleRunner: any ScheduleRunner) {
+        self.intake = intake
+        self.targets = targets
+        self.scheduleRunner = scheduleRunner
+    }
 
     /// A key that is higher than that of every letter so far. Letters that come back later have higher ones.
     public var end: MessageKey { MessageKey(major: context.store.nextSequence(), minor: 0) }
@@ -41,11 +47,11 @@ public final class DeadLetters {
             guard let queue = letters.flatMap({ ARN($0) }).flatMap({ QueueKey($0) }) else { return }
             if account == nil || queue.account == account { named.insert(queue) }
         } then: { [self] in
-            router.queues.find(of: account) { [named] queue, size in
+            context.queues.find(of: account) { [named] queue, size in
                 size.count > 0 || named.contains(queue)
             } completion: { [self, named] queues in
                 choose(among: queues, named) { [self] found in
-                    completion(found.compactMap { queue in router.queues.size(of: queue).map { (queue, $0) } })
+                    completion(found.compactMap { queue in context.queues.size(of: queue).map { (queue, $0) } })
                 }
             }
         }
@@ -61,8 +67,8 @@ public final class DeadLetters {
                     found.append(queue)
                     continue
                 }
-                guard router.queues.size(of: queue) != nil else { continue }
-                return router.queues.look(into: queue, after: nil, limit: 1, bytes: 1) { result in
+                guard context.queues.size(of: queue) != nil else { continue }
+                return context.queues.look(into: queue, after: nil, limit: 1, bytes: 1) { result in
                     if let first = try? result.get().first, StoredLetter(first) != nil { found.append(queue) }
                     goOn()
                 }
@@ -76,7 +82,7 @@ public final class DeadLetters {
     public func page(_ request: LetterRequest, completion: @escaping (Result<LetterPage, LetterFault>) -> Void) {
         let changes = request.action == .redrive || request.action == .purge
         // Otherwise, deliveries would begin whose letters cannot be removed.
-        guard !changes || !router.queues.paused.contains(request.queue.account) else {
+        guard !changes || !context.queues.paused.contains(request.queue.account) else {
             return completion(.failure(LetterFault(.busy, request.queue)))
         }
         guard !changes || busy.insert(request.queue).inserted else {
@@ -89,7 +95,7 @@ public final class DeadLetters {
             if changes { busy.remove(request.queue) }
             completion(result)
         }
-        router.queues.look(
+        context.queues.look(
             into: request.queue,
             after: request.after,
             limit: request.mostRead,
@@ -177,7 +183,7 @@ public final class DeadLetters {
     ) {
         guard request.action == .redrive else { return remove(work.keys, page, request, completion: completion) }
         guard !work.keys.isEmpty else { return run(work, page, request, completion: completion) }
-        router.intake.append(work.batch) { [self] result in
+        intake.append(work.batch) { [self] result in
             switch result {
             case .failure(let error):
                 completion(.failure(LetterFault(text: "The letters stay in the queue: \(error.reason).")))
@@ -198,7 +204,7 @@ public final class DeadLetters {
         completion: @escaping (Result<LetterPage, LetterFault>) -> Void
     ) {
         guard !keys.isEmpty else { return completion(.success(page)) }
-        router.queues.remove(keys, from: request.queue) { [context] result in
+        context.queues.remove(keys, from: request.queue) { [context] result in
             if request.action == .purge, case .success = result {
                 context.history?.note(QueueConsumption(.removed, keys, in: request.queue.description))
             }
@@ -221,10 +227,10 @@ public final class DeadLetters {
         beside work: LetterWork
     ) -> String? {
         if context.isDraining { return "the node is draining" }
-        guard router.intake.hasRoom(beside: work.bytes) else { return "the node has much to write" }
+        guard intake.hasRoom(beside: work.bytes) else { return "the node has much to write" }
         let usage = context.ledger[bus.account]
         if let excess = usage.excess(writing: work.bytes + event.count) { return excess.description }
-        let waiting = router.targets.delivery.backlog(of: target).count
+        let waiting = targets.delivery.backlog(of: target).count
         guard waiting > Self.crowd else { return nil }
         let arn = context.catalog.state.revision(target)?.target.arn ?? "the target"
         let error = context.troubles[target].map { ", which answers: \($0.failure.message)" } ?? ""

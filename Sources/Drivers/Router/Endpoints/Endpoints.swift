@@ -42,6 +42,7 @@ public final class Endpoints {
     }
 
     unowned let context: RouterContext
+    let http: OutboundHTTP
     /// The credentials of connections, with the requests that targets have prepared with them. Nobody else keeps these, because
     /// they contain the secrets.
     private(set) var credentials:
@@ -52,7 +53,8 @@ public final class Endpoints {
     private var lines: [ResourceKey: RateLine] = [:]
     private(set) lazy var tokens = TokenKeeper(self)
 
-    init(_ context: RouterContext) {
+    init(_ context: RouterContext, http: OutboundHTTP) {
+        self.http = http
         self.context = context
         let (storage, quotas) = (context.resourceStorage, context.settings.quotas)
         connections = ResourceTable(storage, quota: quotas.connectionsPerAccount, transfer: .configurationPieces)

@@ -125,13 +125,13 @@ final class TokenKeeper {
         guard endpoints.connection(key)?.uuid == connection.uuid, let credentials = endpoints.credentials(of: key),
             case .client(let client) = credentials.authorization
         else { return completion(.failure(.permanent("NO_PERMISSIONS", "The connection has no credentials."))) }
-        guard let clients = context.clients else { return completion(.failure(.noClient)) }
+        guard let clients = endpoints.http.clients else { return completion(.failure(.noClient)) }
         guard var request = Self.request(client) else {
             let text = "The AuthorizationEndpoint of the connection is no valid URL."
             return completion(.failure(.permanent("INVALID_PARAMETER", text)))
         }
         // Each connection fetches one token at a time, so each request can be a caller.
-        request.caller = context.newCaller(of: key.account)
+        request.caller = endpoints.http.newCaller(of: key.account)
         let authority = request.authority
         var call = TargetCall(request)
         call.secrets = credentials.secrets

@@ -136,29 +136,14 @@ extension EventRouter {
         .remote(arn: arn, session: session, account: account, organization: context.statedOrganizations[account])
     }
 
-    /// Why this cell's policies do not let a rule have a bus of a remote cell as its target; nil when they do, or for a bus of
-    /// this cell. The remote cell asks the policy of the bus for each event.
-    public func refusalToTarget(_ bus: BusAddress, request: AccessRequest) -> String? {
-        guard context.isRemote(bus.account) else { return nil }
-        var request = request
-        request.policy = DeliveryAuthorizer.openPolicy
-        let explanation = decider.explain(request)
-        guard case .denied(let text) = explanation.verdict else { return nil }
-        // A statement with conditions about the event may still allow an actual event.
-        let misses = explanation.lines.filter { $0.hasPrefix("  ") }.map { $0.drop { $0 == " " } }
-        return !misses.isEmpty && misses.allSatisfy { $0.hasPrefix("condition ") } ? nil : text
-    }
-
     /// The request that decides a question; nil if a rule would deliver without any policy being checked.
     private func request(for question: AccessQuestion, by subject: AccessRequest.Subject) -> AccessRequest? {
         let region = question.first("aws:RequestedRegion")
         var resource = resources.resource(named: question.resource, caller: subject.account, region: region)
-        let (queue, function) = (resources.queue(resource.arn), ARN(resource.arn).flatMap(FunctionReference.init))
-        if case .service(DeliveryAuthorizer.service, _, let account) = subject,
-            (queue != nil && question.action == QueueTarget.action)
-                || (function != nil && question.action == FunctionTarget.action)
+        if case .service(ServicePrincipal.events, _, let account) = subject,
+            let arn = ARN(resource.arn), let access = targets.kinds.defaultAccess(to: arn, for: question.action)
         {
-            guard let checked = DeliveryAuthorizer(context).checked(resource, function, forRuleOf: account) else {
+            guard let checked = context.authorizer.checked(resource, access, forRuleOf: account) else {
                 return nil
             }
             resource = checked

@@ -108,7 +108,7 @@ extension AccessQuestion {
             throw Fault(description: error.description)
         }
         var entry = ForwardEntry(
-            id: EventWalk.noDelivery,
+            id: .hypothetical,
             sourceAccount: account,
             principal: principal,
             session: session,

@@ -82,7 +82,7 @@ struct EventWalk {
         }
         var step = WalkStep(.bus, address.arn, .decidedRemotely, reasons: linesOnBus(address, nil))
         let entry = ForwardEntry(
-            id: Self.noDelivery,
+            id: .hypothetical,
             sourceAccount: putter.account,
             principal: putter.arn,
             bus: address.arn,
@@ -140,13 +140,32 @@ struct EventWalk {
         for target in rule.targets {
             let revision = TargetRevision(bus: address, rule: rule.name, target: target)
             let event = ForeseenEvent(envelope: envelope, hops: hops)
-            step.next.append(router.targets.prepare(revision).foresee(event, in: &self))
+            step.next.append(follow(event, to: revision))
         }
         return step
     }
 
+    /// Asks a target what it would do with an event, and adds the steps that would follow.
+    mutating func follow(_ event: ForeseenEvent, to revision: TargetRevision) -> WalkStep {
+        let prepared = router.targets.kinds.prepare(revision)
+        let (target, arn) = (prepared.target, revision.target.arn)
+        switch prepared.foresee(event) {
+        case .delivered(let reasons, let resource):
+            return WalkStep(.target, resource ?? arn, .delivered, reasons: reasons)
+        case .waiting(let reasons): return WalkStep(.target, arn, .waiting, reasons: reasons)
+        case .dropped(let reason): return WalkStep(.target, arn, .dropped, reasons: [reason])
+        case .lost(let reason): return WalkStep(.target, arn, .lost, reasons: [reason])
+        case .failed(let failure, let lines): return failed(target, failure, because: lines)
+        case .forwarded(let bus, let reasons): return deliver(event, to: bus, from: target, reasons: reasons)
+        case .remote(let bus, let entry):
+            var step = WalkStep(.target, bus.arn, .decidedRemotely, reasons: linesOnBus(bus, revision.target.key))
+            step.question = WalkStep.Question(entry: entry, account: bus.account, ifRefused: [deadLetter(target)])
+            return step
+        }
+    }
+
     /// A target that forwards an event to another bus of this cell, with the steps that would follow on that bus.
-    mutating func deliver(
+    private mutating func deliver(
         _ event: ForeseenEvent,
         to destination: BusAddress,
         from target: RuleTarget,
@@ -161,10 +180,7 @@ struct EventWalk {
 
     func linesOnBus(_ bus: BusAddress, _ target: UInt64?) -> [String] { router.linesOnBus(bus, target: target) }
 
-    /// The delivery id of an event in a question; no store makes such a delivery.
-    static var noDelivery: DeliveryID { DeliveryID(event: 1, target: 1) }
-
-    func failed(_ target: RuleTarget, _ failure: DeliveryFailure, because lines: [String] = []) -> WalkStep {
+    private func failed(_ target: RuleTarget, _ failure: DeliveryFailure, because lines: [String] = []) -> WalkStep {
         WalkStep(
             .target,
             target.revision.target.arn,
@@ -174,15 +190,15 @@ struct EventWalk {
         )
     }
 
-    func deadLetter(_ target: RuleTarget) -> WalkStep {
+    private func deadLetter(_ target: RuleTarget) -> WalkStep {
         guard let text = target.deadLetterQueue else {
             return WalkStep(.deadLetterQueue, "(none)", .lost, reasons: ["the target has no dead-letter queue"])
         }
         guard let queue = router.resources.queue(text) else {
             return WalkStep(.deadLetterQueue, text, .lost, reasons: ["the dead-letter queue does not exist"])
         }
-        let authorizer = DeliveryAuthorizer(router.context)
-        let action = QueueTarget.action
+        let authorizer = router.context.authorizer
+        let action = DeliveryAuthorizer.sendMessage
         if let failure = authorizer.refusal(of: action, on: queue.resource, from: target, isDeadLetter: true) {
             return WalkStep(.deadLetterQueue, text, .lost, reasons: [failure.message])
         }

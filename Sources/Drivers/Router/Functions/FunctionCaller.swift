@@ -280,7 +280,7 @@ extension FunctionCaller {
 
     private func sign(of response: HTTPResponse) -> Sign {
         guard response.status == 429 || response.status >= 500 else { return .works }
-        if case .wait(let pause)? = AnswerRules.retryAfter(response, now: clock.wall) {
+        if case .wait(let pause)? = RetryAfter.read(response, now: clock.wall) {
             return .isDown(pause: min(pause, Self.longestPause))
         }
         switch response.status {

@@ -6,7 +6,7 @@ import StorePorts
 /// The functions of accounts.
 final class FunctionData: DurableService {
     let name: String = "functions"
-    let keyPrefixes: [String] = [CatalogDelta.functionPrefix]
+    let keyPrefixes: [String] = [FunctionRecord.prefix]
     private unowned let router: EventRouter
 
     init(_ router: EventRouter) { self.router = router }
@@ -35,13 +35,15 @@ final class FunctionData: DurableService {
 
     func adopt(_ piece: MovePiece, in move: MoveContext, completion: @escaping MoveCompletion<Void>) {
         router.catalog.adopt(piece, completion: completion) { delta in
-            guard case .function(let address, var function?) = delta, address.account == move.account else {
+            guard case .record(let record as FunctionRecord) = delta, var function = record.function,
+                record.address.account == move.account
+            else {
                 return nil
             }
             function.invocations = function.invocations.map {
                 move[TargetRenumbering.self].key(for: $0, in: router.catalog)
             }
-            return .function(address, function)
+            return .function(record.address, function)
         }
     }
 }

@@ -341,3 +341,8 @@ extension FunctionWorkers {
         }
     }
 }
+
+extension EventRouter {
+    /// The workers of the functions of this cell.
+    public var functions: FunctionWorkers { attached(FunctionWorkers.self) }
+}

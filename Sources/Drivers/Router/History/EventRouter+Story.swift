@@ -201,7 +201,7 @@ final class StoryWriter {
     }
 
     /// Where the story has a delivery.
-    private func place(of delivery: StoryFacts.Delivery) -> (arrival: Int, rule: Int, target: Int)? {
+    private func place(of delivery: HistoryFact.Delivery) -> (arrival: Int, rule: Int, target: Int)? {
         for (arrival, one) in story.arrivals.enumerated() {
             for (rule, part) in one.rules.enumerated() {
                 let target = part.targets.firstIndex { $0.deliveries.contains(delivery) }
@@ -250,7 +250,7 @@ extension StoryWriter {
     }
 
     private func target(_ key: UInt64, _ sequence: UInt64) -> EventStory.TargetPart {
-        let delivery = StoryFacts.Delivery(sequence: sequence, target: key)
+        let delivery = HistoryFact.Delivery(sequence: sequence, target: key)
         let revision = state.revision(key)
         let place = facts.places[key]
         let consumed = facts.consumed[delivery] ?? []

@@ -85,7 +85,7 @@ public struct EventStory: Sendable, Equatable {
         }
 
         /// The delivery, and for an event that was sent to the target again those before it.
-        var deliveries: [StoryFacts.Delivery]
+        var deliveries: [HistoryFact.Delivery]
         /// The key of the target revision.
         var key: UInt64 { deliveries.last?.target ?? 0 }
         /// The id in the rule.

@@ -79,9 +79,9 @@ struct HistoryQuestion {
             guard let sequence = wants(&reader), let target = name(&reader).flatMap(HistoryFact.Place.init),
                 let at = reader.time()
             else { return }
-            var former: StoryFacts.Delivery?
+            var former: HistoryFact.Delivery?
             if let sequence = reader.number(), let target = reader.number() {
-                former = StoryFacts.Delivery(sequence: sequence, target: target)
+                former = HistoryFact.Delivery(sequence: sequence, target: target)
             }
             found.append(.repeated(.init(sequence: sequence, former: former, target: target, at: at)))
         case .postponed:

@@ -108,7 +108,7 @@ enum HistoryFact {
         /// The number of the event in the store for the second delivery.
         var sequence: UInt64
         /// The delivery that the letter was of.
-        var former: StoryFacts.Delivery?
+        var former: HistoryFact.Delivery?
         var target: Place
         var at: Timestamp
     }
@@ -222,5 +222,12 @@ struct HistoryReader {
             }
             visit(UInt64(bitPattern: sequence), UInt64(bitPattern: target))
         }
+    }
+}
+
+extension HistoryFact {
+    struct Delivery: Hashable {
+        var sequence: UInt64
+        var target: UInt64
     }
 }

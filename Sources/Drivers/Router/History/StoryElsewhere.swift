@@ -70,7 +70,7 @@ struct StoryElsewhere {
         }
         var walk = EventWalk(router: router)
         let foreseen = ForeseenEvent(envelope: put.envelope, hops: [])
-        return router.targets.prepare(revision).foresee(foreseen, in: &walk).question
+        return walk.follow(foreseen, to: revision).question
     }
 
     /// An event as its caller put it to a bus of the other cell.
@@ -80,7 +80,7 @@ struct StoryElsewhere {
             let put = event(of: arrival, id: id, from: account, region: bus.region)
         else { return nil }
         let entry = ForwardEntry(
-            id: EventWalk.noDelivery,
+            id: .hypothetical,
             sourceAccount: account,
             principal: arrival.sender,
             bus: arrival.bus,

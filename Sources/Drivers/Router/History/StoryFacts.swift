@@ -4,20 +4,16 @@ import StorePorts
 
 /// The facts that the history has on one event.
 struct StoryFacts {
-    struct Delivery: Hashable {
-        var sequence: UInt64
-        var target: UInt64
-    }
 
     var events: [HistoryFact.Event] = []
     var refusals: [HistoryFact.Refusal] = []
     var renamings: [HistoryFact.Renaming] = []
-    var attempts: [Delivery: [HistoryFact.Attempt]] = [:]
-    var due: [Delivery: Timestamp] = [:]
-    var ends: [Delivery: HistoryFact.End] = [:]
+    var attempts: [HistoryFact.Delivery: [HistoryFact.Attempt]] = [:]
+    var due: [HistoryFact.Delivery: Timestamp] = [:]
+    var ends: [HistoryFact.Delivery: HistoryFact.End] = [:]
     var repetitions: [HistoryFact.Repetition] = []
     /// What happened to the messages of deliveries, in order.
-    var consumed: [Delivery: [HistoryFact.Consumption]] = [:]
+    var consumed: [HistoryFact.Delivery: [HistoryFact.Consumption]] = [:]
     var ruleChanges: [HistoryFact.RuleChange] = []
     /// What the targets were.
     var places: [UInt64: HistoryFact.Place] = [:]
@@ -29,16 +25,19 @@ struct StoryFacts {
         case .renamed(let renaming): renamings.append(renaming)
         case .attempt(let attempt):
             places[attempt.target.key] = attempt.target
-            attempts[Delivery(sequence: attempt.sequence, target: attempt.target.key), default: []].append(attempt)
+            attempts[HistoryFact.Delivery(sequence: attempt.sequence, target: attempt.target.key), default: []].append(
+                attempt
+            )
         case .postponed(let sequence, let target, let due):
-            self.due[Delivery(sequence: sequence, target: target)] = due
+            self.due[HistoryFact.Delivery(sequence: sequence, target: target)] = due
         case .ended(let end):
             places[end.target.key] = end.target
-            ends[Delivery(sequence: end.sequence, target: end.target.key)] = end
+            ends[HistoryFact.Delivery(sequence: end.sequence, target: end.target.key)] = end
         case .repeated(let one):
             places[one.target.key] = one.target
             repetitions.append(one)
-        case .consumed(let one): consumed[Delivery(sequence: one.sequence, target: one.target), default: []].append(one)
+        case .consumed(let one):
+            consumed[HistoryFact.Delivery(sequence: one.sequence, target: one.target), default: []].append(one)
         case .ruleChanged(let change): ruleChanges.append(change)
         }
     }

@@ -3,7 +3,7 @@ import EventModel
 import PeerProtocol
 
 /// Tells another cell what became of an event that it has sent here, if the owner of the bus lets the sender know its rules.
-struct StoryForPeer {
+struct StoryForPeer: VerdictAnnotation {
     private let router: EventRouter
     private let id: String
     private let path: StoryPath

@@ -5,16 +5,6 @@ import PeerProtocol
 import SansIO
 import StorePorts
 
-enum IntakeVerdict {
-    /// The event is in its batch, and in its bus once the batch is durable.
-    case taken
-    /// The bus has the event, and no rule matches it.
-    case unmatched
-    /// The bus accepted the same delivery before.
-    case duplicate
-    case refused(IntakeRefusal)
-}
-
 /// The events of one call, batch or frame that one write makes durable.
 struct IntakeBatch {
     // These are no tuples, because the runtime needs much longer to release an array of tuples.
@@ -124,7 +114,9 @@ final class BusIntake {
     /// Takes an event into a batch, which ``append(_:settling:completion:)`` makes durable.
     func take(_ event: ArrivingEvent, by path: IntakePath, into batch: inout IntakeBatch) -> IntakeVerdict {
         if let tracer = context.tracer, let trace = StoredEvent.sampledTrace(of: event.bytes) {
-            return tracer.follow(event, of: trace, by: path, into: &batch) { enter($0, by: path, into: &$1) }
+            let (verdict, span) = tracer.follow(event, of: trace, by: path) { enter($0, by: path, into: &batch) }
+            if let span { batch.spans.append(span) }
+            return verdict
         }
         return enter(event, by: path, into: &batch)
     }

@@ -47,7 +47,7 @@ final class PeerBatch {
     /// The last entry whose claims passed the check.
     private var checked: CheckedEntry?
     /// For a question about an event that was here, what the answer tells besides the verdict.
-    private var story: StoryForPeer?
+    private var annotation: (any VerdictAnnotation)?
     /// Whether the disk is full, read once per frame.
     private lazy var isFull = context.store.statistics.isFull
 
@@ -127,7 +127,7 @@ final class PeerBatch {
         event.mayRepeat = true
         event.isRemembered = true
         if isQuestion {
-            story = StoryForPeer(of: event, by: checked.path, router: receiver.router)
+            annotation = receiver.router.annotateVerdict(event, checked.path)
             guard case .failure(let refusal) = intake.rules.admit(event, by: checked.path) else { return .accepted }
             return verdict(on: refusal, entry)
         }
@@ -290,8 +290,8 @@ final class PeerBatch {
         // The answer waits while a target of the events is behind.
         let crowded = taken.isEmpty ? nil : batch.firstTarget(where: receiver.router.targets.isBehind)
         let frame = VerdictFrame(verdicts: verdicts.compactMap { $0 })
-        if let story {
-            return story.add(to: frame) { [receiver, completion] in receiver.answer($0, behind: nil, completion) }
+        if let annotation {
+            return annotation.add(to: frame) { [receiver, completion] in receiver.answer($0, behind: nil, completion) }
         }
         receiver.answer(frame, behind: crowded, completion)
     }

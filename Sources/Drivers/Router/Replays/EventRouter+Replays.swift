@@ -3,6 +3,9 @@ import EventPattern
 import SansIO
 
 extension EventRouter {
+    /// The replays of this cell.
+    public var replays: Replays { attached(Replays.self) }
+
     /// The archive of a replay, which is in the replay's account and region.
     public func archive(_ archive: ArchiveAddress, forReplayOf address: ReplayAddress) throws(CatalogError) -> Archive {
         guard archive.account == address.account, archive.region == address.region,

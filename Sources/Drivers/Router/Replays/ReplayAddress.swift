@@ -1,3 +1,4 @@
+import Authorization
 import EventModel
 
 /// The address of a replay. Names are unique in an account and region, over all archives.
@@ -39,4 +40,12 @@ public struct ReplayAddress: Hashable, Sendable {
 
     /// The key of the entry in the store.
     var key: String { "\(Self.keyPrefix)\(region)/\(account)/\(name)" }
+}
+
+extension ResourceResolver {
+    /// Resolves a replay.
+    public func replay(_ address: ReplayAddress) -> Resolved<ReplayAddress> {
+        let resource = PolicyResource(arn: address.arn, account: address.account, region: address.region)
+        return Resolved(address: address, resource: resource)
+    }
 }

@@ -80,7 +80,7 @@ final class ReplayPutter {
         if isCrowded(&part) { return part }
         var batch = IntakeBatch(now: context.clock.now, capacity: 128)
         let path = path
-        let settings = context.settings.replays
+        let settings = router.replays.settings
         var left = isBusy ? settings.smallPartBytes : settings.partBytes
         while part.end < events.count, left > 0 {
             let event = events[part.end]

@@ -48,11 +48,12 @@ public final class Replays {
     private var waitingWrites: [() -> Void] = []
     /// Ends their wait.
     private var writeTimer: TimerToken?
-    private var settings: ReplaySettings { context.settings.replays }
+    let settings: ReplaySettings
 
-    init(_ router: EventRouter) {
+    init(_ router: EventRouter, settings: ReplaySettings) {
+        self.settings = settings
         self.router = router
-        pace = ReplayPace(router.context.settings.replays)
+        pace = ReplayPace(settings)
         router.archives.onDeletion = { [weak self] _, archive in self?.endAll(of: archive) }
         router.intake.onWrite = { [weak self] in self?.writeWaiting() }
     }

@@ -21,8 +21,11 @@ final class OccurrenceRun {
 
     private let occurrences: [Occurrence]
     private var outcomes: [OccurrenceOutcome]
-    private let router: EventRouter
-    private var context: RouterContext { router.context }
+    private let intake: BusIntake
+    private let targets: TargetDispatcher
+    private let ruleSchedules: RuleSchedules
+    private let scheduledTargets: ScheduledTargets
+    private var context: RouterContext { intake.context }
     private let held = HeldDeliveries()
     /// The writes that are under way, and one more until all have begun.
     private var open = 1
@@ -32,11 +35,17 @@ final class OccurrenceRun {
 
     init(
         _ occurrences: [Occurrence],
-        _ router: EventRouter,
+        intake: BusIntake,
+        targets: TargetDispatcher,
+        ruleSchedules: RuleSchedules,
+        scheduledTargets: ScheduledTargets,
         completion: @escaping (_ outcomes: [OccurrenceOutcome], _ release: @escaping () -> Void) -> Void
     ) {
         self.occurrences = occurrences
-        self.router = router
+        self.intake = intake
+        self.targets = targets
+        self.ruleSchedules = ruleSchedules
+        self.scheduledTargets = scheduledTargets
         self.completion = completion
         outcomes = occurrences.map { _ in .taken }
     }
@@ -70,10 +79,10 @@ final class OccurrenceRun {
     }
 
     private func reasonToWait(_ occurrence: Occurrence) -> String? {
-        if !router.isServing { return "the node is starting or stopping" }
+        if !context.isServing { return "the node is starting or stopping" }
         if context.isDraining { return "the node is draining" }
         if context.isPaused(occurrence.address.account) { return "the account is moving, or another cell hosts it" }
-        return router.intake.hasRoom() ? nil : "too much is being written now"
+        return intake.hasRoom() ? nil : "too much is being written now"
     }
 
     /// Puts the events of scheduled rules to their buses (spec: patterns §8.4).
@@ -89,7 +98,7 @@ final class OccurrenceRun {
         }
         guard !taken.isEmpty else { return }
         open += 1
-        router.intake.append(batch, held: held) { [self] result in
+        intake.append(batch, held: held) { [self] result in
             if case .failure(let error) = result { fail(taken, error) }
             end()
         }
@@ -102,11 +111,11 @@ final class OccurrenceRun {
             rule.schedule == occurrence.schedule.expression
         else {
             // The driver was not told of a change, because the node ended before.
-            router.ruleSchedules.note([address])
+            ruleSchedules.note([address])
             return .refused(.unknownBus)
         }
         let sender = EventSender(
-            subject: .service(name: DeliveryAuthorizer.service, sourceARN: address.arn, sourceAccount: address.account),
+            subject: .service(name: ServicePrincipal.events, sourceARN: address.arn, sourceAccount: address.account),
             name: address.arn,
             isRule: true,
             isRoot: false,
@@ -118,7 +127,7 @@ final class OccurrenceRun {
         path.asksPolicies = false
         let head = StoredEvent.head(traceHeader: "")
         let event = ArrivingEvent(bytes: occurrence.event(after: head), start: head.count, id: occurrence.eventID)
-        return router.intake.take(event, by: path, into: &batch)
+        return intake.take(event, by: path, into: &batch)
     }
 
     private static func outcome(of refusal: IntakeRefusal) -> OccurrenceOutcome {
@@ -151,7 +160,7 @@ final class OccurrenceRun {
         }
         guard !found.isEmpty else { return }
         open += 1
-        router.scheduledTargets.use(wanted) { [self] result in
+        scheduledTargets.use(wanted) { [self] result in
             switch result {
             case .failure(let error): fail(found.map(\.index), error)
             case .success(let keys): store(found, keys)
@@ -174,7 +183,7 @@ final class OccurrenceRun {
             let event = StoredOccurrence(occurrence).encoded(payload: occurrence.payload(input: input))
             if let reason = reasonToWait(event.count, key, occurrence.address.account, beside: bytes) {
                 outcomes[index] = .later(reason)
-                router.scheduledTargets.release(key)
+                scheduledTargets.release(key)
                 continue
             }
             if bytes > 0, bytes + event.count > Self.writeBytes {
@@ -190,8 +199,8 @@ final class OccurrenceRun {
 
     /// Why a delivery cannot be written now. If it can, it counts for its account until ``finish(_:_:_:_:)``.
     private func reasonToWait(_ size: Int, _ key: UInt64, _ account: AccountID, beside bytes: Int) -> String? {
-        guard router.intake.hasRoom(beside: bytes) else { return "too much is being written now" }
-        if let full = router.targets.fullTarget(among: [key]) { return "the queue for \(full) is full" }
+        guard intake.hasRoom(beside: bytes) else { return "too much is being written now" }
+        if let full = targets.fullTarget(among: [key]) { return "the queue for \(full) is full" }
         let usage = context.ledger[account]
         if let excess = usage.excess(storing: size) ?? usage.excess(writing: size) { return excess.description }
         usage.store(size)
@@ -201,7 +210,6 @@ final class OccurrenceRun {
 
     private func append(_ entries: [Entry], _ bytes: Int) {
         let records = entries.map(\.record)
-        let targets = router.targets
         context.appending.add(records, bytes: bytes, byTarget: targets.refusesNew)
         let write = context.writes.begin()
         open += 1
@@ -210,13 +218,13 @@ final class OccurrenceRun {
             case .failure(let error):
                 context.notice(.storeFailed(error))
                 fail(entries.map(\.index), error)
-                Self.finish(entries, bytes, write, router)
+                Self.finish(entries, bytes, write, targets, scheduledTargets)
             case .success(let sequences):
                 for entry in entries { context.books[entry.bus, default: BusBook()].created += 1 }
                 // Not `self`, which refers to what is held.
-                held.hold { [router] in
+                held.hold { [targets, scheduledTargets] in
                     targets.delivery.accept(records, sequences)
-                    Self.finish(entries, bytes, write, router)
+                    Self.finish(entries, bytes, write, targets, scheduledTargets)
                 }
             }
             end()
@@ -224,15 +232,21 @@ final class OccurrenceRun {
     }
 
     /// Ends what counts while deliveries are written and held.
-    private static func finish(_ entries: [Entry], _ bytes: Int, _ write: Int, _ router: EventRouter) {
-        let context = router.context
+    private static func finish(
+        _ entries: [Entry],
+        _ bytes: Int,
+        _ write: Int,
+        _ targets: TargetDispatcher,
+        _ scheduledTargets: ScheduledTargets
+    ) {
+        let context = targets.context
         context.appending.remove(bytes: bytes)
-        if router.targets.refusesNew { context.appending.removeSizes(of: entries.map(\.record)) }
+        if targets.refusesNew { context.appending.removeSizes(of: entries.map(\.record)) }
         for entry in entries {
             let usage = context.ledger[entry.bus.account]
             usage.store(-entry.record.event.count)
             usage.write(-entry.record.event.count)
-            router.scheduledTargets.release(entry.key)
+            scheduledTargets.release(entry.key)
         }
         context.writes.end(write)
     }

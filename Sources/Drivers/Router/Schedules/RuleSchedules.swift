@@ -129,11 +129,6 @@ final class RuleSchedules {
 }
 
 extension RouterContext {
-    /// Whether an account is moving to or from another cell, or another cell hosts it.
-    func isPaused(_ account: AccountID) -> Bool {
-        let state = catalog.state
-        return !state.accounts.contains(account) || state.paused.contains(account)
-    }
 
     /// Whether an account is being copied from another cell.
     fileprivate func isArriving(_ account: AccountID) -> Bool {

@@ -1,3 +1,4 @@
+import Authorization
 import Delivery
 import EventModel
 import RetryControl
@@ -6,25 +7,46 @@ import StorePorts
 
 /// A target kind: what an ARN leads to, and how events get to it.
 ///
-/// An instance is one prepared target revision. A new kind needs a folder beside this file and a line in ``TargetKinds/all``.
+/// An instance is one prepared target revision. ``EventRouter/register(_:backend:)`` adds a kind to a router.
 protocol TargetKind: AnyObject {
+    /// What the kind's own service shares with all its targets, such as a pool of workers.
+    associatedtype Backend
+
     /// What the kind delivers to, for error texts; empty for a kind that rules cannot have.
     static var name: String { get }
     /// The IAM action that the sender needs on the target.
     static var action: String { get }
     /// Whether deliveries end on this cell's own disk.
     static var isLocal: Bool { get }
+    /// Whether the targets are outside the cluster, and check their own resource policies. Such a kind is asked before the
+    /// others, because the configuration can redirect ARNs to it that they cover too.
+    static var isExternal: Bool { get }
+    /// Which senders are slowed down while a target falls behind; nil for none.
+    static var backpressure: Backpressure? { get }
 
     /// Whether an ARN belongs to the kind.
-    static func covers(_ arn: ARN, in context: RouterContext) -> Bool
+    static func covers(_ arn: ARN, backend: Backend) -> Bool
 
+    /// What the node's configuration lacks for an account to use a target; nil if nothing.
+    static func missingConfiguration(for arn: ARN, usedBy account: AccountID, backend: Backend) -> String?
+
+    /// Checks a target of a rule.
     static func check(_ request: TargetRequest) throws(TargetFault)
 
     /// Checks a target of a schedule, in whose request `bus` is the default bus. A kind that schedules can have does so.
     static func checkScheduled(_ request: TargetRequest) throws(TargetFault)
 
-    /// Prepares a target revision. `intake` takes events into buses of this cell.
-    init(_ target: RuleTarget, intake: BusIntake)
+    /// The format that the `Input` of a schedule must have.
+    static func scheduledInput(for arn: ARN) -> InputFormat
+
+    /// Resolves an ARN of the kind's service for policy checks; nil leaves it to the router.
+    static func resource(_ arn: ARN, caller: AccountID, host: any TargetHost, backend: Backend) -> PolicyResource?
+
+    /// Who may perform ``action`` on a target without a resource policy; nil if the ordinary policy evaluation decides.
+    static func defaultAccess(to arn: ARN, host: any TargetHost) -> DefaultAccess?
+
+    /// Prepares a target revision.
+    init(_ target: RuleTarget, host: any TargetHost, backend: Backend)
 
     /// Takes events whose deliveries need no attempt, and settles these later; false if they have to be attempted.
     func gather(_ records: ArraySlice<IntakeRecord>, _ sequences: ArraySlice<UInt64>) -> Bool
@@ -33,7 +55,7 @@ protocol TargetKind: AnyObject {
     func attempt(_ attempts: [DeliveryAttempt], report: @escaping ([DeliveryResult]) -> Void)
 
     /// Tells what would happen to an event, without delivering it.
-    func foresee(_ event: ForeseenEvent, in walk: inout EventWalk) -> WalkStep
+    func foresee(_ event: ForeseenEvent) -> TargetForecast
 
     /// Whether the target's retry queue is left alone for now, because nothing is there that could take a delivery.
     var isResting: Bool { get }
@@ -59,6 +81,20 @@ protocol TargetKind: AnyObject {
 extension TargetKind {
     static var isLocal: Bool { true }
 
+    static var isExternal: Bool { false }
+
+    static var backpressure: Backpressure? { nil }
+
+    static func missingConfiguration(for arn: ARN, usedBy account: AccountID, backend: Backend) -> String? { nil }
+
+    static func scheduledInput(for arn: ARN) -> InputFormat { .text }
+
+    static func resource(_ arn: ARN, caller: AccountID, host: any TargetHost, backend: Backend) -> PolicyResource? {
+        nil
+    }
+
+    static func defaultAccess(to arn: ARN, host: any TargetHost) -> DefaultAccess? { nil }
+
     static func checkScheduled(_ request: TargetRequest) throws(TargetFault) {
         throw .invalid("Schedules cannot have \(name) as targets: \(request.arn).")
     }
@@ -78,38 +114,17 @@ extension TargetKind {
     var growth: PayloadGrowth { target.growth }
 }
 
-enum TargetKinds {
-    /// An ARN belongs to the first kind that covers it.
-    static var all: [any TargetKind.Type] {
-        [
-            ArchiveTarget.self, ServiceTarget.self, QueueTarget.self, RemoteBusTarget.self, LocalBusTarget.self,
-            EndpointTarget.self, FunctionTarget.self, OperationTarget.self,
-        ]
-    }
+/// The senders whose responses are delayed while a target gets events faster than it can take them.
+enum Backpressure {
+    /// Remote cells, for as long as the target is behind.
+    case remoteCells
+    /// Callers of PutEvents, if the target would soon catch up.
+    case callers
 }
 
-struct TargetRequest {
-    var definition: JSONObject
-    var id: String
-    var arn: ARN
-    var bus: BusAddress
-}
-
-/// Why a target cannot be put.
-public enum TargetFault: Error, Sendable, Equatable {
-    /// EventBridge forbids it; the text for the client.
-    case invalid(String)
-    /// EventBridge allows it, but this version does not support it; the text for the client.
-    case unsupported(String)
-
-    static func malformed(_ arn: String) -> TargetFault {
-        .invalid("Parameter \(arn) is not valid. Reason: Provided Arn is not in correct format.")
-    }
-}
-
-/// A hypothetical event on its way to a target.
-struct ForeseenEvent {
-    var envelope: [UInt8]
-    /// The buses that passed the event on before the rule's bus, oldest first.
-    var hops: [String]
+/// What a target accepts as its input.
+enum InputFormat {
+    case text
+    case json
+    case jsonObject
 }

@@ -36,13 +36,13 @@ extension RuleTarget {
     /// Inlined, because queues get a hundred thousand events a second.
     @inline(__always) func takePayloads(
         of attempts: [DeliveryAttempt],
-        in context: RouterContext,
+        host: any TargetHost,
         take: (Int, TargetPayload) -> DeliveryOutcome?
     ) -> [DeliveryResult] {
         var results: [DeliveryResult] = []
         for (index, attempt) in attempts.enumerated() {
             let outcome: DeliveryOutcome?
-            switch payload(of: attempt, in: context) {
+            switch payload(of: attempt, host: host) {
             case .success(let payload?): outcome = take(index, payload)
             case .success(nil): outcome = .delivered
             case .failure(let failure): outcome = .failed(failure)
@@ -55,10 +55,10 @@ extension RuleTarget {
     /// The payload of an attempt; nil if the input form gives no text: nothing is sent or dead-lettered (spec: patterns §4.5).
     @inline(__always) private func payload(
         of attempt: DeliveryAttempt,
-        in context: RouterContext
+        host: any TargetHost
     ) -> Result<TargetPayload?, DeliveryFailure> {
         guard var head = StoredEvent.Head(of: attempt.event) else {
-            context.notice(.unreadableEvent(sequence: attempt.ref.event))
+            host.notice(.unreadableEvent(sequence: attempt.ref.event))
             return .failure(.unreadable)
         }
         var body = attempt.event[head.end...]
@@ -66,14 +66,14 @@ extension RuleTarget {
             guard let occurrence = StoredOccurrence(head) else { return .failure(.unreadable) }
             body = occurrence.fill(body, attempt: attempt.attempts + 1)
         } else if input != .event {
-            let time = KeptDelivery.firstAcceptance(head.hops) ?? context.clock.wallTime(of: attempt.acceptedAt)
+            let time = KeptDelivery.firstAcceptance(head.hops) ?? host.clock.wallTime(of: attempt.acceptedAt)
             switch render(body, acceptedAt: time) {
             case .payload(let bytes): body = bytes[...]
             case .invalid(let text): return .failure(.invalidInput(text))
             case .nothing: return .success(nil)
             }
         }
-        if !head.traceHeader.isEmpty { head.traceHeader = context.traceHeader(head, for: attempt) }
+        if !head.traceHeader.isEmpty { head.traceHeader = host.traceHeader(head, for: attempt) }
         return .success(TargetPayload(attempt: attempt, head: head, body: body))
     }
 
@@ -81,17 +81,16 @@ extension RuleTarget {
     /// gives no text.
     func foresee(
         _ event: ForeseenEvent,
-        in walk: EventWalk,
         at time: Timestamp,
         withoutText consequence: String = "nothing is sent",
-        step: ([UInt8]) -> WalkStep
-    ) -> WalkStep {
+        step: ([UInt8]) -> TargetForecast
+    ) -> TargetForecast {
         switch render(event.envelope[...], acceptedAt: time) {
         case .payload(let bytes): return step(bytes)
-        case .invalid(let text): return walk.failed(self, .invalidInput(text))
+        case .invalid(let text): return .failed(.invalidInput(text))
         case .nothing:
             let reason = "the input form gives no text, so \(consequence)"
-            return WalkStep(.target, revision.target.arn, .lost, reasons: [reason])
+            return .lost(reason)
         }
     }
 }

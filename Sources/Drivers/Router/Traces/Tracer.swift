@@ -38,14 +38,13 @@ public final class Tracer {
 
 /// The intake.
 extension Tracer {
-    /// Runs the intake of an event, which belongs to a sampled trace.
+    /// Runs the intake of an event, which belongs to a sampled trace. The span stays open if the event has to be written.
     func follow(
         _ event: ArrivingEvent,
         of trace: TraceContext,
         by path: IntakePath,
-        into batch: inout IntakeBatch,
-        intake: (ArrivingEvent, inout IntakeBatch) -> IntakeVerdict
-    ) -> IntakeVerdict {
+        intake: (ArrivingEvent) -> IntakeVerdict
+    ) -> (verdict: IntakeVerdict, openSpan: Span?) {
         let kind: Span.Kind = path.isPut ? .server : .consumer
         let id = generator.next() | 1
         var span = Span(trace: trace, id: id, name: "intake \(path.destination.name)", kind: kind, start: time())
@@ -54,17 +53,17 @@ extension Tracer {
         var own = trace
         own.parent = id
         arriving = (own, nil)
-        let verdict = intake(event.changing(traceHeader: own.header), &batch)
+        let verdict = intake(event.changing(traceHeader: own.header))
         arriving = nil
         switch verdict {
-        case .taken: batch.spans.append(span)
+        case .taken: return (verdict, span)
         case .unmatched: end(span)
         case .duplicate:
             span.note("busbar.duplicate", 1)
             end(span)
         case .refused(let refusal): end(span, failure: refusal.name)
         }
-        return verdict
+        return (verdict, nil)
     }
 
     private static func id(of event: ArrivingEvent) -> String? {

@@ -176,12 +176,3 @@ public final class EventTails {
         tail.timer = clock.schedule(after: Self.patience) { [weak self] in self?.end(id) }
     }
 }
-
-extension EventRouter {
-    /// Begins a tail of a bus, and returns its number, which nobody can guess.
-    public func beginTail(on bus: BusAddress, pattern: String?) throws(EventTails.Fault) -> UInt64 {
-        let id = context.generator.next()
-        try tails.begin(id, on: bus, pattern: pattern)
-        return id
-    }
-}

@@ -153,25 +153,18 @@ final class RouterLog {
                 "the clock was set; what waits here keeps its time",
                 metadata: ["seconds": "\(step.milliseconds / 1_000)"]
             )
-        case .archivesStopped(let free):
-            log.error(
-                "the disk is nearly full: archives keep no new events",
-                metadata: ["freeMegabytes": "\(free >> 20)"]
-            )
-        case .archivesResumed: log.notice("archives keep new events again")
-        case .archiveDamaged(let archive, let damage):
-            log.error("an archive is damaged", metadata: ["archive": "\(archive)", "damage": "\(damage)"])
-        case .replayFailed(let replay, let reason):
-            log.warning("a replay failed", metadata: ["replay": "\(replay)", "reason": "\(reason)"])
         case .unreadableEvent(let sequence):
             log.error("an intake record cannot be read", metadata: ["sequence": "\(sequence)"])
         case .scheduleRefused(let schedule, let reason):
             log.error("a schedule cannot happen", metadata: ["schedule": "\(schedule)", "reason": "\(reason)"])
-        case .noWorker(let function):
-            log.warning("events wait for a function that no worker runs", metadata: ["function": "\(function)"])
-        case .functionPaused(let function, let reason):
-            let facts: Logger.Metadata = ["function": "\(function)", "reason": "\(reason)"]
-            log.warning("events wait for a function whose URL fails", metadata: facts)
+        case .service(let notice):
+            let level: Logger.Level =
+                switch notice.level {
+                case .notice: .notice
+                case .warning: .warning
+                case .error: .error
+                }
+            log.log(level: level, "\(notice.message)", metadata: notice.fields.mapValues { .string($0) })
         case .overQuota(let excess):
             log.notice("an account has reached a quota", metadata: ["what": "\(excess)"])
         case .loop, .peerRefused, .busPending, .beyondRate, .queueFull, .overflowed: writePeer(notice, to: log)

@@ -86,6 +86,10 @@ final class NodeCore {
             settings: configuration.routerSettings,
             zones: zones
         )
+        router.installHTTPTargets()
+        router.installFunctions()
+        router.installArchiving(archives: configuration.archiveSettings)
+        router.installExplain()
         self.history = try history ?? NodeHistory(configuration.store, side: SideWork(eventLoop: eventLoop))
         if let history = self.history { router.history = EventHistory(history, clock: router.clock) }
         calls = OutboundCalls(configuration, for: router, shard: eventLoop, log: log)
@@ -261,6 +265,13 @@ final class NodeCore {
 }
 
 extension NodeConfiguration {
+    fileprivate var archiveSettings: ArchiveSettings {
+        var settings = ArchiveSettings()
+        settings.gatheringTime = archiveGatheringTime
+        settings.reservedBytes = store.minimumFreeBytes
+        return settings
+    }
+
     fileprivate var routerSettings: RouterSettings {
         var settings = RouterSettings()
         settings.quotas = quotas
@@ -269,8 +280,6 @@ extension NodeConfiguration {
         settings.maximumHops = maximumHops
         settings.catalogBytes = catalogMegabytes << 20
         settings.schedules = schedules
-        settings.archives.gatheringTime = archiveGatheringTime
-        settings.archives.reservedBytes = store.minimumFreeBytes
         settings.peers = cluster?.peerSettings
         return settings
     }

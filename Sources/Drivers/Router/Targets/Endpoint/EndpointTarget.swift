@@ -9,9 +9,10 @@ import ServiceKit
 final class EndpointTarget: HTTPTarget {
     static let name = "API destinations (events)"
     static let action = "events:InvokeApiDestination"
+    static var backpressure: Backpressure? { .callers }
 
     let target: RuleTarget
-    let context: RouterContext
+    let host: any TargetHost
     private let endpoints: Endpoints
     let calls: TargetCalls
     private let parameters: HTTPParameters
@@ -21,22 +22,26 @@ final class EndpointTarget: HTTPTarget {
     /// Where the request of this target is prepared; nil once the connection has other credentials or none.
     private weak var requests: PreparedRequests?
 
-    init(_ target: RuleTarget, intake: BusIntake) {
+    init(_ target: RuleTarget, host: any TargetHost, backend endpoints: Endpoints) {
         self.target = target
-        context = intake.context
+        self.host = host
         arn = target.revision.target.arn
         place = ARN(arn).flatMap(ResourceKey.parse).map {
-            Resolved(address: $0, resource: intake.context.resources.endpoint($0.key, uuid: $0.uuid))
+            Resolved(address: $0, resource: host.resources.endpoint($0.key, uuid: $0.uuid))
         }
-        endpoints = intake.context.endpoints
-        calls = TargetCalls(target, intake.context)
+        self.endpoints = endpoints
+        calls = TargetCalls(target, host: host, http: endpoints.http)
         parameters = HTTPParameters(target.revision.target.definition)
     }
 
     deinit { requests?.byTarget[ObjectIdentifier(self)] = nil }
 
-    static func covers(_ arn: ARN, in context: RouterContext) -> Bool {
+    static func covers(_ arn: ARN, backend: Endpoints) -> Bool {
         ResourceKey.parse(arn)?.key.kind == .apiDestination
+    }
+
+    static func resource(_ arn: ARN, caller: AccountID, host: any TargetHost, backend: Endpoints) -> PolicyResource? {
+        backend.resource(arn, caller: caller)
     }
 
     static func check(_ request: TargetRequest) throws(TargetFault) {
@@ -76,7 +81,7 @@ final class EndpointTarget: HTTPTarget {
         guard let place, case let (key, uuid) = place.address, let destination = endpoints.destination(key),
             destination.uuid == uuid
         else { return .failure(.permanent("NO_RESOURCE", "The API destination does not exist: \(arn).")) }
-        if let failure = DeliveryAuthorizer(context).refusal(of: Self.action, on: place.resource, from: target) {
+        if let failure = host.authorizer.refusal(of: Self.action, on: place.resource, from: target) {
             return .failure(failure)
         }
         let unusable = { (text: String) in
@@ -118,7 +123,7 @@ final class EndpointTarget: HTTPTarget {
     func attempt(_ attempts: [DeliveryAttempt], by way: Way, report: @escaping ([DeliveryResult]) -> Void) {
         let builder = builder(for: way)
         let line = endpoints.line(of: way.key, rate: way.destination.rate)
-        var now = context.clock.now
+        var now = host.clock.now
         calls.deliver(attempts, report: report) { payload, completion in
             switch builder.make(payload) {
             case .failure(let failure): completion(.failed(failure))
@@ -128,7 +133,7 @@ final class EndpointTarget: HTTPTarget {
                 if line.startsNow(now) { return send(call, way, at: now, completion: completion) }
                 line.start { [self, call] in send(call, way, completion: completion) }
                 // The line has read the clock. With an older time, it would count the time since then twice.
-                now = context.clock.now
+                now = host.clock.now
             }
         }
     }

@@ -5,23 +5,6 @@ import EventTransform
 /// `HttpParameters` of a target: values for the path, the query and the headers of its requests (spec: control §4.3,
 /// patterns §4.8).
 struct HTTPParameters {
-    /// A text, or a path that selects the text in the event.
-    enum Value {
-        case text(String)
-        case path(InputPath)
-
-        init(_ text: String) {
-            if text.hasPrefix("$"), let path = try? InputPath(text) { self = .path(path) } else { self = .text(text) }
-        }
-
-        /// The text for an event; nil if the path selects nothing.
-        func text(for event: [UInt8]) -> String? {
-            switch self {
-            case .text(let text): return text
-            case .path(let path): return path.evaluate(event).flatMap(HTTPParameters.text(ofSelection:))
-            }
-        }
-    }
 
     /// The parameters of one request. Those whose path selects nothing are left out, or nil in `path`.
     struct Resolved {
@@ -68,7 +51,7 @@ struct HTTPParameters {
         var distinct: [InputPath] = []
         var indexes: [String: Int] = [:]
         for (place, key, text) in Self.listed(in: definition["HttpParameters"]?.object ?? [:]) {
-            if indexes[text] == nil, case .path(let path) = Value(text) {
+            if indexes[text] == nil, case .path(let path) = TargetParameter(text) {
                 indexes[text] = distinct.count
                 distinct.append(path)
             }
@@ -101,7 +84,7 @@ struct HTTPParameters {
         if let paths {
             // An escape of JSON takes up to six bytes for one.
             guard let results = paths.evaluate(event, maximumBytes: 6 * Self.maximumBytes) else { throw excess }
-            texts = results.map(Self.text(ofSelection:))
+            texts = results.map(TargetParameter.text(ofSelection:))
         }
         var resolved = Resolved()
         var bytes = fixedBytes
@@ -123,10 +106,4 @@ struct HTTPParameters {
         return resolved
     }
 
-    /// The content of a string, or the JSON text of another value; nil if a path has selected nothing.
-    private static func text(ofSelection bytes: [UInt8]) -> String? {
-        guard !bytes.elementsEqual("{}".utf8) else { return nil }
-        let string = bytes.first == UInt8(ascii: "\"") ? (try? JSONValue(parsing: bytes))?.string : nil
-        return string ?? String(decoding: bytes, as: UTF8.self)
-    }
 }

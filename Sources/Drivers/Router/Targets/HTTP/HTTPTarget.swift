@@ -6,7 +6,7 @@ import SansIO
 /// It finds the way to the target once for a batch of attempts, and makes the calls with its ``TargetCalls``:
 ///
 ///     final class HookTarget: HTTPTarget {
-///         private(set) lazy var calls = TargetCalls(target, context)
+///         private(set) lazy var calls = TargetCalls(target, host: host, http: http)
 ///
 ///         func way() -> Result<String, DeliveryFailure> { .success("https://hooks.example.com/in") }
 ///
@@ -28,7 +28,7 @@ protocol HTTPTarget: TargetKind {
     /// What calls need besides the payloads.
     associatedtype Way
 
-    var context: RouterContext { get }
+    var host: any TargetHost { get }
     var calls: TargetCalls { get }
 
     /// The way to the target, or why nothing can be sent now.
@@ -53,12 +53,12 @@ extension HTTPTarget {
         }
     }
 
-    func foresee(_ event: ForeseenEvent, in walk: inout EventWalk) -> WalkStep {
+    func foresee(_ event: ForeseenEvent) -> TargetForecast {
         switch way() {
-        case .failure(let failure): return walk.failed(target, failure)
+        case .failure(let failure): return .failed(failure)
         case .success(let way):
-            return target.foresee(event, in: walk, at: context.clock.wall) { bytes in
-                WalkStep(.target, target.revision.target.arn, .delivered, reasons: [foresee(bytes, by: way)])
+            return target.foresee(event, at: host.clock.wall) { bytes in
+                .delivered([foresee(bytes, by: way)])
             }
         }
     }

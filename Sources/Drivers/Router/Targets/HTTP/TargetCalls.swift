@@ -10,7 +10,8 @@ import SansIO
 /// pacing after an outage. ``HTTPTarget`` has an example.
 final class TargetCalls {
     private let target: RuleTarget
-    private let context: RouterContext
+    private let host: any TargetHost
+    private let http: OutboundHTTP
     private let caller: HTTPCaller
     private var limit: ConcurrencyLimit
     private var underWay = 0
@@ -23,10 +24,11 @@ final class TargetCalls {
     /// Failures of a target that works as fast as ever.
     private static let answers: Set = ["NO_PERMISSIONS", "RESOURCE_MODIFICATION_COLLISION"]
 
-    init(_ target: RuleTarget, _ context: RouterContext, limit: ConcurrencyLimit.Settings = .init()) {
+    init(_ target: RuleTarget, host: any TargetHost, http: OutboundHTTP, limit: ConcurrencyLimit.Settings = .init()) {
         self.target = target
-        self.context = context
-        caller = context.newCaller(of: target.account)
+        self.host = host
+        self.http = http
+        caller = http.newCaller(of: target.account)
         self.limit = ConcurrencyLimit(limit)
     }
 
@@ -44,8 +46,8 @@ final class TargetCalls {
         report: @escaping ([DeliveryResult]) -> Void,
         begin: (TargetPayload, @escaping (DeliveryOutcome) -> Void) -> Void
     ) {
-        let results = TurnResults(attempts.count, context.clock, report)
-        let known = target.takePayloads(of: attempts, in: context) { index, payload in
+        let results = TurnResults(attempts.count, host.clock, report)
+        let known = target.takePayloads(of: attempts, host: host) { index, payload in
             begin(payload) { results.add(DeliveryResult(index, $0)) }
             return nil
         }
@@ -55,9 +57,9 @@ final class TargetCalls {
     /// Sends one call. The completion runs once, perhaps at once. Whoever has just read the clock gives the time.
     func send(_ call: consuming TargetCall, at time: Timestamp? = nil, completion: @escaping (DeliveryOutcome) -> Void)
     {
-        let began = time ?? context.clock.now
+        let began = time ?? host.clock.now
         guard began >= pauseEnd else { return completion(.failed(.paused(for: pauseEnd - began))) }
-        guard let clients = context.clients else { return completion(.failed(.noClient)) }
+        guard let clients = http.clients else { return completion(.failed(.noClient)) }
         underWay += call.deliveries
         call.request.caller = caller
         // The completion takes the call over, which needs no copy.
@@ -67,7 +69,7 @@ final class TargetCalls {
             timeout: call.timeout,
             maximumResponseBytes: call.maximumResponseBytes
         ) { [self] result in
-            let outcome = AnswerRules.outcome(of: result, to: call, now: context.clock.wall)
+            let outcome = AnswerRules.outcome(of: result, to: call, now: host.clock.wall)
             note(outcome, of: call.deliveries, began: began)
             underWay -= call.deliveries
             completion(outcome)
@@ -76,7 +78,7 @@ final class TargetCalls {
 
     /// Learns from the outcome of a call how much the target bears.
     private func note(_ outcome: DeliveryOutcome, of deliveries: Int, began: Timestamp) {
-        let now = context.clock.now
+        let now = host.clock.now
         guard case .failed(let failure) = outcome, failure.isRetryable, !Self.answers.contains(failure.code) else {
             for _ in 0..<deliveries { limit.noteAnswer(after: now - began, underWay: underWay) }
             return

@@ -132,17 +132,11 @@ public struct ServiceDirectory {
     }
 }
 
-extension EventRouter {
-    /// The services that are elsewhere. New endpoints count from the next attempt of each delivery on.
-    public var services: ServiceDirectory {
-        get { context.services }
-        set {
-            context.services = newValue
-            // The next attempt finds the target kind anew.
-            targets.close()
-        }
-    }
+/// What the targets at external services share.
+final class ExternalServices {
+    let http: OutboundHTTP
+    /// A reload of the configuration replaces it.
+    var directory: ServiceDirectory = ServiceDirectory()
 
-    /// Whether a target is at a service that is elsewhere, so that no policy of this cell speaks about it.
-    public func isElsewhere(_ arn: String) -> Bool { ARN(arn).flatMap(context.services.endpoint) != nil }
+    init(http: OutboundHTTP) { self.http = http }
 }

@@ -144,7 +144,7 @@ extension TargetService {
             message: said.isEmpty ? source : "\(said) \(source)",
             isRetryable: isRetried
         )
-        switch AnswerRules.retryAfter(response, now: now) {
+        switch RetryAfter.read(response, now: now) {
         case .never?: failure.isRetryable = false
         case .wait(let delay)? where isRetried: failure.retryAfter = delay
         case .wait?, nil: break

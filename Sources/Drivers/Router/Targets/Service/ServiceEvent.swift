@@ -42,7 +42,7 @@ struct ServiceEvent {
     var messageGroup: String? {
         guard let text = parameter("SqsParameters", "MessageGroupId") else { return nil }
         if target.isScheduled { return text }
-        return HTTPParameters.Value(text).text(for: Array(payload.envelope)) ?? "{}"
+        return TargetParameter(text).text(for: Array(payload.envelope)) ?? "{}"
     }
 
     /// What `PartitionKeyPath` of the target selects in the event, as JSON text (spec: patterns §4.9). A schedule has the key

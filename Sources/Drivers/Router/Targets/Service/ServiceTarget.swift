@@ -9,10 +9,12 @@ final class ServiceTarget: HTTPTarget {
     static let name = "AWS services that the configuration names (services)"
     /// Each service has its own; see ``TargetService/action``.
     static let action = "*"
+    static let isExternal: Bool = true
 
     let target: RuleTarget
-    let context: RouterContext
+    let host: any TargetHost
     let calls: TargetCalls
+    private let services: ExternalServices
     private let arn: String
     /// Nil unless the ARN names exactly one resource. Its tags and policy are unknown here, so it is resolved once.
     private let resolved: Resolved<ARN>?
@@ -24,19 +26,20 @@ final class ServiceTarget: HTTPTarget {
     /// How long events have calls of their own after the service has refused a batch.
     private static let batchPause = Duration.seconds(60)
 
-    init(_ target: RuleTarget, intake: BusIntake) {
+    init(_ target: RuleTarget, host: any TargetHost, backend services: ExternalServices) {
         self.target = target
-        context = intake.context
-        calls = TargetCalls(target, intake.context)
+        self.host = host
+        calls = TargetCalls(target, host: host, http: services.http)
+        self.services = services
         arn = target.revision.target.arn
         resolved = ARN(arn).flatMap {
-            Self.namesResource($0) ? intake.context.resources.service($0, caller: target.account) : nil
+            Self.namesResource($0) ? host.resources.service($0, caller: target.account) : nil
         }
     }
 
-    static func covers(_ arn: ARN, in context: RouterContext) -> Bool {
+    static func covers(_ arn: ARN, backend: ExternalServices) -> Bool {
         guard let service = TargetService.of(arn) else { return false }
-        return !service.isServedHere || context.services.endpoint(for: arn) != nil
+        return !service.isServedHere || backend.directory.endpoint(for: arn) != nil
     }
 
     /// What calls to the service need.
@@ -52,8 +55,8 @@ final class ServiceTarget: HTTPTarget {
             return .failure(.permanent("INVALID_PARAMETER", "\(self.arn) is no ARN of a target."))
         }
         let arn = resolved.address
-        let gap = context.services.gap(for: arn, usedBy: target.account)
-        guard gap == nil, let endpoint = context.services.endpoint(for: arn) else {
+        let gap = services.directory.gap(for: arn, usedBy: target.account)
+        guard gap == nil, let endpoint = services.directory.endpoint(for: arn) else {
             // The operator can correct the configuration before the event is too old.
             let text = gap ?? "The configuration has changed."
             return .failure(
@@ -62,7 +65,7 @@ final class ServiceTarget: HTTPTarget {
         }
         // Without a role, only the service's own policies decide.
         if target.roleARN != nil {
-            let authorizer = DeliveryAuthorizer(context)
+            let authorizer = host.authorizer
             if let failure = authorizer.refusal(of: service.action, on: resolved.resource, from: target) {
                 return .failure(failure)
             }
@@ -82,11 +85,11 @@ final class ServiceTarget: HTTPTarget {
                 entries.append(ServiceEntry(input: input, bytes: payload.body.count, completion: completion))
             }
         }
-        guard let batch = way.service.batch, context.clock.now >= batchesBegin else {
+        guard let batch = way.service.batch, host.clock.now >= batchesBegin else {
             for entry in entries { send([entry], by: way) }
             return
         }
-        for entries in batch.divide(entries, now: context.clock.wall) { send(entries, by: way) }
+        for entries in batch.divide(entries, now: host.clock.wall) { send(entries, by: way) }
     }
 
     /// Sends entries in one call.
@@ -100,7 +103,7 @@ final class ServiceTarget: HTTPTarget {
         // What the answer tells about each entry.
         var answer: [DeliveryOutcome?]?
         call.judge = { [self] response in
-            answer = way.service.outcomes(of: count, in: response, secrets: way.secrets, now: context.clock.wall)
+            answer = way.service.outcomes(of: count, in: response, secrets: way.secrets, now: host.clock.wall)
             guard let answer else { return judge(response, by: way) }
             // An entry that the service could not take now tells how much it bears.
             return answer.compactMap(\.self).first { $0.failure?.isRetryable == true } ?? .delivered
@@ -126,7 +129,7 @@ final class ServiceTarget: HTTPTarget {
         }
         // Something that does not know the operation may also answer with 5xx.
         if !alone.isEmpty || failure?.code == "SDK_CLIENT_ERROR" {
-            batchesBegin = context.clock.now + Self.batchPause
+            batchesBegin = host.clock.now + Self.batchPause
         }
         for entry in alone { send([entry], by: way) }
     }
@@ -141,15 +144,15 @@ final class ServiceTarget: HTTPTarget {
                 events.append(members)
                 resource = place
             case .body(let body, let path, let headers):
-                return way.requests.call(body, path: path, headers: headers, at: context.clock.wall)
+                return way.requests.call(body, path: path, headers: headers, at: host.clock.wall)
             }
         }
         let (operation, members) = way.service.call(for: events, of: resource)
-        return way.requests.call(operation, members, at: context.clock.wall)
+        return way.requests.call(operation, members, at: host.clock.wall)
     }
 
     private func judge(_ response: HTTPResponse, by way: Way) -> DeliveryOutcome? {
-        way.service.judge(response, secrets: way.secrets, now: context.clock.wall)
+        way.service.judge(response, secrets: way.secrets, now: host.clock.wall)
     }
 
     /// Sends a call to a log group, and creates the log stream if it is missing.
@@ -176,7 +179,7 @@ final class ServiceTarget: HTTPTarget {
             "logGroupName": .string(ServiceEvent.name(in: way.arn, of: way.service)),
             "logStreamName": .string(ServiceEvent.logStream(of: target)),
         ]
-        guard var call = way.requests.call("CreateLogStream", members, at: context.clock.wall) else {
+        guard var call = way.requests.call("CreateLogStream", members, at: host.clock.wall) else {
             return finish(.failed(.invalidURL(way.requests.url)))
         }
         call.judge = { [self] in judge($0, by: way) }
@@ -203,6 +206,24 @@ extension DeliveryOutcome {
 }
 
 extension ServiceTarget {
+    static func missingConfiguration(for arn: ARN, usedBy account: AccountID, backend: ExternalServices) -> String? {
+        backend.directory.gap(for: arn, usedBy: account)
+    }
+
+    static func scheduledInput(for arn: ARN) -> InputFormat {
+        switch arn.service {
+        case "events": .jsonObject
+        case "lambda", "states": .json
+        default: .text
+        }
+    }
+
+    static func resource(_ arn: ARN, caller: AccountID, host: any TargetHost, backend: ExternalServices)
+        -> PolicyResource?
+    {
+        backend.directory.endpoint(for: arn) == nil ? nil : host.resources.service(arn, caller: caller)?.resource
+    }
+
     static func check(_ request: TargetRequest) throws(TargetFault) {
         let arn = request.arn
         guard let service = TargetService.of(arn), namesResource(arn) else { throw .malformed("\(arn)") }
@@ -213,7 +234,7 @@ extension ServiceTarget {
         case "sqs": try checkQueue(request)
         case "kinesis": try checkStream(request)
         case "logs": try checkLogGroup(request)
-        case "events": try LocalBusTarget.checkForms(request)
+        case "events": try request.checkBusFields()
         default: break
         }
     }
@@ -225,7 +246,7 @@ extension ServiceTarget {
         case "sqs" where arn.resource.hasSuffix(".fifo"):
             _ = try request.parameter("SqsParameters", "MessageGroupId", longest: 128)
         case "kinesis": _ = try request.parameter("KinesisParameters", "PartitionKey", longest: 256)
-        case "events": try LocalBusTarget.checkScheduledEvent(request)
+        case "events": try request.checkScheduledEvent()
         case "logs": throw .invalid("Schedules cannot have log groups as targets: \(arn).")
         default: break
         }

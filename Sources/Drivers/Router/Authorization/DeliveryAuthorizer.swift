@@ -1,0 +1,87 @@
+import Authorization
+import Delivery
+import EventModel
+
+/// Decides whether a rule or a schedule may deliver, for deliveries and for explanations.
+struct DeliveryAuthorizer {
+    private let context: RouterContext
+    private var decider: any AccessDecider { context.decider }
+    /// Whether a resource without a policy refuses the rules of its own account, as on AWS.
+    private let isStrict: Bool
+
+    /// The action for deliveries to queues, including dead-letter queues.
+    static let sendMessage: String = "sqs:SendMessage"
+
+    /// Allows everything. It stands for the policy of a remote bus, so that only policies of this cell decide.
+    static let openPolicy =
+        #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":"*","Action":"*","Resource":"*"}}"#
+
+    /// The condition keys of a service that acts without a role, besides its source. Services call over TLS (spec: control §8.7).
+    static let serviceContext: [(key: String, values: [String])] = [("aws:SecureTransport", ["true"])]
+
+    init(_ context: RouterContext) {
+        self.context = context
+        isStrict = context.settings.strictCompatibility
+    }
+
+    /// Why a rule may not perform an action on its target; nil when it may (spec: control §10.1, patterns §5.6).
+    func refusal(
+        of action: String,
+        on resource: PolicyResource,
+        withoutPolicy access: DefaultAccess = .ownAccount,
+        from target: RuleTarget,
+        isDeadLetter: Bool = false
+    ) -> DeliveryFailure? {
+        // A schedule sends its dead letters with its role, too.
+        let role = isDeadLetter && !target.isScheduled ? nil : target.sender.role
+        guard var resource = role == nil ? checked(resource, access, forRuleOf: target.account) : resource else {
+            return nil
+        }
+        // A Deny that spells the ARN as the target does holds too.
+        if let given = isDeadLetter ? target.deadLetterQueue : target.revision.target.arn, given != resource.arn {
+            resource.aliases.append(given)
+        }
+        if let role, let failure = refusalToAssume(role) { return failure }
+        let subject: AccessRequest.Subject =
+            if let role {
+                .role(arn: role.arn, session: target.session, account: target.account)
+            } else {
+                .service(name: target.service, sourceARN: target.rule, sourceAccount: target.account)
+            }
+        let request = AccessRequest(
+            subject: subject,
+            action: action,
+            resource: resource,
+            context: role == nil ? Self.serviceContext : target.sourceContext
+        )
+        guard case .denied(let text) = decider.decide(request) else { return nil }
+        return .permanent("NO_PERMISSIONS", text)
+    }
+
+    /// The resource whose policy decides about a rule without a role; nil if the rule needs no permission, because the resource
+    /// belongs to its account and has no policy.
+    func checked(
+        _ resource: PolicyResource,
+        _ access: DefaultAccess,
+        forRuleOf account: AccountID
+    ) -> PolicyResource? {
+        guard resource.policy == nil, resource.account == account, !isStrict else { return resource }
+        guard case .inherited(let parent) = access else { return nil }
+        return parent
+    }
+
+    /// Why the service may not assume a role for a rule or a group of schedules; nil when it may.
+    func refusalToAssume(_ role: EventSender.AssumedRole) -> DeliveryFailure? {
+        let verdict = decider.assume(role: role.arn, of: role.account, by: role.service, for: role.rule)
+        guard case .denied(let text) = verdict else { return nil }
+        return .permanent("FAILED_TO_ASSUME_ROLE", text)
+    }
+}
+
+/// What applies to a rule without a role whose target is in the same account and has no resource policy.
+enum DefaultAccess {
+    /// The rule needs no permission.
+    case ownAccount
+    /// The policy of another resource decides.
+    case inherited(from: PolicyResource)
+}

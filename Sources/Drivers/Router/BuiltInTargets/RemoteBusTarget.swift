@@ -1,0 +1,251 @@
+import Cluster
+import Delivery
+import EventModel
+import PeerProtocol
+import RetryControl
+import SansIO
+import StorePorts
+
+/// A bus of a remote cell (spec: patterns §6).
+///
+/// Each delivery stays in the store until the remote cell has answered with a verdict.
+final class RemoteBusTarget: TargetKind {
+    static let name = LocalBusTarget.name
+    static let action = LocalBusTarget.action
+    static let isLocal = false
+
+    let target: RuleTarget
+    private let intake: BusIntake
+    private var context: RouterContext { intake.context }
+    private let destination: BusAddress?
+    private let arn: String
+
+    init(_ target: RuleTarget, host: any TargetHost, backend intake: BusIntake) {
+        self.target = target
+        self.intake = intake
+        destination = BusAddress(arn: target.revision.target.arn)
+        arn = destination?.arn ?? target.revision.target.arn
+    }
+
+    static func covers(_ arn: ARN, backend: BusIntake) -> Bool {
+        guard LocalBusTarget.isBus(arn), let account = AccountID(arn.account) else { return false }
+        return backend.context.isRemote(account)
+    }
+
+    static func scheduledInput(for arn: ARN) -> InputFormat { .jsonObject }
+
+    static func check(_ request: TargetRequest) throws(TargetFault) { try LocalBusTarget.check(request) }
+
+    static func checkScheduled(_ request: TargetRequest) throws(TargetFault) {
+        try LocalBusTarget.checkScheduled(request)
+    }
+
+    /// Events wait as long as the retention says, whatever the number of attempts.
+    func retryPolicy(acceptedAt: Timestamp) -> RetryPolicy {
+        // Schedules have a retry policy of their own.
+        guard !target.isScheduled, let peers = context.settings.peers else { return target.retryPolicy }
+        return RetryPolicy(unlimitedRetriesWithin: peers.retention)
+    }
+
+    var limits: BacklogLimits? { context.settings.peers?.queues }
+
+    func attempt(_ attempts: [DeliveryAttempt], report: @escaping ([DeliveryResult]) -> Void) {
+        guard let forwarder = context.forwarder, let destination else {
+            let failure = DeliveryFailure(
+                code: "CONNECTION_FAILURE",
+                message: "This cell has no connection to other cells.",
+                isRetryable: true
+            )
+            return report(.all(attempts.count, .failed(failure)))
+        }
+        let path = path(to: destination)
+        var refused: [DeliveryResult] = []
+        var entries: [ForwardEntry] = []
+        entries.reserveCapacity(attempts.count)
+        // For each entry the index of its attempt; nil as long as the indices are equal, because no attempt was refused.
+        var places: [Int]?
+        var previous: ForwardEntry?
+        for (index, attempt) in attempts.enumerated() {
+            switch entry(for: attempt, by: path, after: previous) {
+            case .failure(let failure):
+                refused.append(DeliveryResult(index, .failed(failure)))
+                if places == nil { places = Array(0..<index) }
+            case .success(let entry):
+                // One entry stands for all that have the same hops, so that it is not copied for each.
+                if previous?.hasSameClaims(as: entry) != true { previous = entry }
+                entries.append(entry)
+                places?.append(index)
+            }
+        }
+        let answers = TurnResults(entries.count, context.clock, report)
+        forwarder.forward(entries, to: destination.account) { [self, entries, places] place, result in
+            let index = places?[place] ?? place
+            // Most events are taken, and need no look at their entry.
+            if case .success(let verdict) = result, verdict.isTaken {
+                return answers.add(DeliveryResult(index, .delivered))
+            }
+            answers.add(DeliveryResult(index, outcome(of: result, entries[place])))
+        }
+        if !refused.isEmpty { report(refused) }
+    }
+
+    private func path(to destination: BusAddress) -> IntakePath {
+        IntakePath(from: target.isScheduled ? nil : target.revision.bus, to: destination, by: target.sender)
+    }
+
+    /// The entry for an attempt, if this cell's own rules allow it.
+    private func entry(
+        for attempt: DeliveryAttempt,
+        by path: IntakePath,
+        after previous: ForwardEntry?
+    ) -> Result<ForwardEntry, DeliveryFailure> {
+        guard let head = StoredEvent.Head(of: attempt.event) else {
+            context.notice(.unreadableEvent(sequence: attempt.ref.event))
+            return .failure(.unreadable)
+        }
+        let id = DeliveryID(event: attempt.ref.event, target: attempt.ref.target)
+        if target.isScheduled { return put(attempt, head, id, by: path) }
+        let event = ArrivingEvent(bytes: attempt.event, start: head.end, hops: head.hops)
+        if let refusal = intake.rules.refusalToLeave(event, by: path) { return .failure(count(refusal, event)) }
+        let trace = context.traceHeader(head, for: attempt)
+        // Entries of a batch with equal hops differ only in id, trace header and content.
+        if let previous, previous.hops.dropLast().elementsEqual(head.hops) {
+            let content = attempt.event[head.end...]
+            return .success(ForwardEntry(id: id, like: previous, traceHeader: trace, content: content))
+        }
+        return .success(entry(id, Array(attempt.event[head.end...]), head.hops, trace))
+    }
+
+    /// The entry for the event of a schedule, which comes as if a caller had put it.
+    private func put(
+        _ attempt: DeliveryAttempt,
+        _ head: StoredEvent.Head,
+        _ id: DeliveryID,
+        by path: IntakePath
+    ) -> Result<ForwardEntry, DeliveryFailure> {
+        target.event(for: attempt, head, to: path.destination, in: context).flatMap { envelope in
+            let event = ArrivingEvent(bytes: envelope, start: 0)
+            if let refusal = intake.rules.refusalToLeave(event, by: path) { return .failure(count(refusal, event)) }
+            return .success(
+                ForwardEntry(
+                    id: id,
+                    sourceAccount: target.account,
+                    principal: target.principal,
+                    session: target.session,
+                    bus: arn,
+                    envelope: envelope
+                )
+            )
+        }
+    }
+
+    private func entry(_ id: DeliveryID, _ envelope: [UInt8], _ hops: [String], _ traceHeader: String) -> ForwardEntry {
+        ForwardEntry(
+            id: id,
+            sourceAccount: target.account,
+            principal: target.principal,
+            session: target.roleARN == nil ? "" : target.revision.rule,
+            rule: target.rule,
+            bus: arn,
+            hops: hops + [target.revision.bus.arn],
+            traceHeader: traceHeader,
+            envelope: envelope
+        )
+    }
+
+    private func count(_ refusal: IntakeRules.RefusalToLeave, _ event: ArrivingEvent) -> DeliveryFailure {
+        switch refusal {
+        case .loop(let failure):
+            context.statistics.loops += 1
+            context.notice(.loop(bus: arn, hops: event.hops + [target.revision.bus.arn]))
+            return failure
+        case .denied(let failure):
+            context.books[target.revision.bus, default: BusBook()].denied += 1
+            context.notice(.denied(bus: arn, reason: failure.message))
+            return failure
+        }
+    }
+
+    /// What a remote cell's answer means for the delivery (spec: patterns §5.3, §5.4, §6.4).
+    private func outcome(of result: Result<PeerVerdict, ForwardFailure>, _ entry: ForwardEntry) -> DeliveryOutcome {
+        context.recentVerdicts.note(result, of: arn, at: context.clock.now)
+        switch result {
+        case .failure(let failure): return .failed(DeliveryFailure(failure))
+        case .success(.unknownBus):
+            // Acknowledged and discarded, like an event that is put to a bus that does not exist (spec: patterns §6.4).
+            context.statistics.unknownBus += 1
+            context.notice(.unknownBus(bus: arn, caller: entry.rule, eventID: "\(entry.id)"))
+            return .discarded
+        case .success(.loop):
+            context.statistics.loops += 1
+            context.notice(.loop(bus: arn, hops: entry.hops))
+        case .success(.denied(let reason)): context.notice(.denied(bus: arn, reason: reason))
+        case .success: break
+        }
+        guard case .success(let verdict) = result, let failure = DeliveryFailure(verdict, bus: arn) else {
+            return .delivered
+        }
+        return .failed(failure)
+    }
+
+    func foresee(_ event: ForeseenEvent) -> TargetForecast {
+        guard let destination else { return .failed(.unreadable) }
+        let arriving = ArrivingEvent(bytes: event.envelope, start: 0, hops: event.hops)
+        switch intake.rules.refusalToLeave(arriving, by: path(to: destination)) {
+        case .loop(let failure), .denied(let failure): return .failed(failure)
+        case nil: break
+        }
+        return .remote(destination, entry(.hypothetical, event.envelope, event.hops, ""))
+    }
+}
+
+extension DeliveryFailure {
+    /// A forward that got no verdict. All of these failures may be temporary.
+    fileprivate init(_ failure: ForwardFailure) {
+        let code =
+            switch failure.code {
+            case .timedOut: "TIMEOUT"
+            case .overloaded: "THROTTLING"
+            case .unreachable, .offline: "CONNECTION_FAILURE"
+            case .noRoute, .misunderstood, .untrusted, .refused: "CROSS_ACCOUNT_INGESTION_FAILED"
+            }
+        self.init(
+            code: code,
+            message: failure.message,
+            isRetryable: true,
+            isOwn: failure.isOwn,
+            retryWithin: failure.retryWithin
+        )
+    }
+
+    /// The failure for a remote cell's verdict; nil for a verdict that ends the delivery.
+    fileprivate init?(_ verdict: PeerVerdict, bus: String) {
+        let retried = "CROSS_ACCOUNT_INGESTION_FAILED"
+        switch verdict {
+        case .accepted, .duplicate, .unknownBus: return nil
+        case .loop(let reason): self.init(code: "LOOP_DETECTED", message: reason, isRetryable: false)
+        case .denied(let reason): self.init(code: "NO_PERMISSIONS", message: reason, isRetryable: false)
+        case .malformed(let reason), .tooLarge(let reason):
+            self.init(code: "INVALID_PARAMETER", message: reason, isRetryable: false)
+        case .throttled(let delay, let reason):
+            let text = reason.isEmpty ? "The receiving cell has too much to do." : reason
+            self.init(code: "THROTTLING", message: text, isRetryable: true, retryAfter: delay)
+        case .busPending(let delay):
+            // A moved account arrives before its buses. If the bus never follows, the remote cell answers `unknownBus` later.
+            self.init(
+                code: retried,
+                message: IntakeRefusal.pendingText(bus),
+                isRetryable: true,
+                retryAfter: delay,
+                // Whoever sets up the bus then expects the events soon.
+                retryWithin: .seconds(60)
+            )
+        case .notHosted:
+            let text = "The cell that was asked does not host the account of \(bus)."
+            self.init(code: retried, message: text, isRetryable: true)
+        case .notCovered(let reason), .failed(let reason):
+            // Only the operator can replace a certificate that does not cover the account. The tenant's event waits until then.
+            self.init(code: retried, message: reason, isRetryable: true)
+        }
+    }
+}

@@ -1,0 +1,213 @@
+import Accounting
+import Authorization
+import Cluster
+import Delivery
+import EventModel
+import PeerProtocol
+import Queues
+import SansIO
+import Scheduler
+import Schedules
+import ServiceKit
+import StorePorts
+
+/// What the parts of a router share: catalog, policies, store, clock and counters.
+package final class RouterContext {
+    package let catalog: Catalog
+    let queues: QueueDriver
+    /// The schedules, also those of rules.
+    let schedules: ScheduleDriver
+    /// What each account uses, and its quotas.
+    package let ledger: AccountLedger
+    let decider: any AccessDecider
+    package let store: any StorePort
+    /// The time by which everything here waits and is stored. Callers and people get ``ClockPort/wallTime(of:)``.
+    package let clock: SteadyClock
+    let marks: ClockMarks
+    package let settings: RouterSettings
+    /// The partitions of the configured regions.
+    private(set) lazy var partitions: Set<String> = Set((settings.regions ?? []).map(ARN.partition))
+    /// The duplicate window: the deliveries that buses of this cell took in lately.
+    let duplicates: DurableWindow
+    package var generator: SeededGenerator
+    /// Sends events to remote cells; nil when this cell is alone.
+    package var forwarder: PeerForwarder?
+    /// The number of this store, for the receivers of its events (``ForwardFrame/origin``); 0 before the start.
+    package var origin: UInt64 = 0 {
+        didSet { forwarder?.origin = origin }
+    }
+    /// Makes the spans of traced events; nil without a collector.
+    var tracer: Tracer?
+    /// Runs operations of this node's services for schedules; set when the services are there.
+    weak var operations: (any OperationPort)?
+    /// What the resource tables share with the catalog.
+    private(set) lazy var resourceStorage: ResourceStorage = ResourceStorage(
+        store: store,
+        clock: clock,
+        budget: catalog.budget,
+        changes: catalog.changes,
+        isPaused: { [catalog] in catalog.state.paused.contains($0) }
+    )
+    /// What is counted for CloudWatch.
+    private(set) lazy var metrics = EventMetrics(catalog: catalog, queues: queues, clock: clock)
+    /// What becomes of each event, for explanations; nil if the node keeps no history.
+    var history: EventHistory?
+    /// The targets that failed lately.
+    var troubles = TargetTroubles()
+    /// Whoever watches the events of a bus.
+    private(set) lazy var tails = EventTails(clock)
+    package var notice: (RouterNotice) -> Void = { _ in }
+    /// Called in the middle of whatever read the clock, when the wall clock was set.
+    var onClockStep: () -> Void = {}
+    /// Resolves the ARN of a service's resource for a caller; nil if no service knows it.
+    var resolveServiceResource: (ARN, AccountID) -> PolicyResource? = { _, _ in nil }
+    var statistics = RouterStatistics()
+    /// The counters of each bus that had an event.
+    var books: [BusAddress: BusBook] = [:]
+    var appending = AppendingEvents()
+    /// When a caller or a remote cell put events last.
+    var lastLiveEvent = Timestamp.zero
+    var writes = EventWrites()
+    var recentVerdicts = RecentVerdicts()
+    /// Whether new events are refused; see ``EventRouter/isDraining``.
+    var isDraining = false
+    /// Whether the router has started and has not stopped.
+    var isServing: Bool = false
+    var statedOrganizations = StatedOrganizations()
+
+    init(
+        accounts: Set<AccountID>,
+        store: any StorePort,
+        clock: any ClockPort,
+        decider: any AccessDecider,
+        seed: UInt64,
+        settings: RouterSettings,
+        zones: any TimeZones
+    ) {
+        self.store = store
+        let clock = SteadyClock(clock)
+        self.clock = clock
+        marks = ClockMarks(store: store, clock: clock)
+        self.decider = decider
+        self.settings = settings
+        generator = SeededGenerator(seed: seed)
+        catalog = Catalog(
+            accounts: accounts,
+            quotas: settings.quotas,
+            regions: settings.regions,
+            store: store,
+            clock: clock
+        )
+        ledger = AccountLedger(clock: clock)
+        ledger.capacity.unwrittenBytes = settings.appendingBytes
+        ledger.capacity.queues = 10 * settings.quotas.queuesPerAccount
+        ledger.capacity.freeBytes = { store.statistics.freeBytes }
+        queues = QueueDriver(
+            store: store,
+            clock: clock,
+            seed: generator.next(),
+            quotas: settings.quotas,
+            accounts: ledger
+        )
+        schedules = ScheduleDriver(store: store, clock: clock, zones: zones, settings: settings.schedules)
+        schedules.onGrowth = { [ledger] account, bytes in ledger[account].store(bytes) }
+        schedules.refuseGrowth = { [ledger] account, bytes in ledger[account].excess(storing: bytes)?.description }
+        duplicates = DurableWindow(store: store, clock: clock, settings: settings.peers?.window ?? .init())
+        duplicates.onFailure = { [weak self] in self?.notice(.storeFailed($0)) }
+        schedules.onUndecodable = { [weak self] in self?.notice(.storeFailed($0)) }
+        let budget = catalog.budget
+        budget.limit = settings.catalogBytes
+        queues.onRecord = { budget.set($0, bytes: $1, of: $2) }
+        queues.refuseRecord = { key, bytes, account in
+            guard bytes > budget.bytes(of: key) else { return nil }
+            return CatalogBudget.refusal(ofRecord: bytes) ?? budget.refusal(of: [(key, bytes)], for: account)
+        }
+        store.payer = { [weak self] in self?.owner(of: $0)?.number }
+        clock.onStep = { [weak self] in
+            self?.notice(.clockSet(by: $0))
+            self?.onClockStep()
+        }
+    }
+
+    /// The trace header of an event as the target of an attempt gets it.
+    func traceHeader(_ head: StoredEvent.Head, for attempt: DeliveryAttempt) -> String {
+        let header = head.traceHeader
+        return tracer == nil || header.isEmpty ? header : Tracer.header(header, by: attempt)
+    }
+
+    /// Whether an account is moving to or from another cell, or another cell hosts it.
+    func isPaused(_ account: AccountID) -> Bool {
+        let state = catalog.state
+        return !state.accounts.contains(account) || state.paused.contains(account)
+    }
+
+    func isRemote(_ account: AccountID) -> Bool {
+        forwarder != nil && !catalog.state.accounts.contains(account)
+    }
+}
+
+extension RouterContext {
+    /// The account that owns a queue, or the rule of a target; nil for what belongs to the node, or to nobody any more.
+    func owner(of place: StorePlace) -> AccountID? {
+        switch place {
+        case .queue(let number): queues.owner(of: number)
+        case .target(let key): catalog.state.revision(key)?.bus.account
+        default: catalog.state.storageOwners[place]
+        }
+    }
+}
+
+/// The writes of events. Accounts take turns in the store, so writes may end in another order than they begin.
+struct EventWrites {
+    /// How many have begun. The latest one has this number.
+    private(set) var begun = 0
+    /// All writes up to this one have ended.
+    private(set) var ended = 0
+    /// Those that ended before an earlier one.
+    private var early: Set<Int> = []
+
+    /// Begins a write; returns its number for ``end(_:)``.
+    mutating func begin() -> Int {
+        begun += 1
+        return begun
+    }
+
+    mutating func end(_ number: Int) {
+        guard number == ended + 1 else {
+            early.insert(number)
+            return
+        }
+        ended = number
+        while early.remove(ended + 1) != nil { ended += 1 }
+    }
+}
+
+/// Events that the store was given and has not made durable yet.
+struct AppendingEvents {
+    private(set) var bytes = 0
+    /// By target; kept only if full queues refuse events.
+    private var sizes: [UInt64: BacklogSize] = [:]
+
+    subscript(target: UInt64) -> BacklogSize { sizes[target] ?? .zero }
+
+    mutating func add(_ records: [IntakeRecord], bytes added: Int, byTarget: Bool) {
+        bytes += added
+        guard byTarget else { return }
+        for record in records {
+            let size = BacklogSize(count: 1, bytes: UInt64(record.event.count))
+            for target in record.targets { sizes[target, default: .zero] += size }
+        }
+    }
+
+    mutating func remove(bytes removed: Int) { bytes -= removed }
+
+    mutating func removeSizes(of records: [IntakeRecord]) {
+        for record in records {
+            let size = BacklogSize(count: 1, bytes: UInt64(record.event.count))
+            for target in record.targets {
+                sizes[target]? -= size
+                if sizes[target]?.count == 0 { sizes[target] = nil }
+            }
+        }
+    }
+}

@@ -1,0 +1,134 @@
+import Accounting
+import Authorization
+import Delivery
+import EventModel
+import EventTransform
+import RetryControl
+import SansIO
+import StorePorts
+
+/// A target revision with its parsed definition: what every target kind needs for deliveries.
+final class RuleTarget {
+    let revision: TargetRevision
+    let input: TargetInput
+    let retryPolicy: RetryPolicy
+    /// The ARN of the dead-letter queue, if there is one.
+    let deadLetterQueue: String?
+    let roleARN: String?
+    /// The ARN of the rule, or of the group of schedules.
+    let rule: String
+    /// Whether the target belongs to schedules and not to a rule.
+    let isScheduled: Bool
+    /// The name of the session in which the role acts.
+    let session: String
+    /// The ARN of the principal that delivers: the role or the account's root.
+    let principal: String
+
+    var account: AccountID { revision.bus.account }
+    /// The service that delivers.
+    var service: String { isScheduled ? ServicePrincipal.scheduler : ServicePrincipal.events }
+
+    init(_ revision: TargetRevision) {
+        self.revision = revision
+        let definition = revision.target.definition
+        input = (try? TargetInput(definition)) ?? .event
+        let retry = definition["RetryPolicy"]?.object
+        // The service's defaults (spec: patterns §5.2).
+        retryPolicy =
+            RetryPolicy(
+                maximumRetryAttempts: retry?["MaximumRetryAttempts"]?.integer ?? 185,
+                maximumEventAgeInSeconds: retry?["MaximumEventAgeInSeconds"]?.integer ?? 86_400
+            ) ?? RetryPolicy()
+        deadLetterQueue = definition["DeadLetterConfig"]?.object?["Arn"]?.string
+        let partition = ARN.partition(of: revision.bus.region)
+        roleARN = definition["RoleArn"]?.string.map { ARN($0)?.canonicalRole(in: partition).description ?? $0 }
+        rule = revision.ruleARN
+        isScheduled = revision.scheduleGroup != nil
+        session = revision.scheduleGroup ?? revision.rule
+        principal = roleARN ?? "arn:\(partition):iam::\(revision.bus.account):root"
+    }
+
+    /// The rule as the sender of events to another bus (spec: control §7.5). A schedule puts events as any caller does.
+    private(set) lazy var sender: EventSender = {
+        let role = roleARN.map {
+            EventSender.AssumedRole(arn: $0, rule: rule, account: account, service: service)
+        }
+        return EventSender(
+            subject: role.map { .role(arn: $0.arn, session: session, account: account) }
+                ?? .principal(arn: principal, account: account),
+            name: rule,
+            role: role,
+            isRule: !isScheduled,
+            isRoot: role == nil,
+            context: { [sourceContext] in sourceContext }
+        )
+    }()
+
+    /// The condition keys of requests on behalf of the rule.
+    private(set) lazy var sourceContext: [(key: String, values: [String])] = [
+        ("aws:SourceArn", [rule]), ("aws:SourceAccount", [account.description]), ("aws:SecureTransport", ["true"]),
+    ]
+
+    /// The payload that the target's input form makes of an envelope.
+    func render(_ envelope: ArraySlice<UInt8>, acceptedAt: Timestamp) -> TransformOutcome {
+        let context = TransformContext(ruleARN: rule, ruleName: revision.rule, ingestionTime: acceptedAt)
+        return input.render(event: Array(envelope), context: context)
+    }
+}
+
+extension TargetInput {
+    /// Reads and checks the input form of a target definition.
+    ///
+    /// - Throws: ``TargetInputError`` with the reason for the client.
+    public init(_ definition: JSONObject) throws(TargetInputError) {
+        var transformer: (variables: [InputVariable], template: String)?
+        if let object = definition["InputTransformer"]?.object {
+            let variables = (object["InputPathsMap"]?.object?.members ?? []).map { member in
+                InputVariable(name: member.key, path: member.value.string ?? "")
+            }
+            transformer = (variables, object["InputTemplate"]?.string ?? "")
+        }
+        try self.init(
+            input: definition["Input"]?.string,
+            inputPath: definition["InputPath"]?.string,
+            transformer: transformer
+        )
+    }
+}
+
+extension DeliveryFailure {
+    /// A failure that no further attempt can mend.
+    static func permanent(_ code: String, _ message: String) -> DeliveryFailure {
+        DeliveryFailure(code: code, message: message, isRetryable: false)
+    }
+
+    static let unreadable = permanent("INTERNAL_ERROR", "The event cannot be read.")
+
+    /// The target's input form makes text that is not JSON.
+    static func invalidInput(_ text: [UInt8]) -> DeliveryFailure {
+        DeliveryFailure(code: "INVALID_JSON", message: "Invalid input for target.", isRetryable: false, body: text)
+    }
+
+    /// The account that owns the target has reached a quota. The delivery waits as for any target that fails for a while; the
+    /// owner makes room by receiving messages, or gets a higher quota.
+    init(_ excess: QuotaExcess) {
+        self.init(
+            code: "RESOURCE_LIMIT_EXCEEDED",
+            message: excess.description,
+            isRetryable: true,
+            retryWithin: .seconds(60)
+        )
+    }
+
+    /// A failure of this cell's own store. It is not the target's fault and does not count as an attempt: the delivery waits
+    /// until the store takes it. Only a delivery that the store can never take fails.
+    init(_ error: StoreError) {
+        self.init(
+            code: "INTERNAL_ERROR",
+            message: error.reason,
+            isRetryable: error.code != .tooLarge,
+            isOwn: error.code != .tooLarge,
+            retryAfter: .seconds(1)
+        )
+    }
+}

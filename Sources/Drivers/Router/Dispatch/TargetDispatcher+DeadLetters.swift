@@ -1,0 +1,204 @@
+import Accounting
+import Authorization
+import Delivery
+import EventModel
+import EventTransform
+import Queues
+import SansIO
+import StorePorts
+
+extension TargetDispatcher {
+    /// Moves deliveries to the target's dead-letter queue (spec: patterns §5.5).
+    package func deadLetter(
+        _ letters: [DeadLetter],
+        target: UInt64,
+        completion: @escaping ([DeadLetterOutcome]) -> Void
+    ) {
+        deadLetter(letters, target: target, limit: nil) { [self] outcomes in
+            context.history?.note(outcomes, of: letters, to: self.target(target)?.target.deadLetterQueue) {
+                place(target)
+            }
+            completion(outcomes)
+        }
+    }
+
+    /// Why the dead-letter queue of a target would not take a delivery that fails now; nil if it would.
+    func deadLetterObstacle(of target: RuleTarget) -> String? {
+        if let obstacle = deadLetterObstacle(target.deadLetterQueue) { return obstacle }
+        guard let text = target.deadLetterQueue, let queue = context.resources.queue(text) else {
+            return nil
+        }
+        let refusal = DeliveryAuthorizer(context)
+            .refusal(of: DeliveryAuthorizer.sendMessage, on: queue.resource, from: target, isDeadLetter: true)
+        return refusal.map { "its dead-letter queue would refuse the event if it failed again: \($0.message)" }
+    }
+
+    /// Why a dead-letter queue cannot take anything; nil if it exists.
+    private func deadLetterObstacle(_ queue: String?) -> String? {
+        guard let queue else { return "the target has no dead-letter queue now: give it one" }
+        let exists = context.resources.queue(queue) != nil
+        return exists ? nil : "the dead-letter queue \(queue) of the target does not exist: create it"
+    }
+
+    /// Moves deliveries to the dead-letter queue. The letters of schedules are cut to the limit.
+    private func deadLetter(
+        _ letters: [DeadLetter],
+        target: UInt64,
+        limit: Int?,
+        completion: @escaping ([DeadLetterOutcome]) -> Void
+    ) {
+        if isMoving(target) { return completion(letters.map { _ in .retryLater("the account is moving") }) }
+        guard let definition = self.target(target)?.target, let text = definition.deadLetterQueue else {
+            return completion(letters.map { _ in .noQueue })
+        }
+        guard let queue = context.resources.queue(text) else {
+            return completion(letters.map { _ in .refused("the dead-letter queue \(text) does not exist") })
+        }
+        let authorizer = DeliveryAuthorizer(context)
+        let action = DeliveryAuthorizer.sendMessage
+        if let refusal = authorizer.refusal(of: action, on: queue.resource, from: definition, isDeadLetter: true) {
+            return completion(letters.map { _ in .refused(refusal.message) })
+        }
+        let batch = letters.map { letter($0, of: definition, limit: limit) }
+        let attempts = letters.map(\.attempt)
+        context.queues.deliver(
+            batch,
+            to: queue.address.arn,
+            settling: attempts.settling,
+            finishing: attempts.finishing,
+            mayRepeat: attempts.contains(where: \.mayRepeat),
+            payer: definition.account
+        ) { [self] result in
+            switch result {
+            case .success: completion(letters.map { _ in .settled })
+            case .failure(.noSuchQueue):
+                completion(letters.map { _ in .refused("the dead-letter queue \(text) does not exist") })
+            case .failure(.overQuota(let excess)): completion(letters.map { _ in .retryLater(excess.description) })
+            case .failure(.store(let error)):
+                context.notice(.storeFailed(error))
+                completion(letters.map { _ in .retryLater(error.reason) })
+            case .failure(.tooLarge(_, let most)) where definition.isScheduled && limit == nil:
+                deadLetter(letters, target: target, limit: most, completion: completion)
+            case .failure(.tooLarge(let refs, let limit)):
+                split(letters, refs: Set(refs), limit: limit, target: target, completion: completion)
+            }
+        }
+    }
+
+    /// Sends the dead letters that fit into the queue; the others are refused.
+    private func split(
+        _ letters: [DeadLetter],
+        refs: Set<DeliveryRef>,
+        limit: Int,
+        target: UInt64,
+        completion: @escaping ([DeadLetterOutcome]) -> Void
+    ) {
+        let refused = DeadLetterOutcome.refused("the dead letter is longer than the queue's \(limit) bytes")
+        let fitting = letters.filter { !refs.contains($0.attempt.ref) }
+        guard !fitting.isEmpty else { return completion(letters.map { _ in refused }) }
+        deadLetter(fitting, target: target, limit: limit) { outcomes in
+            var rest = outcomes.makeIterator()
+            completion(letters.map { refs.contains($0.attempt.ref) ? refused : rest.next() ?? refused })
+        }
+    }
+
+    private func letter(_ letter: DeadLetter, of target: RuleTarget, limit: Int?) -> QueueDelivery {
+        let attempt = letter.attempt
+        if target.isScheduled, let head = StoredEvent.Head(of: attempt.event), let occurrence = StoredOccurrence(head) {
+            return target.letter(letter, of: occurrence, attempt.event[head.end...], limit: limit)
+        }
+        let event = StoredEvent(decoding: attempt.event)
+        var attributes: [(name: String, value: String)] = [
+            ("RULE_ARN", target.rule),
+            ("TARGET_ARN", target.revision.target.arn),
+            ("ERROR_CODE", letter.failure.code),
+            ("ERROR_MESSAGE", letter.failure.message),
+        ]
+        if let exhausted = letter.exhausted {
+            attributes.append(("EXHAUSTED_RETRY_CONDITION", exhausted.rawValue))
+            attributes.append(("RETRY_ATTEMPTS", String(letter.retries)))
+        }
+        let kept = event.map { event in
+            KeptDelivery(of: event, to: target, acceptedAt: context.clock.wallTime(of: attempt.acceptedAt))
+        }
+        let payload = letter.failure.body ?? body(attempt, kept, of: target)
+        return QueueDelivery(
+            ref: attempt.ref,
+            payload: payload[...],
+            attributes: attributes,
+            traceHeader: event.flatMap { $0.traceHeader.isEmpty ? nil : $0.traceHeader },
+            acceptedAt: attempt.acceptedAt,
+            keptDelivery: kept?.encoded(beside: payload)
+        )
+    }
+
+    /// The payload that the target would have got (spec: patterns §5.5).
+    private func body(_ attempt: DeliveryAttempt, _ kept: KeptDelivery?, of target: RuleTarget) -> [UInt8] {
+        guard let kept else { return attempt.event }
+        switch target.render(kept.event.envelope[...], acceptedAt: kept.acceptedAt) {
+        case .payload(let bytes): return bytes
+        case .invalid(let text): return text
+        case .nothing: return kept.event.envelope
+        }
+    }
+
+    package func record(_ fact: DeliveryFact, target: UInt64) {
+        context.troubles.note(fact, of: target, now: context.clock)
+        guard let revision = context.catalog.state.revision(target) else { return recordOrphan(fact, target) }
+        let bus = revision.bus
+        let arn = revision.target.arn
+        context.metrics.record(fact, of: target, revision)
+        switch fact {
+        case .delivered(let count, let retried):
+            context.books[bus, default: BusBook()].delivered += UInt64(count)
+            context.books[bus, default: BusBook()].retried += UInt64(retried)
+        case .discarded(let count):
+            context.books[bus, default: BusBook()].dropped += UInt64(count)
+            context.statistics.lost += UInt64(count)
+        case .attemptFailed(let failure, let willRetry):
+            context.books[bus, default: BusBook()].failedAttempts += 1
+            context.notice(.attemptFailed(target: arn, rule: revision.ruleARN, failure: failure, willRetry: willRetry))
+        case .heldBack(let failure, let count):
+            context.books[bus, default: BusBook()].heldBack += UInt64(count)
+            context.notice(.heldBack(target: arn, rule: revision.ruleARN, failure: failure, count: count))
+        case .deadLettered(let count):
+            context.books[bus, default: BusBook()].deadLettered += UInt64(count)
+        case .dropped(let ref, let failure, let reason):
+            context.books[bus, default: BusBook()].dropped += 1
+            context.statistics.lost += 1
+            context.notice(
+                .dropped(
+                    target: arn,
+                    rule: revision.ruleARN,
+                    event: ref.event,
+                    failure: failure,
+                    reason: reason
+                )
+            )
+        case .expired(let count):
+            context.books[bus, default: BusBook()].expired += count
+            context.statistics.lost += count
+            context.notice(.expired(target: arn, rule: revision.ruleARN, count: count))
+        case .overflowed(let count):
+            context.statistics.overflowed += UInt64(count)
+            context.notice(.overflowed(target: arn, rule: revision.ruleARN, count: count))
+        case .storeFailed(let error):
+            context.notice(.storeFailed(error))
+        case .drained:
+            if revision.scheduleGroup == nil { forgetIfRetired(target) } else { onScheduledTargetDrained(target) }
+        }
+    }
+
+    /// Records deliveries whose target revision is missing in the catalog, for example because its entry is damaged.
+    private func recordOrphan(_ fact: DeliveryFact, _ target: UInt64) {
+        switch fact {
+        case .dropped(let ref, let failure, let reason):
+            context.statistics.orphaned += 1
+            let name = "revision \(target)"
+            context.notice(.dropped(target: name, rule: "unknown", event: ref.event, failure: failure, reason: reason))
+        case .storeFailed(let error):
+            context.notice(.storeFailed(error))
+        default: break
+        }
+    }
+}

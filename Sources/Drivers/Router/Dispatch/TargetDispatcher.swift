@@ -1,0 +1,149 @@
+import Accounting
+import Delivery
+import EventModel
+import RetryControl
+import SansIO
+import StorePorts
+
+/// Brings deliveries to their targets by target kind, and keeps the target revisions that deliveries still need.
+package final class TargetDispatcher {
+    let context: RouterContext
+    let kinds: TargetRegistry
+    /// Whether queues towards remote cells refuse events when they are full.
+    let refusesNew: Bool
+    /// Called with the key of a revision of schedules when no delivery waits for it any more.
+    var onScheduledTargetDrained: (UInt64) -> Void = { _ in }
+    private(set) lazy var delivery = DeliveryDriver(
+        store: context.store,
+        clock: context.clock,
+        dispatcher: self,
+        seed: context.generator.next(),
+        settings: context.settings.delivery
+    )
+    private var prepared: [UInt64: any TargetKind] = [:]
+    /// The prepared targets that are buses, by the account of the bus.
+    private(set) var busTargets: [AccountID: Set<UInt64>] = [:]
+    /// Revisions that no rule has any more; deliveries may still wait for them.
+    var retired = RetiredRevisions()
+
+    init(_ context: RouterContext) {
+        self.context = context
+        kinds = TargetRegistry(host: context)
+        context.resolveServiceResource = { [weak kinds] in kinds?.resource($0, caller: $1) }
+        refusesNew = context.settings.peers.map { $0.queues.overflow == .refuseNew && $0.queues.isBounded } ?? false
+    }
+
+    /// The prepared target of a key; nil when its revision is not in the catalog.
+    func target(_ key: UInt64) -> (any TargetKind)? {
+        if let target = prepared[key] { return target }
+        guard let revision = context.catalog.state.revision(key) else { return nil }
+        let target = kinds.prepare(revision)
+        prepared[key] = target
+        if let bus = BusAddress(arn: revision.target.arn) { busTargets[bus.account, default: []].insert(key) }
+        return target
+    }
+
+    /// Whether a target still needs its revision for events whose deliveries have ended.
+    func isHolding(_ key: UInt64) -> Bool { prepared[key]?.isHolding ?? false }
+
+    func forget(_ key: UInt64) {
+        prepared[key] = nil
+        guard let bus = context.catalog.state.revision(key).flatMap({ BusAddress(arn: $0.target.arn) }) else { return }
+        busTargets[bus.account]?.remove(key)
+        if busTargets[bus.account]?.isEmpty == true { busTargets[bus.account] = nil }
+    }
+
+    /// Drops all prepared targets, so that the next delivery finds its target kind again.
+    func resetTargets() { prepared = [:] }
+
+    /// Drops all targets and kinds. They refer to the intake, which refers to this dispatcher.
+    func close() {
+        resetTargets()
+        kinds.removeAll()
+    }
+
+    /// Drops the prepared buses of accounts that came to this cell or left it. The next delivery prepares them anew.
+    func hostingChanged(of accounts: Set<AccountID>) {
+        for account in accounts.sorted() {
+            for key in busTargets[account] ?? [] { prepared[key] = nil }
+        }
+    }
+
+    /// Retries deliveries to buses of these accounts at once, because the cell that hosts the accounts is reachable again.
+    func retryBuses(of accounts: Set<AccountID>) {
+        delivery.retryNow(accounts.flatMap { busTargets[$0] ?? [] }.sorted())
+    }
+
+    /// Whether the target slows down remote cells and gets events faster than it can take them.
+    func isBehind(_ key: UInt64) -> Bool {
+        delivery.isCrowded(key) && backpressure(of: key) == .remoteCells
+    }
+
+    /// Whether the target slows down callers, gets events faster than it can take them, and would soon catch up.
+    func isCatchingUp(_ key: UInt64) -> Bool {
+        delivery.isCatchingUp(key) && backpressure(of: key) == .callers
+    }
+
+    private func backpressure(of key: UInt64) -> Backpressure? { target(key).flatMap { type(of: $0).backpressure } }
+}
+
+extension TargetDispatcher: DeliveryDispatcher {
+    package func retryPolicy(of key: UInt64, acceptedAt: Timestamp) -> RetryPolicy? {
+        target(key)?.retryPolicy(acceptedAt: acceptedAt)
+    }
+
+    package func backlogLimits(of key: UInt64) -> BacklogLimits? { target(key)?.limits }
+
+    package func usage(of key: UInt64) -> AccountUsage? {
+        context.catalog.state.revision(key).map { context.ledger[$0.bus.account] }
+    }
+
+    package func isPaused(_ key: UInt64) -> Bool { isMoving(key) || target(key)?.isResting == true }
+
+    /// Whether the rule belongs to an account that is moving. Its deliveries wait in their retry queues.
+    func isMoving(_ key: UInt64) -> Bool {
+        let state = context.catalog.state
+        guard !state.paused.isEmpty, let revision = state.revision(key) else { return false }
+        return state.paused.contains(revision.bus.account)
+    }
+
+    package func isLocal(_ key: UInt64) -> Bool { target(key).map { type(of: $0).isLocal } ?? true }
+
+    package func concurrency(of key: UInt64) -> Int? { target(key)?.concurrency }
+
+    package func growth(of key: UInt64) -> PayloadGrowth { target(key)?.growth ?? .unchanged }
+
+    package func hasDeadLetterQueue(_ key: UInt64) -> Bool { target(key)?.target.deadLetterQueue != nil }
+
+    package func gather(_ records: ArraySlice<IntakeRecord>, _ sequences: ArraySlice<UInt64>, target key: UInt64)
+        -> Bool
+    {
+        guard !isMoving(key), target(key)?.gather(records, sequences) == true else { return false }
+        record(.delivered(count: records.count, retried: 0), target: key)
+        return true
+    }
+
+    package func dispatch(
+        _ attempts: [DeliveryAttempt],
+        target key: UInt64,
+        report: @escaping ([DeliveryResult]) -> Void
+    ) {
+        let report = context.tracer?.following(attempts, to: target(key)?.target, report) ?? report
+        if isMoving(key) { return report(.all(attempts.count, .failed(.moving))) }
+        if let target = target(key) {
+            return target.attempt(attempts, report: context.metrics.watch(attempts, of: key, target.target, report))
+        }
+        let text = "The target's definition is no longer in the catalog."
+        report(.all(attempts.count, .failed(.permanent("NO_RESOURCE", text))))
+    }
+}
+
+extension DeliveryFailure {
+    /// The account of the rule is moving to another cell.
+    fileprivate static let moving = DeliveryFailure(
+        code: "THROTTLING",
+        message: "The account of the rule is moving to another cell.",
+        isRetryable: true,
+        isOwn: true
+    )
+}

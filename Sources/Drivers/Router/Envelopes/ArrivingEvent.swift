@@ -1,0 +1,31 @@
+import PeerProtocol
+
+struct ArrivingEvent {
+    /// The event as the store holds it: a head, then the envelope.
+    var bytes: [UInt8]
+    /// The offset of the envelope in the bytes.
+    var start: Int
+    /// The buses that passed the event on before the origin, oldest first.
+    var hops: [String] = []
+    /// The delivery that brings the event; nil for an event that a caller puts.
+    var delivery: DeliveryID?
+    /// Whether the delivery may have brought the event before.
+    var mayRepeat = false
+    /// Whether the duplicate window must remember the delivery.
+    var isRemembered = false
+    /// Source and detail type, if they were read before.
+    var kind: EventKind?
+    /// The id in the envelope of an event that was made here; nil for all others. Notices then show the delivery's id.
+    var id: String?
+}
+
+/// The members of an event that policies can ask about.
+struct EventKind {
+    var source: String
+    var detailType: String
+
+    /// Compares bytes, because Swift treats some strings with different bytes as equal.
+    func isSame(as other: EventKind) -> Bool {
+        source.utf8.elementsEqual(other.source.utf8) && detailType.utf8.elementsEqual(other.detailType.utf8)
+    }
+}

@@ -1,0 +1,43 @@
+import EventModel
+import SansIO
+import ServiceKit
+import StorePorts
+
+/// Moves and purges accounts on behalf of a router.
+package protocol MigrationPort: AnyObject {
+    /// Continues what the store has on record.
+    func resume()
+    /// Answers a peer's request about a move.
+    func answer(_ request: HTTPRequest, _ reply: any HTTPReply, trustDomain: String)
+}
+
+extension EventRouter {
+    /// What a ``ResourceTable`` of this node needs.
+    package var resourceStorage: ResourceStorage { context.resourceStorage }
+
+    /// Metrics precede the services that count them, so that they are removed after those.
+    func addCoreServices() {
+        let services: [any DurableService] = [
+            CatalogData(context, targets), MetricData(metrics), QueueData(context, targets),
+            DuplicateWindowData(context), ScheduleData(context, ruleSchedules, scheduledTargets),
+            DeliveryData(context, targets),
+        ]
+        for service in services { durableServices.add(service) }
+    }
+
+    /// Stores the state of a move or purge, and then pauses, withholds or resumes the account accordingly.
+    package func note(_ record: MoveRecord?, of account: AccountID, completion: @escaping StoreCompletion<Void>) {
+        catalog.note(record, of: account) { [self] result in
+            if case .success = result {
+                let wasHosted = catalog.state.accounts.contains(account)
+                host(catalog.declared)
+                if wasHosted == catalog.state.accounts.contains(account) { accountChanged(account) }
+            }
+            completion(result)
+        }
+    }
+
+    func accountChanged(_ account: AccountID) {
+        for service in durableServices.all { service.accountChanged(account) }
+    }
+}

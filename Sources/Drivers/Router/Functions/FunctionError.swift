@@ -1,0 +1,29 @@
+import EventModel
+
+/// The error of a function, as runtimes describe it in JSON.
+public struct FunctionError: Sendable, Equatable, CustomStringConvertible {
+    /// `errorType`, e.g. `KeyError`.
+    public var type: String
+    /// `errorMessage`
+    public var message: String
+
+    /// The type for a function that took too long.
+    public static let timeout = "Sandbox.Timedout"
+    /// The longest text of an error in a dead letter and in the log.
+    private static let maximumCharacters = 1_000
+
+    /// Reads an error; members that are missing are empty.
+    public init(_ bytes: [UInt8]) {
+        let object = (try? JSONValue(parsing: bytes))?.object
+        type = String((object?["errorType"]?.string ?? "").prefix(Self.maximumCharacters))
+        message = String((object?["errorMessage"]?.string ?? "").prefix(Self.maximumCharacters))
+    }
+
+    var isTimeout: Bool { type == Self.timeout }
+
+    /// Type and message, or that the function failed.
+    public var description: String {
+        let parts = [type, message].filter { !$0.isEmpty }
+        return parts.isEmpty ? "The function failed without a message." : parts.joined(separator: ": ")
+    }
+}

@@ -1,0 +1,34 @@
+import Delivery
+import EventModel
+import Scheduler
+
+/// The settings of a router.
+public struct RouterSettings: Sendable {
+    /// The limits of accounts.
+    public var quotas = Quotas()
+    /// The settings of deliveries.
+    public var delivery = DeliverySettings()
+    /// If true, EventBridge's hop rules apply (spec: patterns §6.3), and queues without a policy refuse rules of their own
+    /// account. If false, the default, events may make more hops, loops are detected, and these queues take events of their own
+    /// account.
+    public var strictCompatibility = false
+    /// The most hops of an event, unless `strictCompatibility` is set. Default 16.
+    public var maximumHops = 16
+    /// Bytes of events that may wait for the disk before PutEvents is throttled. Default 64 MB.
+    public var appendingBytes = 64 << 20
+
+    /// Bytes of memory that the buses, rules, queues and other resources of one account may take. Default 256 MB.
+    public var catalogBytes: Int = 256 << 20
+
+    /// The settings of schedules.
+    public var schedules = ScheduleSettings()
+
+    /// How to exchange events with remote cells; nil for a cell that is alone.
+    public var peers: PeerSettings?
+
+    /// Regions in which accounts have buses; nil for any. They limit the number of buses that clients can make the node count.
+    public var regions: Set<String>?
+
+    /// Creates the default settings.
+    public init() {}
+}

@@ -1,0 +1,47 @@
+import Cluster
+import Delivery
+import EventModel
+import PeerProtocol
+import SansIO
+import StorePorts
+
+/// The latest failure for each bus of a remote cell.
+struct RecentVerdicts {
+    private struct Entry {
+        var text: String
+        var at: Timestamp
+        var count: UInt64
+    }
+
+    private var entries: [String: Entry] = [:]
+    /// The most buses that are remembered. Beyond them, the bus with the oldest failure is forgotten.
+    private static let maximum = 1_000
+
+    /// Notes the result of a forward, unless the remote cell took the event.
+    mutating func note(_ result: Result<PeerVerdict, ForwardFailure>, of bus: String, at now: Timestamp) {
+        switch result {
+        case .success(let verdict) where verdict.isTaken: break
+        case .success(let verdict):
+            let reason = verdict.reason.isEmpty ? "" : ": \(verdict.reason)"
+            note("the cell answered \(verdict.kind)\(reason)", of: bus, at: now)
+        case .failure(let failure): note("no answer: \(failure.message)", of: bus, at: now)
+        }
+    }
+
+    mutating func note(_ text: String, of bus: String, at now: Timestamp) {
+        if entries[bus] == nil, entries.count >= Self.maximum,
+            let quietest = entries.min(by: { ($0.value.at, $0.key) < ($1.value.at, $1.key) })
+        {
+            entries[quietest.key] = nil
+        }
+        entries[bus] = Entry(text: text, at: now, count: (entries[bus]?.count ?? 0) + 1)
+    }
+
+    /// The latest failure for a bus, in words; nil when there was none.
+    func line(of bus: String, now: Timestamp) -> String? {
+        guard let entry = entries[bus] else { return nil }
+        let age = max(0, (now - entry.at).milliseconds / 1_000)
+        let times = entry.count == 1 ? "once" : "\(entry.count) times"
+        return "last trouble on the way there, \(age) s ago (\(times) since the start): \(entry.text)"
+    }
+}

@@ -1,0 +1,32 @@
+import Delivery
+import PeerProtocol
+
+/// A hypothetical event on its way to a target.
+struct ForeseenEvent {
+    var envelope: [UInt8]
+    /// The buses that passed the event on before the rule's bus, oldest first.
+    var hops: [String]
+}
+
+/// What a target would do with a hypothetical event. The texts are reasons for a person to read.
+enum TargetForecast {
+    /// The target would get the event. `resource` is the ARN to show, if it is not the target's own.
+    case delivered([String], resource: String? = nil)
+    /// The event would wait in the retry queue.
+    case waiting([String])
+    /// The event would be acknowledged and discarded.
+    case dropped(String)
+    /// Nothing would be sent or dead-lettered.
+    case lost(String)
+    /// The delivery would fail and go to the dead-letter queue, if there is one.
+    case failed(DeliveryFailure, because: [String] = [])
+    /// Another bus of this cell would accept the event.
+    case forwarded(to: BusAddress, reasons: [String])
+    /// A remote cell would get this entry, and only that cell knows the outcome.
+    case remote(BusAddress, ForwardEntry)
+}
+
+extension DeliveryID {
+    /// The id of a hypothetical delivery; no store assigns it.
+    static var hypothetical: DeliveryID { DeliveryID(event: 1, target: 1) }
+}

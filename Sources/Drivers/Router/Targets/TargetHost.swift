@@ -1,0 +1,27 @@
+import Authorization
+import Delivery
+import EventModel
+import SansIO
+
+/// What the router provides to every target kind. Anything else comes from the kind's own ``TargetKind/Backend``.
+protocol TargetHost: AnyObject {
+    var clock: SteadyClock { get }
+    /// Resolves addresses for policy checks.
+    var resources: ResourceResolver { get }
+    /// Decides whether a rule or a schedule may deliver.
+    var authorizer: DeliveryAuthorizer { get }
+    /// Reports to the operator's log.
+    var notice: (RouterNotice) -> Void { get }
+
+    /// Whether this cell hosts an account.
+    func hosts(_ account: AccountID) -> Bool
+
+    /// The trace header that the target of an attempt gets.
+    func traceHeader(_ head: StoredEvent.Head, for attempt: DeliveryAttempt) -> String
+}
+
+extension RouterContext: TargetHost {
+    var authorizer: DeliveryAuthorizer { DeliveryAuthorizer(self) }
+
+    func hosts(_ account: AccountID) -> Bool { catalog.state.accounts.contains(account) }
+}

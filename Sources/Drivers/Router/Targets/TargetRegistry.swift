@@ -1,0 +1,85 @@
+import Authorization
+import EventModel
+
+/// The target kinds of a router. An ARN belongs to the first kind that covers it.
+final class TargetRegistry {
+    /// A kind, bound to its host and backend.
+    struct Entry {
+        let kind: any TargetKind.Type
+        let covers: (ARN) -> Bool
+        let missingConfiguration: (ARN, AccountID) -> String?
+        let resource: (ARN, AccountID) -> PolicyResource?
+        let prepare: (RuleTarget) -> any TargetKind
+    }
+
+    private let host: any TargetHost
+    private(set) var entries: [Entry] = []
+
+    init(host: any TargetHost) { self.host = host }
+
+    func register<Kind: TargetKind>(_ kind: Kind.Type, backend: Kind.Backend) {
+        precondition(!entries.contains { $0.kind == kind }, "\(kind) is already registered")
+        let entry = Entry(
+            kind: kind,
+            covers: { Kind.covers($0, backend: backend) },
+            missingConfiguration: { Kind.missingConfiguration(for: $0, usedBy: $1, backend: backend) },
+            resource: { [host] in Kind.resource($0, caller: $1, host: host, backend: backend) },
+            prepare: { [host] in Kind($0, host: host, backend: backend) }
+        )
+        entries.insert(entry, at: Kind.isExternal ? entries.count { $0.kind.isExternal } : entries.count)
+    }
+
+    /// Releases the backends, which may refer to the owner of the registry.
+    func removeAll() { entries = [] }
+
+    func entry(for arn: ARN) -> Entry? { entries.first { $0.covers(arn) } }
+
+    func prepare(_ revision: TargetRevision) -> any TargetKind {
+        let target = RuleTarget(revision)
+        return ARN(revision.target.arn).flatMap(entry)?.prepare(target)
+            ?? UnknownTarget(target, host: host, backend: ())
+    }
+
+    /// Resolves an ARN by the first kind that knows it.
+    func resource(_ arn: ARN, caller: AccountID) -> PolicyResource? {
+        for entry in entries {
+            if let resource = entry.resource(arn, caller) { return resource }
+        }
+        return nil
+    }
+
+    /// The ``TargetKind/defaultAccess(to:host:)`` of the kind that delivers with an action.
+    func defaultAccess(to arn: ARN, for action: String) -> DefaultAccess? {
+        entries.filter { $0.kind.action == action }.compactMap { $0.kind.defaultAccess(to: arn, host: host) }.first
+    }
+
+    /// Checks a target of PutTargets by the rules of its kind and by those of all kinds (spec: patterns §4.7).
+    func check(_ request: TargetRequest) throws(TargetFault) {
+        guard let entry = entry(for: request.arn) else {
+            var names: [String] = []
+            for kind in entries.map({ $0.kind }) where !kind.name.isEmpty && !names.contains(kind.name) {
+                names.append(kind.name)
+            }
+            throw .invalid(
+                "Parameter \(request.arn) is not valid. Reason: Busbar cannot deliver to targets of service "
+                    + "'\(request.arn.service)' yet; it delivers to "
+                    + "\(names.dropLast().joined(separator: ", ")) and \(names.last ?? "")."
+            )
+        }
+        if let gap = entry.missingConfiguration(request.arn, request.bus.account) {
+            throw .invalid("Parameter \(request.arn) is not valid. Reason: \(gap)")
+        }
+        try entry.kind.check(request)
+        guard let letters = request.definition["DeadLetterConfig"]?.object?["Arn"]?.string else { return }
+        guard let arn = ARN.ofResource(letters), arn.service == "sqs", AccountID(arn.account) != nil,
+            arn.region == request.bus.region,
+            !arn.resource.hasSuffix(".fifo")
+        else {
+            throw .invalid(
+                "Parameter DeadLetterConfig.Arn is not valid. Reason: "
+                    + "It must be the Arn of a standard SQS queue in the rule's region: \(letters)."
+            )
+        }
+    }
+
+}
