@@ -120,26 +120,27 @@ let modules: [Target] = [
     library(
         .drivers,
         "Router",
-        [
-            "Authorization", "Cluster", "Delivery", "EventPattern", "EventTransform", "Scheduler", "ServiceKit",
-            "XMLReader",
-        ]
+        ["Authorization", "Cluster", "Delivery", "EventPattern", "EventTransform", "Scheduler", "ServiceKit"]
     ),
     library(.drivers, "Scheduler", ["Schedules", "StorePorts"]),
     library(.drivers, "ServiceKit", ["PeerProtocol"]),
     library(.services, "AccountMigration", ["Router"]),
+    library(.services, "Archiving", ["Router"]),
+    library(.services, "Explain", ["Router"]),
+    library(.services, "Functions", ["Router"]),
+    library(.services, "HTTPTargets", ["Router", "XMLReader"]),
     library(
         .apis,
         "AWSAPI",
         ["CloudWatchAPI", "EventsAPI", "FunctionsAPI", "IdentityAPI", "QueuesAPI", "SchedulerAPI"]
     ),
-    library(.apis, "AWSWire", ["Router", "SigV4"]),
-    library(.apis, "CloudWatchAPI", ["AWSWire"]),
-    library(.apis, "EventsAPI", ["AWSWire"]),
-    library(.apis, "FunctionsAPI", ["AWSWire"]),
+    library(.apis, "AWSWire", ["Authorization", "SigV4"]),
+    library(.apis, "CloudWatchAPI", ["AWSWire", "Router"]),
+    library(.apis, "EventsAPI", ["AWSWire", "Archiving", "HTTPTargets"]),
+    library(.apis, "FunctionsAPI", ["AWSWire", "Functions"]),
     library(.apis, "IdentityAPI", ["AWSWire"]),
     library(.apis, "QueuesAPI", ["AWSWire"]),
-    library(.apis, "SchedulerAPI", ["AWSWire"]),
+    library(.apis, "SchedulerAPI", ["AWSWire", "Router"]),
     library(.adapters, "Compression", ["CZlib", "SansIO"]),
     library(
         .adapters,
@@ -156,11 +157,18 @@ let modules: [Target] = [
         .node,
         "NodeRuntime",
         [
-            "AWSAPI", "AccountMigration", "Compression", "NodeSettings", lifecycle("ServiceLifecycle"),
+            "AWSAPI", "AccountMigration", "Compression", "Explain", "NodeSettings", lifecycle("ServiceLifecycle"),
             lifecycle("UnixSignals"),
         ]
     ),
-    library(.node, "NodeSettings", ["EmbeddedStore", "Replication", "Router", "SigV4", "Transport", "Yams", logging]),
+    library(
+        .node,
+        "NodeSettings",
+        [
+            "Archiving", "EmbeddedStore", "Functions", "HTTPTargets", "Replication", "SigV4", "Transport", "Yams",
+            logging,
+        ]
+    ),
     program(["CAllocator", "FunctionHost", "NodeRuntime", "Simulation", argumentParser]),
 ]
 

@@ -1,6 +1,8 @@
 import AWSWire
 import Authorization
 import EventModel
+import Explain
+import HTTPTargets
 import MemoryPorts
 import QueuesAPI
 import SansIO

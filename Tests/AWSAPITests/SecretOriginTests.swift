@@ -4,7 +4,7 @@ import SansIO
 import ServiceKit
 import Testing
 
-@testable import Router
+@testable import HTTPTargets
 
 /// A stored secret goes to a new origin only if the caller supplies it again, or may use the connection.
 @Suite struct SecretOriginTests {

@@ -3,6 +3,9 @@ import MemoryPorts
 import SansIO
 import Testing
 
+@testable import Archiving
+@testable import Functions
+@testable import HTTPTargets
 @testable import Router
 
 /// A Deny holds for every target kind, however the stored target spells its ARNs.

@@ -1,7 +1,7 @@
 import EmbeddedStore
 import EventModel
+import Functions
 import Logging
-import Router
 import Scheduler
 import Testing
 

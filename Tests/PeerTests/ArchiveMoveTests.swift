@@ -1,4 +1,5 @@
 import AccountMigration
+import Archiving
 import EventModel
 import MemoryPorts
 import PeerProtocol

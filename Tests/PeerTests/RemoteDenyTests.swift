@@ -1,5 +1,6 @@
 import Authorization
 import EventModel
+import Explain
 import PeerProtocol
 import Router
 import Simulation

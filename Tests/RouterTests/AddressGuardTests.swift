@@ -1,5 +1,5 @@
 import AccessPolicy
-import Router
+import HTTPTargets
 import Testing
 
 /// The guard as a function of an address; nothing here connects to anything.

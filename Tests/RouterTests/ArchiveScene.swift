@@ -1,3 +1,4 @@
+import Archiving
 import Delivery
 import EventModel
 import MemoryPorts

@@ -6,6 +6,7 @@ import SansIO
 import StorePorts
 import Testing
 
+@testable import Archiving
 @testable import Router
 
 /// What archives keep, and for how long (spec: patterns §7.2).

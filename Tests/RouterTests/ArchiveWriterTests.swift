@@ -4,6 +4,7 @@ import SansIO
 import StorePorts
 import Testing
 
+@testable import Archiving
 @testable import Delivery
 @testable import Router
 

@@ -3,7 +3,7 @@ import MemoryPorts
 import SansIO
 import Testing
 
-@testable import Router
+@testable import HTTPTargets
 
 @Suite struct CloudEventTests {
     private func request(_ members: String) throws -> HTTPClientRequest {

@@ -1,6 +1,7 @@
 import Authorization
 import Delivery
 import EventModel
+import Explain
 import MemoryPorts
 import Queues
 import Router

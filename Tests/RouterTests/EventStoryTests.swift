@@ -1,4 +1,5 @@
 import EventModel
+import Explain
 import MemoryPorts
 import Queues
 import StorePorts

@@ -4,6 +4,7 @@ import MemoryPorts
 import SansIO
 import Testing
 
+@testable import Explain
 @testable import Router
 
 /// Hypothetical events and explained decisions.

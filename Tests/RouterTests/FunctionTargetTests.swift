@@ -1,5 +1,7 @@
 import Delivery
 import EventModel
+import Explain
+import Functions
 import MemoryPorts
 import Queues
 import RetryControl

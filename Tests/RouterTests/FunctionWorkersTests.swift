@@ -3,7 +3,7 @@ import MemoryPorts
 import SansIO
 import Testing
 
-@testable import Router
+@testable import Functions
 
 /// Workers and invocations on a virtual shard.
 @Suite struct FunctionWorkersTests {

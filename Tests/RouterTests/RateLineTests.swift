@@ -2,7 +2,7 @@ import MemoryPorts
 import SansIO
 import Testing
 
-@testable import Router
+@testable import HTTPTargets
 
 /// The line in which the calls of an API destination wait.
 @Suite struct RateLineTests {

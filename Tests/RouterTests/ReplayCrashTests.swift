@@ -1,10 +1,9 @@
+import Archiving
 import EventModel
 import MemoryPorts
 import SansIO
 import TestSupport
 import Testing
-
-@testable import Router
 
 /// A replay that is interrupted at random places brings every event at least once.
 @Suite struct ReplayCrashTests {

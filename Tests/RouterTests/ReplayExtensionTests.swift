@@ -1,3 +1,4 @@
+import Archiving
 import EventModel
 import MemoryPorts
 import Testing

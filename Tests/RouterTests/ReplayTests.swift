@@ -3,6 +3,7 @@ import MemoryPorts
 import SansIO
 import Testing
 
+@testable import Archiving
 @testable import Router
 
 /// What a replay brings to which rules, and how it ends (spec: patterns §7.6).

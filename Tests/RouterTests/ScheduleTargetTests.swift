@@ -1,6 +1,7 @@
 import Accounting
 import Delivery
 import EventModel
+import Functions
 import MemoryPorts
 import Queues
 import SansIO

@@ -3,6 +3,7 @@ import MemoryPorts
 import SansIO
 import Testing
 
+@testable import HTTPTargets
 @testable import Router
 
 /// Several events for a service of AWS in one call.

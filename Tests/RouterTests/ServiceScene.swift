@@ -1,4 +1,5 @@
 import EventModel
+import HTTPTargets
 import MemoryPorts
 import Queues
 import SansIO

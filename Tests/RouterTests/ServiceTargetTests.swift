@@ -3,6 +3,7 @@ import MemoryPorts
 import SansIO
 import Testing
 
+@testable import HTTPTargets
 @testable import Router
 
 /// AWS's services at an endpoint of the configuration, with a script in place of the services.

@@ -5,6 +5,7 @@ import MemoryPorts
 import SansIO
 import Testing
 
+@testable import HTTPTargets
 @testable import Router
 
 /// Targets that multiply the size of an event. The scenes store targets unchecked, as an earlier release may have.

@@ -3,6 +3,7 @@ import MemoryPorts
 import SansIO
 import Testing
 
+@testable import HTTPTargets
 @testable import Router
 
 /// Connections with OAuth client credentials.

@@ -1,5 +1,6 @@
 import Delivery
 import EventModel
+import Functions
 import MemoryPorts
 import Testing
 

@@ -1,5 +1,4 @@
 import EventModel
-import Router
 
 /// Reads `Tags` of a request (spec: control §3.2, §3.5).
 package struct TagList: Sendable {

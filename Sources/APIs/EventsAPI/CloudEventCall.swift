@@ -1,6 +1,6 @@
 import AWSWire
 import EventModel
-import Router
+import HTTPTargets
 import SansIO
 
 /// Reads CloudEvents from a request to `/cloudevents/BUS`, in the structured, the batched or the binary form of the HTTP binding.

@@ -1,7 +1,7 @@
 import AWSWire
 import Authorization
 import EventModel
-import Router
+import HTTPTargets
 import ServiceKit
 
 /// Operations on connections (spec: control §4.8). No answer contains a secret.

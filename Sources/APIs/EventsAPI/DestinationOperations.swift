@@ -1,7 +1,7 @@
 import AWSWire
 import Authorization
 import EventModel
-import Router
+import HTTPTargets
 import ServiceKit
 
 /// Operations on API destinations (spec: control §4.9).

@@ -1,4 +1,5 @@
 import AWSWire
+import Archiving
 import Authorization
 import EventModel
 import Router

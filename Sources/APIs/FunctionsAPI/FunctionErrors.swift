@@ -1,6 +1,6 @@
 import AWSWire
 import EventModel
-import Router
+import Functions
 import StorePorts
 
 /// The errors of the service `lambda`, whose statuses are those of AWS.

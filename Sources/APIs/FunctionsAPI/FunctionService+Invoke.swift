@@ -1,6 +1,6 @@
 import AWSWire
 import EventModel
-import Router
+import Functions
 
 /// Invocations by callers.
 extension FunctionService {

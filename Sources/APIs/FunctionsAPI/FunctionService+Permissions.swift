@@ -1,6 +1,6 @@
 import AWSWire
 import EventModel
-import Router
+import Functions
 
 /// The policy of a function, statement by statement.
 extension FunctionService {

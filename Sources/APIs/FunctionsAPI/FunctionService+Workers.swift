@@ -1,7 +1,7 @@
 import AWSWire
 import Authorization
 import EventModel
-import Router
+import Functions
 
 /// The operations of workers. AWS has none of them: `busbar function run` calls them, with the signatures of `lambda`.
 ///

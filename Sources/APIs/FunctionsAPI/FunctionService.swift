@@ -1,6 +1,7 @@
 import AWSWire
 import Authorization
 import EventModel
+import Functions
 import Router
 import SigV4
 

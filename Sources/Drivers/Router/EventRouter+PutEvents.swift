@@ -44,7 +44,7 @@ extension EventRouter {
         context.statistics.failedEntries += UInt64(results.count(where: \.isRefused))
     }
 
-    func isRemote(_ path: IntakePath?) -> Bool {
+    package func isRemote(_ path: IntakePath?) -> Bool {
         path.map { context.isRemote($0.destination.account) } ?? false
     }
 

@@ -119,7 +119,7 @@ public final class EventRouter {
 
     package let context: RouterContext
     package let targets: TargetDispatcher
-    let intake: BusIntake
+    package let intake: BusIntake
     /// Gives the schedules of rules to ``schedules``.
     let ruleSchedules: RuleSchedules
     let scheduledTargets: ScheduledTargets
@@ -129,7 +129,7 @@ public final class EventRouter {
     /// The objects that services have attached, by type.
     var attachments: [ObjectIdentifier: AnyObject] = [:]
     /// Adds to the response to a remote cell's question about an event; returns nil if there is nothing to add.
-    var annotateVerdict: (ArrivingEvent, IntakePath) -> (any VerdictAnnotation)? = { _, _ in nil }
+    package var annotateVerdict: (ArrivingEvent, IntakePath) -> (any VerdictAnnotation)? = { _, _ in nil }
 
     /// Creates a router; call ``start(completion:)`` before anything else.
     ///

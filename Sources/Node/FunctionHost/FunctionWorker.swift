@@ -1,7 +1,7 @@
 import EventModel
+import Functions
 import Glibc
 import NIOCore
-import Router
 import SansIO
 import Transport
 

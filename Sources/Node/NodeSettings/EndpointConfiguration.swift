@@ -1,5 +1,5 @@
 import AccessPolicy
-import Router
+import HTTPTargets
 import TLS
 
 extension NodeConfiguration {

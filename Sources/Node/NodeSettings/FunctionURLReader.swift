@@ -1,5 +1,5 @@
 import EventModel
-import Router
+import Functions
 import SansIO
 
 /// Reads an entry of `functions`: a function that an HTTP URL runs.

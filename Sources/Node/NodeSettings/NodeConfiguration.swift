@@ -1,7 +1,9 @@
 import Accounting
+import Archiving
 import Authorization
 import EmbeddedStore
 import EventModel
+import Functions
 import Logging
 import Replication
 import Router

@@ -1,6 +1,6 @@
 import EventModel
 import Foundation
-import Router
+import HTTPTargets
 import SansIO
 
 extension NodeConfiguration {

@@ -2,10 +2,10 @@ import AccessPolicy
 import ArgumentParser
 import Authorization
 import EventModel
+import Explain
 import Foundation
 import NodeRuntime
 import NodeSettings
-import Router
 
 extension PolicyCommand {
     struct Explain: AsyncParsableCommand {

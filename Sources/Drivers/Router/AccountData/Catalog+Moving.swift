@@ -4,14 +4,14 @@ import ServiceKit
 import StorePorts
 
 /// The keys of target revisions in this store, by those in the store that an account comes from.
-final class TargetRenumbering: MoveState {
+package final class TargetRenumbering: MoveState {
     private(set) var keys: [UInt64: UInt64] = [:]
     /// For targets that name other numbers of the sender's store: each returns the target with its new key, or nil if it does not apply.
-    var rewrites: [(_ former: TargetRevision, _ key: UInt64) -> Target?] = []
+    package var rewrites: [(_ former: TargetRevision, _ key: UInt64) -> Target?] = []
 
-    init() {}
+    package init() {}
 
-    func key(for former: UInt64, in catalog: Catalog) -> UInt64 {
+    package func key(for former: UInt64, in catalog: Catalog) -> UInt64 {
         let key = keys[former] ?? catalog.nextKey()
         keys[former] = key
         return key
@@ -27,7 +27,8 @@ final class TargetRenumbering: MoveState {
 /// For services whose resources are entities of the catalog.
 extension Catalog {
     /// Exports the entities that `delta` looks up.
-    func export<Item>(_ items: [Item], _ delta: @escaping (Item, CatalogState) -> CatalogDelta) -> [ExportStep] {
+    package func export<Item>(_ items: [Item], _ delta: @escaping (Item, CatalogState) -> CatalogDelta) -> [ExportStep]
+    {
         ExportStep.batches(of: items) { [self] items in
             let changes = items.map { delta($0, state).change }
             let rows = changes.compactMap { change in change.value.map { MoveEntry(key: change.key, value: $0) } }
@@ -36,7 +37,11 @@ extension Catalog {
     }
 
     /// Stores the rows of a piece. `adapt` returns an entity with the keys of this store, or nil to refuse it.
-    func adopt(_ piece: MovePiece, completion: @escaping MoveCompletion<Void>, adapt: (CatalogDelta) -> CatalogDelta?) {
+    package func adopt(
+        _ piece: MovePiece,
+        completion: @escaping MoveCompletion<Void>,
+        adapt: (CatalogDelta) -> CatalogDelta?
+    ) {
         var deltas: [CatalogDelta] = []
         for row in piece.rows {
             guard let delta = state.decode(ConfigurationEntry(row)).flatMap(adapt) else {
@@ -48,7 +53,7 @@ extension Catalog {
     }
 
     /// Changes entities of a paused account, without checking quotas. Only up to 500 deltas are atomic.
-    func write(whilePaused deltas: [CatalogDelta], completion: @escaping StoreCompletion<Void>) {
+    package func write(whilePaused deltas: [CatalogDelta], completion: @escaping StoreCompletion<Void>) {
         let batches = stride(from: 0, to: deltas.count, by: 500).map { Array(deltas[$0...].prefix(500)) }
         batches[...].forEachInTurn(
             { [self] batch, next in

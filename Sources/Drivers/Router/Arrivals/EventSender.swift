@@ -2,19 +2,35 @@ import Authorization
 import EventModel
 
 /// The sender of events to a bus, as policies see it.
-struct EventSender {
-    var subject: AccessRequest.Subject
+package struct EventSender {
+    package var subject: AccessRequest.Subject
     /// The ARN that notices show: the caller's or the rule's.
-    var name: String
+    package var name: String
     /// The role that the service assumes for a rule; nil without one.
     var role: AssumedRole?
     /// Whether a rule sends the events; false for a caller.
-    var isRule: Bool
-    var isRoot: Bool
+    package var isRule: Bool
+    package var isRoot: Bool
     /// Condition keys besides those about the event, created when a policy is asked.
-    var context: () -> [(key: String, values: [String])]
+    package var context: () -> [(key: String, values: [String])]
 
-    struct AssumedRole {
+    package init(
+        subject: AccessRequest.Subject,
+        name: String,
+        role: AssumedRole? = nil,
+        isRule: Bool,
+        isRoot: Bool,
+        context: @escaping () -> [(key: String, values: [String])]
+    ) {
+        self.subject = subject
+        self.name = name
+        self.role = role
+        self.isRule = isRule
+        self.isRoot = isRoot
+        self.context = context
+    }
+
+    package struct AssumedRole {
         var arn: String
         /// The ARN of the rule, or of the group of schedules.
         var rule: String
@@ -30,9 +46,9 @@ struct EventSender {
 }
 
 /// The services that send events, as policies name them.
-enum ServicePrincipal {
+package enum ServicePrincipal {
     /// Delivers for rules.
-    static let events: String = "events.amazonaws.com"
+    package static let events: String = "events.amazonaws.com"
     /// Delivers for schedules.
     static let scheduler: String = "scheduler.amazonaws.com"
 }

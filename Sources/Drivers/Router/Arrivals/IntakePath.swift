@@ -7,17 +7,17 @@ import PeerProtocol
 ///
 /// The events of one call, batch or frame with the same path share one instance, so that a decision about all of them is made
 /// once. An instance lives for one turn of the shard, because policies and rules may change afterwards.
-final class IntakePath {
-    let destination: BusAddress
+package final class IntakePath {
+    package let destination: BusAddress
     /// The bus whose rule sends the events; nil for events that a caller puts.
     let origin: BusAddress?
-    let sender: EventSender
+    package let sender: EventSender
     /// Whether events may wait for a bus of an account that came to this cell lately.
     let canWait: Bool
     /// The sender under which the duplicate window remembers the deliveries; nil for events that are never repeated.
     let deliverer: DuplicateWindow.Sender?
     /// The ARN of the destination.
-    let bus: String
+    package let bus: String
     /// Limits of the sender itself, checked for each event after the check for duplicates.
     var room: (ArrivingEvent) -> IntakeRefusal? = { _ in nil }
 
@@ -26,7 +26,7 @@ final class IntakePath {
     var scheduledTargets: [UInt64]?
 
     /// The names of the rules that may get the events, which a replay can choose; nil for all rules.
-    var rules: Set<String>?
+    package var rules: Set<String>?
 
     /// The account whose rule sends the events within this cell; nil for events from elsewhere.
     var forwarder: AccountID?
@@ -47,7 +47,7 @@ final class IntakePath {
     var resource: PolicyResource?
     private var head: (hops: [String], bytes: [UInt8])?
 
-    init(
+    package init(
         from origin: BusAddress? = nil,
         to destination: BusAddress,
         by sender: EventSender,

@@ -2,12 +2,12 @@ import EventModel
 
 extension IntakeRefusal {
     /// The reason for ``tooComplex``.
-    static let complexityReason: String =
+    package static let complexityReason: String =
         "Matching the event against the rules of the bus exceeds the limit of comparisons. Use shorter arrays, or fewer "
         + "ranges, wildcards and $or in the patterns."
 
     /// Why the matcher has no result for an event: it fails on a JSON object only when it runs out of steps.
-    init(unmatchable event: ArrivingEvent) {
+    package init(unmatchable event: ArrivingEvent) {
         var reader = JSONReader(event.bytes, from: event.start)
         do throws(JSONError) {
             let isObject = try reader.next().kind == .objectStart

@@ -1,7 +1,7 @@
 import Accounting
 import Delivery
 
-enum IntakeRefusal: Error {
+package enum IntakeRefusal: Error {
     /// This cell does not host the account of the bus.
     case notHosted
     /// The account came to this cell lately; the bus, its policy or its rules may still follow.
@@ -30,7 +30,7 @@ extension IntakeRefusal {
     }
 }
 
-enum IntakeVerdict {
+package enum IntakeVerdict {
     /// The event is in its batch, and in its bus once the batch is durable.
     case taken
     /// The bus has the event, and no rule matches it.

@@ -102,7 +102,7 @@ public struct EventPutter {
         self.context = context
     }
 
-    var sender: EventSender {
+    package var sender: EventSender {
         EventSender(
             subject: session.isEmpty
                 ? .principal(arn: arn, account: account) : .role(arn: arn, session: session, account: account),

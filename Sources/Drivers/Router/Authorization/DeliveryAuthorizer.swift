@@ -3,21 +3,21 @@ import Delivery
 import EventModel
 
 /// Decides whether a rule or a schedule may deliver, for deliveries and for explanations.
-struct DeliveryAuthorizer {
+package struct DeliveryAuthorizer {
     private let context: RouterContext
     private var decider: any AccessDecider { context.decider }
     /// Whether a resource without a policy refuses the rules of its own account, as on AWS.
     private let isStrict: Bool
 
     /// The action for deliveries to queues, including dead-letter queues.
-    static let sendMessage: String = "sqs:SendMessage"
+    package static let sendMessage: String = "sqs:SendMessage"
 
     /// Allows everything. It stands for the policy of a remote bus, so that only policies of this cell decide.
-    static let openPolicy =
+    package static let openPolicy =
         #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":"*","Action":"*","Resource":"*"}}"#
 
     /// The condition keys of a service that acts without a role, besides its source. Services call over TLS (spec: control §8.7).
-    static let serviceContext: [(key: String, values: [String])] = [("aws:SecureTransport", ["true"])]
+    package static let serviceContext: [(key: String, values: [String])] = [("aws:SecureTransport", ["true"])]
 
     init(_ context: RouterContext) {
         self.context = context
@@ -25,7 +25,7 @@ struct DeliveryAuthorizer {
     }
 
     /// Why a rule may not perform an action on its target; nil when it may (spec: control §10.1, patterns §5.6).
-    func refusal(
+    package func refusal(
         of action: String,
         on resource: PolicyResource,
         withoutPolicy access: DefaultAccess = .ownAccount,
@@ -60,7 +60,7 @@ struct DeliveryAuthorizer {
 
     /// The resource whose policy decides about a rule without a role; nil if the rule needs no permission, because the resource
     /// belongs to its account and has no policy.
-    func checked(
+    package func checked(
         _ resource: PolicyResource,
         _ access: DefaultAccess,
         forRuleOf account: AccountID
@@ -79,7 +79,7 @@ struct DeliveryAuthorizer {
 }
 
 /// What applies to a rule without a role whose target is in the same account and has no resource policy.
-enum DefaultAccess {
+package enum DefaultAccess {
     /// The rule needs no permission.
     case ownAccount
     /// The policy of another resource decides.

@@ -5,7 +5,7 @@ extension IntakePath {
     static let action: String = "events:PutEvents"
 
     /// The request to the policies for events of the sender.
-    func request(sources: [String], detailTypes: [String], _ resources: ResourceResolver) -> AccessRequest {
+    package func request(sources: [String], detailTypes: [String], _ resources: ResourceResolver) -> AccessRequest {
         let resource = self.resource ?? resources.bus(destination).resource
         self.resource = resource
         var context = sender.context()

@@ -12,7 +12,7 @@ public struct ResourceResolver {
     let context: RouterContext
 
     /// The catalog, for services that resolve their own resources in an extension.
-    var catalog: CatalogState { context.catalog.state }
+    package var catalog: CatalogState { context.catalog.state }
 
     /// Resolves a bus.
     public func bus(_ address: BusAddress) -> Resolved<BusAddress> {
@@ -79,7 +79,7 @@ public struct ResourceResolver {
     }
 
     /// Resolves a queue of this cell; nil if it does not exist.
-    func queue(_ text: String) -> Resolved<QueueKey>? {
+    package func queue(_ text: String) -> Resolved<QueueKey>? {
         ARN(text).flatMap { QueueKey($0) }.flatMap(context.queues.queue).map { Resolved($0) }
     }
 
@@ -88,7 +88,7 @@ public struct ResourceResolver {
 /// ARNs of any kind, for explanations and for the values of condition keys.
 extension ResourceResolver {
     /// Resolves `*` or any ARN. `region` is that of the request, if it is known.
-    func resource(named text: String, caller: AccountID, region: String?) -> PolicyResource {
+    package func resource(named text: String, caller: AccountID, region: String?) -> PolicyResource {
         guard let arn = ARN(text)?.canonical else { return PolicyResource(arn: text, account: caller, region: region) }
         if arn.service == "iam", let role = role(text, in: region) { return role.resource }
         if let queue = queue(arn.description) { return queue.resource }
@@ -113,5 +113,5 @@ extension ResourceResolver {
 }
 
 extension RouterContext {
-    var resources: ResourceResolver { ResourceResolver(context: self) }
+    package var resources: ResourceResolver { ResourceResolver(context: self) }
 }

@@ -11,11 +11,11 @@ import StorePorts
 /// The write that settles a delivery also appends what the rules of the bus match, so a crash neither loses nor doubles an
 /// event. A delivery of the retry queue leaves that queue after the write. A crash in between repeats the delivery, so the
 /// duplicate window remembers its id, as it does for deliveries of remote cells.
-final class LocalBusTarget: TargetKind {
-    static let name = "event buses (events)"
-    static let action: String = IntakePath.action
+package final class LocalBusTarget: TargetKind {
+    package static let name = "event buses (events)"
+    package static let action: String = IntakePath.action
 
-    let target: RuleTarget
+    package let target: RuleTarget
     private let intake: BusIntake
     private var context: RouterContext { intake.context }
     private let destination: BusAddress?
@@ -24,22 +24,22 @@ final class LocalBusTarget: TargetKind {
     /// The sender under which the duplicate window remembers this cell's own deliveries. No cell can have this name.
     static let deliverer = DuplicateWindow.Sender(cell: "(own)", origin: 0)
 
-    init(_ target: RuleTarget, host: any TargetHost, backend intake: BusIntake) {
+    package init(_ target: RuleTarget, host: any TargetHost, backend intake: BusIntake) {
         self.target = target
         self.intake = intake
         destination = BusAddress(arn: target.revision.target.arn)
     }
 
-    static func covers(_ arn: ARN, backend: BusIntake) -> Bool { isBus(arn) }
+    package static func covers(_ arn: ARN, backend: BusIntake) -> Bool { isBus(arn) }
 
     /// Whether an ARN begins like that of a bus.
-    static func isBus(_ arn: ARN) -> Bool {
+    package static func isBus(_ arn: ARN) -> Bool {
         arn.service == "events" && arn.resource.utf8.starts(with: "event-bus/".utf8)
     }
 
-    static func scheduledInput(for arn: ARN) -> InputFormat { .jsonObject }
+    package static func scheduledInput(for arn: ARN) -> InputFormat { .jsonObject }
 
-    static func check(_ request: TargetRequest) throws(TargetFault) {
+    package static func check(_ request: TargetRequest) throws(TargetFault) {
         let arn = request.arn.description
         guard let destination = BusAddress(arn: arn) else { throw .malformed(arn) }
         guard destination != request.bus else {
@@ -48,13 +48,13 @@ final class LocalBusTarget: TargetKind {
         try request.checkBusFields()
     }
 
-    static func checkScheduled(_ request: TargetRequest) throws(TargetFault) {
+    package static func checkScheduled(_ request: TargetRequest) throws(TargetFault) {
         guard BusAddress(arn: request.arn.description) != nil else { throw .malformedARN }
         try request.checkScheduledEvent()
     }
 
     /// Events that were accepted before the account came to this cell waited for a remote cell, and keep that retention.
-    func retryPolicy(acceptedAt: Timestamp) -> RetryPolicy {
+    package func retryPolicy(acceptedAt: Timestamp) -> RetryPolicy {
         guard let peers = context.settings.peers, let destination, destination.account != target.account,
             acceptedAt < context.catalog.state.arrival(of: destination.account)
         else { return target.retryPolicy }
@@ -74,7 +74,7 @@ final class LocalBusTarget: TargetKind {
         return path
     }
 
-    func attempt(_ attempts: [DeliveryAttempt], report: @escaping ([DeliveryResult]) -> Void) {
+    package func attempt(_ attempts: [DeliveryAttempt], report: @escaping ([DeliveryResult]) -> Void) {
         guard let destination else { return report(.all(attempts.count, .failed(.unknownAccount(arn)))) }
         let path = path(to: destination)
         var batch = IntakeBatch(now: context.clock.now, capacity: attempts.count)
@@ -167,7 +167,7 @@ final class LocalBusTarget: TargetKind {
         }
     }
 
-    func foresee(_ event: ForeseenEvent) -> TargetForecast {
+    package func foresee(_ event: ForeseenEvent) -> TargetForecast {
         guard let destination else { return .failed(.unknownAccount(arn)) }
         let path = path(to: destination)
         let arriving = ArrivingEvent(bytes: event.envelope, start: 0, hops: event.hops)

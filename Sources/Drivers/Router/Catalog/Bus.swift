@@ -78,6 +78,13 @@ public struct Target: Sendable, Equatable {
     /// The target exactly as it was put.
     public var definition: JSONObject
 
+    package init(key: UInt64, id: String, arn: String, definition: JSONObject) {
+        self.key = key
+        self.id = id
+        self.arn = arn
+        self.definition = definition
+    }
+
     /// Compares the ARN and the definition byte by byte.
     func isSame(arn: String, definition: JSONObject) -> Bool {
         guard self.arn.utf8.elementsEqual(arn.utf8) else { return false }
@@ -93,6 +100,12 @@ public struct TargetRevision: Sendable, Equatable {
     public var rule: String
     /// The target.
     public var target: Target
+
+    package init(bus: BusAddress, rule: String, target: Target) {
+        self.bus = bus
+        self.rule = rule
+        self.target = target
+    }
 
     /// The ARN of the rule, or of the group whose schedules have the target.
     public var ruleARN: String { scheduleGroup.map { bus.groupARN($0) } ?? bus.ruleARN(rule) }

@@ -79,8 +79,8 @@ public struct BusMatcher: Sendable {
         free.append(number)
     }
 
-    struct Outcome: Equatable {
-        var matchedRules = 0
+    package struct Outcome: Equatable {
+        package var matchedRules = 0
         /// The keys of the matching rules' targets. Each occurs once, because a target revision belongs to one rule.
         var targets: [UInt64] = []
         /// The marks of the rules whose patterns match.
@@ -103,7 +103,7 @@ public struct BusMatcher: Sendable {
 
     /// A matcher with one rule of an account, which has this pattern and no targets. Only patterns of operators may do
     /// without the limit of comparisons.
-    init(pattern: String, of account: AccountID, limitsWork: Bool = true) {
+    package init(pattern: String, of account: AccountID, limitsWork: Bool = true) {
         self.init()
         matcher.limitsWork = limitsWork
         var rule = Rule(name: "", createdBy: account)
@@ -118,7 +118,7 @@ public struct BusMatcher: Sendable {
     ///   - start: where it begins.
     ///   - names: the rules that may match; nil for all.
     /// - Returns: the rules that match, and their targets.
-    func match(_ bytes: [UInt8], from start: Int = 0, only names: Set<String>? = nil) -> Outcome {
+    package func match(_ bytes: [UInt8], from start: Int = 0, only names: Set<String>? = nil) -> Outcome {
         guard matcher.count > 0 else { return Outcome() }
         return outcome(of: scratch.matching(bytes, from: start, matcher), only: names)
     }
@@ -158,7 +158,7 @@ public struct BusMatcher: Sendable {
     }
 
     /// The rules that match the event that begins at `start`, with the keys of their targets; nil if the event cannot be read.
-    func rules(
+    package func rules(
         matching bytes: [UInt8],
         from start: Int,
         only names: Set<String>?

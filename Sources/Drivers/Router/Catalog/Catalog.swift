@@ -18,7 +18,7 @@ public final class Catalog {
     private let clock: any ClockPort
     let changes: SerialChanges = SerialChanges()
     /// The memory of each account's resources, its queues and replays included.
-    let budget: CatalogBudget = CatalogBudget()
+    package let budget: CatalogBudget = CatalogBudget()
     /// The keys of records that could not be decoded, until they are written again.
     private var undecodable: Set<String> = []
     /// Called when rules with a schedule have changed (``CatalogSchedules/takeChangedRules()``).
@@ -273,7 +273,7 @@ public final class Catalog {
         return added
     }
 
-    func nextKey() -> UInt64 {
+    package func nextKey() -> UInt64 {
         store.nextSequence()
     }
 

@@ -2,9 +2,9 @@ import EventModel
 import SansIO
 
 /// The JSON form of catalog entities in the store.
-enum CatalogCoding {
+package enum CatalogCoding {
     /// Parses a record. It wraps JSON of a request, which earlier releases accepted up to the parser's own depth limit.
-    static func object(_ record: [UInt8]) -> JSONObject? {
+    package static func object(_ record: [UInt8]) -> JSONObject? {
         (try? JSONValue(parsing: record, maximumDepth: Quotas.maximumJSONDepth + 8))?.object
     }
 
@@ -50,7 +50,7 @@ enum CatalogCoding {
         return .object(object)
     }
 
-    static func rule(_ object: JSONObject, name: String) -> Rule? {
+    package static func rule(_ object: JSONObject, name: String) -> Rule? {
         guard let state = object["state"]?.string.flatMap(Rule.State.init(rawValue:)),
             let creator = object["createdBy"]?.string, let createdBy = AccountID(creator)
         else { return nil }

@@ -2,7 +2,7 @@ import EventModel
 import SansIO
 
 /// What the catalog contains of each account, so that a question about one account does not look at all others.
-struct CatalogIndex {
+package struct CatalogIndex {
     /// The names of the buses by account and region, in byte order. The default bus is among them, stored or not.
     private var buses: [AccountID: [String: [String]]] = [:]
     private var revisions: [AccountID: Set<UInt64>] = [:]
@@ -69,14 +69,14 @@ struct CatalogIndex {
     }
 
     /// Inserts a name into names in byte order, unless it is among them.
-    static func insert(_ name: String, into names: inout [String]) {
+    package static func insert(_ name: String, into names: inout [String]) {
         let place = Self.place(of: name, in: names)
         guard place == names.count || !names[place].utf8.elementsEqual(name.utf8) else { return }
         names.insert(name, at: place)
     }
 
     /// Removes a name from names in byte order.
-    static func remove(_ name: String, from names: inout [String]) {
+    package static func remove(_ name: String, from names: inout [String]) {
         let place = Self.place(of: name, in: names)
         if place < names.count, names[place].utf8.elementsEqual(name.utf8) { names.remove(at: place) }
     }

@@ -27,7 +27,7 @@ extension CatalogRecord {
 }
 
 /// The in-memory form of a service's records. The catalog has one value of each such type.
-protocol CatalogSection {
+package protocol CatalogSection {
     /// Creates an empty section.
     init()
 }

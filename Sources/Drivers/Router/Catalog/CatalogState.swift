@@ -64,7 +64,7 @@ public struct CatalogState {
     /// What the catalog contains for schedules.
     var schedules = CatalogSchedules()
     /// The accounts that own the storage of services.
-    var storageOwners: [StorePlace: AccountID] = [:]
+    package var storageOwners: [StorePlace: AccountID] = [:]
     /// The key prefixes of all entities and registered records.
     private(set) var prefixes: [String] = CatalogDelta.prefixes
     private var recordTypes: [any CatalogRecord.Type] = []
@@ -200,13 +200,13 @@ public struct CatalogState {
     }
 
     /// Keeps a target revision that no rule has, until ``unpin(_:)``.
-    mutating func pin(_ key: UInt64) {
+    package mutating func pin(_ key: UInt64) {
         pinned.insert(key)
         index.use(key)
     }
 
     /// Lets a pinned revision be deleted once no delivery waits for it.
-    mutating func unpin(_ key: UInt64) {
+    package mutating func unpin(_ key: UInt64) {
         pinned.remove(key)
         if revisions[key] != nil { index.retire(key) }
     }
@@ -220,12 +220,12 @@ public struct CatalogState {
     func decode(_ entry: ConfigurationEntry) -> CatalogDelta? { CatalogDelta(entry: entry, recordTypes: recordTypes) }
 
     /// The section of a service.
-    func section<Section: CatalogSection>(_ type: Section.Type) -> Section {
+    package func section<Section: CatalogSection>(_ type: Section.Type) -> Section {
         sections[ObjectIdentifier(type)] as? Section ?? Section()
     }
 
     /// Changes the section of a service. It is taken out meanwhile, so that its collections are not copied.
-    mutating func update<Section: CatalogSection>(_ type: Section.Type, _ change: (inout Section) -> Void) {
+    package mutating func update<Section: CatalogSection>(_ type: Section.Type, _ change: (inout Section) -> Void) {
         var section = sections.removeValue(forKey: ObjectIdentifier(type)) as? Section ?? Section()
         change(&section)
         sections[ObjectIdentifier(type)] = section

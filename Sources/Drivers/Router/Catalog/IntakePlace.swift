@@ -1,7 +1,7 @@
 /// The destination of events, as it is during one turn of the shard. It is a class, so that an event does not copy the matcher.
-final class IntakePlace {
+package final class IntakePlace {
     let policy: String?
-    let matcher: BusMatcher
+    package let matcher: BusMatcher
 
     init(policy: String?, matcher: BusMatcher) {
         self.policy = policy

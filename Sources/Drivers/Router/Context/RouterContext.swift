@@ -41,7 +41,7 @@ package final class RouterContext {
     /// Runs operations of this node's services for schedules; set when the services are there.
     weak var operations: (any OperationPort)?
     /// What the resource tables share with the catalog.
-    private(set) lazy var resourceStorage: ResourceStorage = ResourceStorage(
+    package private(set) lazy var resourceStorage: ResourceStorage = ResourceStorage(
         store: store,
         clock: clock,
         budget: catalog.budget,
@@ -51,7 +51,7 @@ package final class RouterContext {
     /// What is counted for CloudWatch.
     private(set) lazy var metrics = EventMetrics(catalog: catalog, queues: queues, clock: clock)
     /// What becomes of each event, for explanations; nil if the node keeps no history.
-    var history: EventHistory?
+    package var history: EventHistory?
     /// The targets that failed lately.
     var troubles = TargetTroubles()
     /// Whoever watches the events of a bus.
@@ -63,17 +63,17 @@ package final class RouterContext {
     var resolveServiceResource: (ARN, AccountID) -> PolicyResource? = { _, _ in nil }
     var statistics = RouterStatistics()
     /// The counters of each bus that had an event.
-    var books: [BusAddress: BusBook] = [:]
-    var appending = AppendingEvents()
+    package var books: [BusAddress: BusBook] = [:]
+    package var appending = AppendingEvents()
     /// When a caller or a remote cell put events last.
-    var lastLiveEvent = Timestamp.zero
-    var writes = EventWrites()
-    var recentVerdicts = RecentVerdicts()
+    package var lastLiveEvent = Timestamp.zero
+    package var writes = EventWrites()
+    package var recentVerdicts = RecentVerdicts()
     /// Whether new events are refused; see ``EventRouter/isDraining``.
-    var isDraining = false
+    package var isDraining = false
     /// Whether the router has started and has not stopped.
     var isServing: Bool = false
-    var statedOrganizations = StatedOrganizations()
+    package var statedOrganizations = StatedOrganizations()
 
     init(
         accounts: Set<AccountID>,
@@ -130,18 +130,18 @@ package final class RouterContext {
     }
 
     /// The trace header of an event as the target of an attempt gets it.
-    func traceHeader(_ head: StoredEvent.Head, for attempt: DeliveryAttempt) -> String {
+    package func traceHeader(_ head: StoredEvent.Head, for attempt: DeliveryAttempt) -> String {
         let header = head.traceHeader
         return tracer == nil || header.isEmpty ? header : Tracer.header(header, by: attempt)
     }
 
     /// Whether an account is moving to or from another cell, or another cell hosts it.
-    func isPaused(_ account: AccountID) -> Bool {
+    package func isPaused(_ account: AccountID) -> Bool {
         let state = catalog.state
         return !state.accounts.contains(account) || state.paused.contains(account)
     }
 
-    func isRemote(_ account: AccountID) -> Bool {
+    package func isRemote(_ account: AccountID) -> Bool {
         forwarder != nil && !catalog.state.accounts.contains(account)
     }
 }
@@ -158,21 +158,21 @@ extension RouterContext {
 }
 
 /// The writes of events. Accounts take turns in the store, so writes may end in another order than they begin.
-struct EventWrites {
+package struct EventWrites {
     /// How many have begun. The latest one has this number.
-    private(set) var begun = 0
+    package private(set) var begun = 0
     /// All writes up to this one have ended.
-    private(set) var ended = 0
+    package private(set) var ended = 0
     /// Those that ended before an earlier one.
     private var early: Set<Int> = []
 
     /// Begins a write; returns its number for ``end(_:)``.
-    mutating func begin() -> Int {
+    package mutating func begin() -> Int {
         begun += 1
         return begun
     }
 
-    mutating func end(_ number: Int) {
+    package mutating func end(_ number: Int) {
         guard number == ended + 1 else {
             early.insert(number)
             return
@@ -183,14 +183,14 @@ struct EventWrites {
 }
 
 /// Events that the store was given and has not made durable yet.
-struct AppendingEvents {
-    private(set) var bytes = 0
+package struct AppendingEvents {
+    package private(set) var bytes = 0
     /// By target; kept only if full queues refuse events.
     private var sizes: [UInt64: BacklogSize] = [:]
 
     subscript(target: UInt64) -> BacklogSize { sizes[target] ?? .zero }
 
-    mutating func add(_ records: [IntakeRecord], bytes added: Int, byTarget: Bool) {
+    package mutating func add(_ records: [IntakeRecord], bytes added: Int, byTarget: Bool) {
         bytes += added
         guard byTarget else { return }
         for record in records {
@@ -199,7 +199,7 @@ struct AppendingEvents {
         }
     }
 
-    mutating func remove(bytes removed: Int) { bytes -= removed }
+    package mutating func remove(bytes removed: Int) { bytes -= removed }
 
     mutating func removeSizes(of records: [IntakeRecord]) {
         for record in records {

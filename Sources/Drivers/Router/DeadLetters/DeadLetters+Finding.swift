@@ -43,7 +43,7 @@ extension DeadLetters {
 
 extension BusAddress {
     /// The bus and the name in the ARN of a rule; nil for any other text.
-    static func rule(arn text: String) -> (bus: BusAddress, rule: String)? {
+    package static func rule(arn text: String) -> (bus: BusAddress, rule: String)? {
         guard let arn = ARN(text), arn.service == "events", let account = AccountID(arn.account),
             arn.resource.hasPrefix("rule/")
         else { return nil }

@@ -1,13 +1,13 @@
 import EventModel
 import SansIO
 
-enum RetryAfter: Equatable {
+package enum RetryAfter: Equatable {
     case wait(Duration)
     /// A negative number: the target does not want the request again.
     case never
 
     /// Reads `Retry-After`: seconds or a date (RFC 9110 §10.2.3).
-    static func read(_ response: HTTPResponse, now: Timestamp) -> RetryAfter? {
+    package static func read(_ response: HTTPResponse, now: Timestamp) -> RetryAfter? {
         guard let text = response.headers.first(where: { $0.name == "retry-after" })?.value else { return nil }
         if let seconds = Int64(text) {
             return seconds < 0 ? .never : .wait(.seconds(min(seconds, 86_400 * 365)))

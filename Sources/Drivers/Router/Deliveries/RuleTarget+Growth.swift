@@ -3,7 +3,7 @@ import EventTransform
 
 extension RuleTarget {
     /// How large the input form makes payloads.
-    var growth: PayloadGrowth {
+    package var growth: PayloadGrowth {
         // `<aws.scheduler.schedule-arn>` becomes up to seven times as long.
         if isScheduled { return PayloadGrowth(copies: 7, constant: 0) }
         let bound = input.bound

@@ -8,23 +8,23 @@ import SansIO
 import StorePorts
 
 /// A target revision with its parsed definition: what every target kind needs for deliveries.
-final class RuleTarget {
-    let revision: TargetRevision
-    let input: TargetInput
+package final class RuleTarget {
+    package let revision: TargetRevision
+    package let input: TargetInput
     let retryPolicy: RetryPolicy
     /// The ARN of the dead-letter queue, if there is one.
-    let deadLetterQueue: String?
-    let roleARN: String?
+    package let deadLetterQueue: String?
+    package let roleARN: String?
     /// The ARN of the rule, or of the group of schedules.
     let rule: String
     /// Whether the target belongs to schedules and not to a rule.
-    let isScheduled: Bool
+    package let isScheduled: Bool
     /// The name of the session in which the role acts.
     let session: String
     /// The ARN of the principal that delivers: the role or the account's root.
     let principal: String
 
-    var account: AccountID { revision.bus.account }
+    package var account: AccountID { revision.bus.account }
     /// The service that delivers.
     var service: String { isScheduled ? ServicePrincipal.scheduler : ServicePrincipal.events }
 
@@ -98,11 +98,11 @@ extension TargetInput {
 
 extension DeliveryFailure {
     /// A failure that no further attempt can mend.
-    static func permanent(_ code: String, _ message: String) -> DeliveryFailure {
+    package static func permanent(_ code: String, _ message: String) -> DeliveryFailure {
         DeliveryFailure(code: code, message: message, isRetryable: false)
     }
 
-    static let unreadable = permanent("INTERNAL_ERROR", "The event cannot be read.")
+    package static let unreadable = permanent("INTERNAL_ERROR", "The event cannot be read.")
 
     /// The target's input form makes text that is not JSON.
     static func invalidInput(_ text: [UInt8]) -> DeliveryFailure {
@@ -122,7 +122,7 @@ extension DeliveryFailure {
 
     /// A failure of this cell's own store. It is not the target's fault and does not count as an attempt: the delivery waits
     /// until the store takes it. Only a delivery that the store can never take fails.
-    init(_ error: StoreError) {
+    package init(_ error: StoreError) {
         self.init(
             code: "INTERNAL_ERROR",
             message: error.reason,

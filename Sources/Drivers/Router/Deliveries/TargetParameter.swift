@@ -2,16 +2,16 @@ import EventModel
 import EventTransform
 
 /// A text, or a path that selects the text in the event.
-enum TargetParameter {
+package enum TargetParameter {
     case text(String)
     case path(InputPath)
 
-    init(_ text: String) {
+    package init(_ text: String) {
         if text.hasPrefix("$"), let path = try? InputPath(text) { self = .path(path) } else { self = .text(text) }
     }
 
     /// The text for an event; nil if the path selects nothing.
-    func text(for event: [UInt8]) -> String? {
+    package func text(for event: [UInt8]) -> String? {
         switch self {
         case .text(let text): return text
         case .path(let path): return path.evaluate(event).flatMap(Self.text(ofSelection:))
@@ -19,7 +19,7 @@ enum TargetParameter {
     }
 
     /// The content of a string, or the JSON text of another value; nil if a path has selected nothing.
-    static func text(ofSelection bytes: [UInt8]) -> String? {
+    package static func text(ofSelection bytes: [UInt8]) -> String? {
         guard !bytes.elementsEqual("{}".utf8) else { return nil }
         let string = bytes.first == UInt8(ascii: "\"") ? (try? JSONValue(parsing: bytes))?.string : nil
         return string ?? String(decoding: bytes, as: UTF8.self)

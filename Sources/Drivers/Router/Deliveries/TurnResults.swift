@@ -2,20 +2,20 @@ import Delivery
 import SansIO
 
 /// Reports the results of a batch whose attempts end one by one: those of one turn together, and the last ones at once.
-final class TurnResults {
+package final class TurnResults {
     private var results: [DeliveryResult] = []
     private var missing: Int
     private var isScheduled = false
     private let clock: any ClockPort
     private let report: ([DeliveryResult]) -> Void
 
-    init(_ count: Int, _ clock: any ClockPort, _ report: @escaping ([DeliveryResult]) -> Void) {
+    package init(_ count: Int, _ clock: any ClockPort, _ report: @escaping ([DeliveryResult]) -> Void) {
         missing = count
         self.clock = clock
         self.report = report
     }
 
-    func add(_ result: DeliveryResult) {
+    package func add(_ result: DeliveryResult) {
         results.append(result)
         missing -= 1
         if missing == 0 { return flush() }

@@ -13,12 +13,12 @@ extension TargetDispatcher {
 
     /// Whether a target's queue takes further events. Events that are being written count, and so do the deliveries of earlier
     /// revisions of the target: a change of the target makes no room.
-    func hasRoom(_ target: UInt64) -> Bool {
+    package func hasRoom(_ target: UInt64) -> Bool {
         delivery.hasRoom(target, beside: others(beside: target))
     }
 
     /// What counts against the limits of a target's queue without being in it.
-    func others(beside target: UInt64) -> BacklogSize {
+    package func others(beside target: UInt64) -> BacklogSize {
         var others = context.appending[target]
         guard refusesNew, retired.hasPlaces, let revision = context.catalog.state.revision(target) else {
             return others
@@ -53,7 +53,7 @@ extension TargetDispatcher {
 }
 
 /// Target revisions that no rule has any more, until no delivery waits for them.
-struct RetiredRevisions {
+package struct RetiredRevisions {
     /// The target of a rule, whatever its revision.
     private struct Place: Hashable {
         var bus: BusAddress
@@ -82,7 +82,7 @@ struct RetiredRevisions {
     var count: Int { keys.count }
     var hasPlaces: Bool { !byPlace.isEmpty }
 
-    func contains(_ key: UInt64) -> Bool { keys.contains(key) }
+    package func contains(_ key: UInt64) -> Bool { keys.contains(key) }
 
     /// The earlier revisions of a target, with the same ARN.
     func earlier(than revision: TargetRevision) -> [UInt64] {

@@ -8,12 +8,12 @@ import StorePorts
 /// Brings deliveries to their targets by target kind, and keeps the target revisions that deliveries still need.
 package final class TargetDispatcher {
     let context: RouterContext
-    let kinds: TargetRegistry
+    package let kinds: TargetRegistry
     /// Whether queues towards remote cells refuse events when they are full.
     let refusesNew: Bool
     /// Called with the key of a revision of schedules when no delivery waits for it any more.
     var onScheduledTargetDrained: (UInt64) -> Void = { _ in }
-    private(set) lazy var delivery = DeliveryDriver(
+    package private(set) lazy var delivery = DeliveryDriver(
         store: context.store,
         clock: context.clock,
         dispatcher: self,
@@ -24,7 +24,7 @@ package final class TargetDispatcher {
     /// The prepared targets that are buses, by the account of the bus.
     private(set) var busTargets: [AccountID: Set<UInt64>] = [:]
     /// Revisions that no rule has any more; deliveries may still wait for them.
-    var retired = RetiredRevisions()
+    package var retired = RetiredRevisions()
 
     init(_ context: RouterContext) {
         self.context = context
@@ -54,7 +54,7 @@ package final class TargetDispatcher {
     }
 
     /// Drops all prepared targets, so that the next delivery finds its target kind again.
-    func resetTargets() { prepared = [:] }
+    package func resetTargets() { prepared = [:] }
 
     /// Drops all targets and kinds. They refer to the intake, which refers to this dispatcher.
     func close() {

@@ -1,10 +1,10 @@
 import PeerProtocol
 
-struct ArrivingEvent {
+package struct ArrivingEvent {
     /// The event as the store holds it: a head, then the envelope.
-    var bytes: [UInt8]
+    package var bytes: [UInt8]
     /// The offset of the envelope in the bytes.
-    var start: Int
+    package var start: Int
     /// The buses that passed the event on before the origin, oldest first.
     var hops: [String] = []
     /// The delivery that brings the event; nil for an event that a caller puts.
@@ -17,10 +17,30 @@ struct ArrivingEvent {
     var kind: EventKind?
     /// The id in the envelope of an event that was made here; nil for all others. Notices then show the delivery's id.
     var id: String?
+
+    package init(
+        bytes: [UInt8],
+        start: Int,
+        hops: [String] = [],
+        delivery: DeliveryID? = nil,
+        mayRepeat: Bool = false,
+        isRemembered: Bool = false,
+        kind: EventKind? = nil,
+        id: String? = nil
+    ) {
+        self.bytes = bytes
+        self.start = start
+        self.hops = hops
+        self.delivery = delivery
+        self.mayRepeat = mayRepeat
+        self.isRemembered = isRemembered
+        self.kind = kind
+        self.id = id
+    }
 }
 
 /// The members of an event that policies can ask about.
-struct EventKind {
+package struct EventKind {
     var source: String
     var detailType: String
 

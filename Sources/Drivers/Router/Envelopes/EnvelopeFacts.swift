@@ -1,13 +1,13 @@
 import EventModel
 
 /// The members of an event that its receiver checks first.
-struct EnvelopeFacts {
+package struct EnvelopeFacts {
     var kind = EventKind(source: "", detailType: "")
     var account: AccountID
 
     /// Reads the envelope that begins at `start` to its end; nil unless it is an event: one JSON object with each of the
     /// members of an event, once and with the right type (spec: patterns §1.1).
-    init?(_ envelope: [UInt8], from start: Int = 0) {
+    package init?(_ envelope: [UInt8], from start: Int = 0) {
         var reader = JSONReader(envelope, from: start)
         var seen = 0
         var others: Set<[UInt8]> = []

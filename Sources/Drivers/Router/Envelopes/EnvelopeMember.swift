@@ -2,7 +2,7 @@ import EventModel
 
 /// A member that an event has or may have. All code finds the members of an envelope by this type, so that policies see the
 /// same values as rules, however the sender wrote the names.
-enum EnvelopeMember: Int {
+package enum EnvelopeMember: Int {
     case detail, source, detailType, account, id, time, region
     case version, resources
 
@@ -24,7 +24,7 @@ enum EnvelopeMember: Int {
     ///   - envelope: bytes that hold an event.
     ///   - start: the offset of the event.
     ///   - body: receives a member and its value, and returns whether to go on.
-    static func visitTexts(
+    package static func visitTexts(
         of envelope: [UInt8],
         from start: Int = 0,
         _ body: (EnvelopeMember, JSONToken) -> Bool
@@ -70,7 +70,7 @@ enum EnvelopeMember: Int {
 
 extension JSONToken {
     /// The unescaped text of a key or a string.
-    func text(in bytes: [UInt8]) -> String {
+    package func text(in bytes: [UInt8]) -> String {
         if !hasEscapes { return String(decoding: bytes[range], as: UTF8.self) }
         return String(decoding: decoded(in: bytes), as: UTF8.self)
     }

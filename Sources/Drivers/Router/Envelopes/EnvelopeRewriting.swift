@@ -2,7 +2,7 @@ import EventModel
 import SansIO
 
 /// Reads and changes single members of an envelope without touching the rest.
-enum EnvelopeRewriting {
+package enum EnvelopeRewriting {
     /// The event as it arrives in another region: with a new id and time (spec: patterns §6.1). The envelope begins at `start`;
     /// the bytes before it stay.
     static func arrival(_ envelope: [UInt8], from start: Int = 0, id: String, time: Timestamp) -> [UInt8] {

@@ -31,7 +31,7 @@ public struct StoredEvent: Sendable, Equatable {
     private static let shortHead: [UInt8] = [1, 0, 0, 0]
 
     /// The bytes before the envelope in the store, with room reserved for `envelopeBytes` more.
-    static func head(hops: [String] = [], traceHeader: String, envelopeBytes: Int = 0) -> [UInt8] {
+    package static func head(hops: [String] = [], traceHeader: String, envelopeBytes: Int = 0) -> [UInt8] {
         if hops.isEmpty, traceHeader.isEmpty, envelopeBytes == 0 { return shortHead }
         var bytes: [UInt8] = []
         bytes.reserveCapacity(envelopeBytes + 8 + hops.reduce(traceHeader.utf8.count) { $0 + 2 + $1.utf8.count })
@@ -52,13 +52,13 @@ public struct StoredEvent: Sendable, Equatable {
     }
 
     /// The stored data that precedes an envelope, and the offset of the envelope.
-    struct Head {
-        var hops: [String] = []
+    package struct Head {
+        package var hops: [String] = []
         var traceHeader = ""
-        var end = 4
+        package var end = 4
 
         /// Reads the beginning of what ``StoredEvent/encoded`` wrote; nil for anything else.
-        init?(of bytes: [UInt8]) {
+        package init?(of bytes: [UInt8]) {
             guard bytes.count >= 4, bytes[0] == 1 else { return nil }
             // Most events have no hops and no trace header.
             if bytes[1] == 0, bytes[2] == 0, bytes[3] == 0 { return }

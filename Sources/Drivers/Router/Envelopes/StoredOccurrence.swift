@@ -6,13 +6,13 @@ import Scheduler
 ///
 /// It has the form of a ``StoredEvent``. What an event has as hops is here the schedule's ARN, the time in milliseconds, the
 /// occurrence's id and the seconds of its delay. Instead of an envelope there is the payload, with its context attributes.
-struct StoredOccurrence: Equatable {
+package struct StoredOccurrence: Equatable {
     /// The ARN of the schedule.
-    var schedule: String
+    package var schedule: String
     /// The time that the expression gives.
     var time: Timestamp
     /// The occurrence's id.
-    var id: String
+    package var id: String
     /// How many seconds too late the occurrence came; 0 if it was on time.
     var delay: Int
 

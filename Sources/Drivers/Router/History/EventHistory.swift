@@ -18,12 +18,12 @@ public final class EventHistory {
     /// The excerpt of the event that was matched last.
     var latest = EventExcerpt()
     /// The last failure of targets that fail, also of deliveries that wait because of the others.
-    private(set) var failures: [UInt64: LastFailure] = [:]
+    package private(set) var failures: [UInt64: LastFailure] = [:]
 
-    struct LastFailure {
-        var code: String
-        var message: String
-        var at: Timestamp
+    package struct LastFailure {
+        package var code: String
+        package var message: String
+        package var at: Timestamp
     }
 
     /// Facts wait in memory for at most so long.
@@ -62,7 +62,7 @@ public final class EventHistory {
     }
 
     /// Finds the facts that answer a question, in the order in which they were written.
-    func find(
+    package func find(
         _ question: HistoryQuestion,
         in part: HistoryPart,
         completion: @escaping ([HistoryFact], HistoryFindings) -> Void

@@ -2,13 +2,18 @@ import EventModel
 import SansIO
 
 /// What a question looks for in a block of the history.
-struct HistoryQuestion {
+package struct HistoryQuestion {
     /// The numbers of event ids, and of buses for changes of rules.
-    var fingerprints: Set<UInt64> = []
+    package var fingerprints: Set<UInt64> = []
     /// The sequences of events, for facts that have no number of the id.
-    var sequences: Set<UInt64> = []
+    package var sequences: Set<UInt64> = []
 
-    var keys: Set<UInt32> {
+    package init(fingerprints: Set<UInt64> = [], sequences: Set<UInt64> = []) {
+        self.fingerprints = fingerprints
+        self.sequences = sequences
+    }
+
+    package var keys: Set<UInt32> {
         Set(fingerprints.map { HistoryKey.key($0) }).union(sequences.map(HistoryKey.key(ofSequence:)))
     }
 

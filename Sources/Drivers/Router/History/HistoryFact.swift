@@ -2,74 +2,74 @@ import EventModel
 import SansIO
 
 /// A fact in the history of events.
-enum HistoryFact {
+package enum HistoryFact {
     /// The kinds of fact. A reader skips those that it does not know.
-    enum Kind: UInt8 {
+    package enum Kind: UInt8 {
         case name = 1
         case event, delivered, failed, postponed, ended, refused, received, deleted, ruleChanged, repeated, removed
         case receivedTooOften, moved, renamed
     }
 
     /// A bus has taken an event in.
-    struct Event {
+    package struct Event {
         /// A flag: time, bus, sender and targets are those of the event before.
         static let isLikeLast: UInt64 = 1
 
-        var at: Timestamp
-        var bus: String
-        var sender: String
+        package var at: Timestamp
+        package var bus: String
+        package var sender: String
         /// The event's number in the store; nil if it has no targets.
-        var sequence: UInt64?
-        var targets: [UInt64]
+        package var sequence: UInt64?
+        package var targets: [UInt64]
         /// An ``EventExcerpt``.
-        var excerpt: [UInt8]
+        package var excerpt: [UInt8]
     }
 
     /// A bus has refused or discarded an event.
-    struct Refusal {
-        enum Reason: UInt8 {
+    package struct Refusal {
+        package enum Reason: UInt8 {
             /// There is no such bus.
             case unknownBus = 1
             /// The cell of the bus has taken the event in, and nothing is known here of what followed.
             case takenElsewhere
         }
 
-        var at: Timestamp
-        var bus: String
-        var sender: String
-        var reason: Reason
+        package var at: Timestamp
+        package var bus: String
+        package var sender: String
+        package var reason: Reason
         /// The beginning of the event.
-        var excerpt: [UInt8]
+        package var excerpt: [UInt8]
     }
 
     /// A bus of another region has taken an event in, which has another id there.
-    struct Renaming {
-        var at: Timestamp
-        var bus: String
-        var sender: String
+    package struct Renaming {
+        package var at: Timestamp
+        package var bus: String
+        package var sender: String
         /// The id in that region.
-        var id: String
+        package var id: String
     }
 
-    struct Attempt {
-        var sequence: UInt64
-        var target: Place
-        var acceptedAt: Timestamp
-        var began: Timestamp
-        var milliseconds: Int64
+    package struct Attempt {
+        package var sequence: UInt64
+        package var target: Place
+        package var acceptedAt: Timestamp
+        package var began: Timestamp
+        package var milliseconds: Int64
         /// Which attempt it was, from 1.
         var number: Int
         /// Nil if it succeeded.
-        var code: String?
-        var message = ""
+        package var code: String?
+        package var message = ""
     }
 
     /// Where a delivery goes, as it was then.
-    struct Place: Equatable {
-        var key: UInt64
-        var rule: String
-        var id: String
-        var arn: String
+    package struct Place: Equatable {
+        package var key: UInt64
+        package var rule: String
+        package var id: String
+        package var arn: String
 
         var text: String { "\(key)\t\(rule)\t\(id)\t\(arn)" }
 
@@ -85,54 +85,54 @@ enum HistoryFact {
     }
 
     /// A delivery is over, and the target did not get the event.
-    struct End {
-        enum Kind: UInt8 {
+    package struct End {
+        package enum Kind: UInt8 {
             case deadLettered = 1
             case dropped
             /// There was nothing where the target led.
             case discarded
         }
 
-        var sequence: UInt64
-        var target: Place
-        var acceptedAt: Timestamp
-        var at: Timestamp
-        var kind: Kind
+        package var sequence: UInt64
+        package var target: Place
+        package var acceptedAt: Timestamp
+        package var at: Timestamp
+        package var kind: Kind
         /// The dead-letter queue, or why no dead-letter queue has the event.
-        var reason: String
-        var failure: String
+        package var reason: String
+        package var failure: String
     }
 
     /// A dead letter was sent to its target again.
-    struct Repetition {
+    package struct Repetition {
         /// The number of the event in the store for the second delivery.
-        var sequence: UInt64
+        package var sequence: UInt64
         /// The delivery that the letter was of.
-        var former: HistoryFact.Delivery?
-        var target: Place
-        var at: Timestamp
+        package var former: HistoryFact.Delivery?
+        package var target: Place
+        package var at: Timestamp
     }
 
     /// Something happened to the message of a delivery in a queue.
-    struct Consumption {
-        var sequence: UInt64
-        var target: UInt64
+    package struct Consumption {
+        package var sequence: UInt64
+        package var target: UInt64
         /// What happened.
-        var kind: Kind
+        package var kind: Kind
         /// The ARN of the queue.
-        var queue: String
+        package var queue: String
         /// The ARN of the queue that got the message, if another one did.
-        var next: String?
-        var at: Timestamp
+        package var next: String?
+        package var at: Timestamp
     }
 
     /// A rule was created, changed or deleted.
-    struct RuleChange {
-        var bus: String
-        var name: String
-        var at: Timestamp
+    package struct RuleChange {
+        package var bus: String
+        package var name: String
+        package var at: Timestamp
         /// The rule before the change, as the store has it; empty for a new rule.
-        var former: [UInt8]
+        package var former: [UInt8]
     }
 
     case event(Event)
@@ -226,8 +226,13 @@ struct HistoryReader {
 }
 
 extension HistoryFact {
-    struct Delivery: Hashable {
-        var sequence: UInt64
-        var target: UInt64
+    package struct Delivery: Hashable {
+        package var sequence: UInt64
+        package var target: UInt64
+
+        package init(sequence: UInt64, target: UInt64) {
+            self.sequence = sequence
+            self.target = target
+        }
     }
 }

@@ -16,7 +16,7 @@ public enum HistoryKey {
         return hash ^ hash >> 29
     }
 
-    static func fingerprint(_ id: String) -> UInt64 {
+    package static func fingerprint(_ id: String) -> UInt64 {
         var id = id
         return id.withUTF8 { fingerprint(UnsafeRawBufferPointer($0)) }
     }

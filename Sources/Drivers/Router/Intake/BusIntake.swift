@@ -6,7 +6,7 @@ import SansIO
 import StorePorts
 
 /// The events of one call, batch or frame that one write makes durable.
-struct IntakeBatch {
+package struct IntakeBatch {
     // These are no tuples, because the runtime needs much longer to release an array of tuples.
 
     /// Adjacent events with one path that match the same rules, as the events of a call mostly do.
@@ -29,10 +29,10 @@ struct IntakeBatch {
         var path: IntakePath
     }
 
-    let now: Timestamp
+    package let now: Timestamp
     /// Whether the events are accepted together or not at all, like those of a PutEvents call.
     let isWhole: Bool
-    fileprivate(set) var records: [IntakeRecord] = []
+    package fileprivate(set) var records: [IntakeRecord] = []
     fileprivate var entered: [Run] = []
     fileprivate var remembered: [Remembered] = []
     /// The spans of traced events, which end with the write.
@@ -47,7 +47,7 @@ struct IntakeBatch {
     fileprivate var noted = NotedEvents()
     fileprivate var renamed: [Renamed] = []
 
-    init(now: Timestamp, isWhole: Bool = false, capacity: Int) {
+    package init(now: Timestamp, isWhole: Bool = false, capacity: Int) {
         self.now = now
         self.isWhole = isWhole
         records.reserveCapacity(capacity)
@@ -80,7 +80,7 @@ struct IntakeBatch {
         }
     }
 
-    func firstTarget(where isWanted: (UInt64) -> Bool) -> UInt64? {
+    package func firstTarget(where isWanted: (UInt64) -> Bool) -> UInt64? {
         var last: [UInt64] = []
         for one in entered where one.outcome.targets != last {
             last = one.outcome.targets
@@ -93,12 +93,12 @@ struct IntakeBatch {
 /// The only way into the buses of this cell, for events of callers, rules and remote cells.
 ///
 /// The steps are the same for every event: account, bus, hops, policies, duplicates, room, match, durable write, counters.
-final class BusIntake {
+package final class BusIntake {
     let context: RouterContext
-    let rules: IntakeRules
+    package let rules: IntakeRules
     private let targets: TargetDispatcher
     /// Is told of each write. What is written then as well shares its synchronisation of the disk.
-    var onWrite: () -> Void = {}
+    package var onWrite: () -> Void = {}
 
     init(_ context: RouterContext, targets: TargetDispatcher) {
         self.context = context
@@ -107,12 +107,12 @@ final class BusIntake {
     }
 
     /// Whether further events may wait for the disk.
-    func hasRoom(beside bytes: Int = 0) -> Bool {
+    package func hasRoom(beside bytes: Int = 0) -> Bool {
         context.appending.bytes + bytes < context.settings.appendingBytes
     }
 
     /// Takes an event into a batch, which ``append(_:settling:completion:)`` makes durable.
-    func take(_ event: ArrivingEvent, by path: IntakePath, into batch: inout IntakeBatch) -> IntakeVerdict {
+    package func take(_ event: ArrivingEvent, by path: IntakePath, into batch: inout IntakeBatch) -> IntakeVerdict {
         if let tracer = context.tracer, let trace = StoredEvent.sampledTrace(of: event.bytes) {
             let (verdict, span) = tracer.follow(event, of: trace, by: path) { enter($0, by: path, into: &batch) }
             if let span { batch.spans.append(span) }
@@ -218,7 +218,7 @@ final class BusIntake {
     ///   - settling: deliveries of the intake journal that brought the events; the same write removes them.
     ///   - held: takes the deliveries until they may begin; nil to begin them at once. Only for events that no delivery brings.
     ///   - completion: receives the outcome before any delivery is attempted.
-    func append(
+    package func append(
         _ batch: IntakeBatch,
         settling: [DeliveryRef] = [],
         held: HeldDeliveries? = nil,

@@ -5,7 +5,7 @@ import EventModel
 import SansIO
 
 /// The checks of an event that depend only on catalog and policies, for the intake and for explanations.
-struct IntakeRules {
+package struct IntakeRules {
     let context: RouterContext
 
     private var state: CatalogState { context.catalog.state }
@@ -13,7 +13,7 @@ struct IntakeRules {
     private static let pauseOfMoves = Duration.seconds(2)
 
     /// Checks in this order: this cell hosts the account, the bus exists, the hop is allowed, the policies allow the sender.
-    func admit(_ event: ArrivingEvent, by path: IntakePath) -> Result<IntakePlace, IntakeRefusal> {
+    package func admit(_ event: ArrivingEvent, by path: IntakePath) -> Result<IntakePlace, IntakeRefusal> {
         let place: IntakePlace
         if let found = path.place {
             place = found
@@ -45,7 +45,7 @@ struct IntakeRules {
 
     /// Asks the policies once about all events that a call puts to one bus (spec: patterns §1.8), instead of about each event.
     /// For a remote bus only the caller's own policies are asked; the remote cell asks the policy of the bus.
-    func denial(
+    package func denial(
         ofCallBy path: IntakePath,
         sources: @autoclosure () -> [String],
         detailTypes: @autoclosure () -> [String]
@@ -109,7 +109,7 @@ struct IntakeRules {
     }
 
     /// Why the policies refuse events of these kinds; nil when they allow them.
-    func denial(
+    package func denial(
         of path: IntakePath,
         sources: [String],
         detailTypes: [String],

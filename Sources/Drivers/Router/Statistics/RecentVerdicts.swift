@@ -6,7 +6,7 @@ import SansIO
 import StorePorts
 
 /// The latest failure for each bus of a remote cell.
-struct RecentVerdicts {
+package struct RecentVerdicts {
     private struct Entry {
         var text: String
         var at: Timestamp
@@ -38,7 +38,7 @@ struct RecentVerdicts {
     }
 
     /// The latest failure for a bus, in words; nil when there was none.
-    func line(of bus: String, now: Timestamp) -> String? {
+    package func line(of bus: String, now: Timestamp) -> String? {
         guard let entry = entries[bus] else { return nil }
         let age = max(0, (now - entry.at).milliseconds / 1_000)
         let times = entry.count == 1 ? "once" : "\(entry.count) times"

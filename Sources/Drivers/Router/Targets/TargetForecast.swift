@@ -2,14 +2,19 @@ import Delivery
 import PeerProtocol
 
 /// A hypothetical event on its way to a target.
-struct ForeseenEvent {
-    var envelope: [UInt8]
+package struct ForeseenEvent {
+    package var envelope: [UInt8]
     /// The buses that passed the event on before the rule's bus, oldest first.
-    var hops: [String]
+    package var hops: [String]
+
+    package init(envelope: [UInt8], hops: [String]) {
+        self.envelope = envelope
+        self.hops = hops
+    }
 }
 
 /// What a target would do with a hypothetical event. The texts are reasons for a person to read.
-enum TargetForecast {
+package enum TargetForecast {
     /// The target would get the event. `resource` is the ARN to show, if it is not the target's own.
     case delivered([String], resource: String? = nil)
     /// The event would wait in the retry queue.
@@ -28,5 +33,5 @@ enum TargetForecast {
 
 extension DeliveryID {
     /// The id of a hypothetical delivery; no store assigns it.
-    static var hypothetical: DeliveryID { DeliveryID(event: 1, target: 1) }
+    package static var hypothetical: DeliveryID { DeliveryID(event: 1, target: 1) }
 }

@@ -4,7 +4,7 @@ import EventModel
 import SansIO
 
 /// What the router provides to every target kind. Anything else comes from the kind's own ``TargetKind/Backend``.
-protocol TargetHost: AnyObject {
+package protocol TargetHost: AnyObject {
     var clock: SteadyClock { get }
     /// Resolves addresses for policy checks.
     var resources: ResourceResolver { get }
@@ -21,7 +21,7 @@ protocol TargetHost: AnyObject {
 }
 
 extension RouterContext: TargetHost {
-    var authorizer: DeliveryAuthorizer { DeliveryAuthorizer(self) }
+    package var authorizer: DeliveryAuthorizer { DeliveryAuthorizer(self) }
 
-    func hosts(_ account: AccountID) -> Bool { catalog.state.accounts.contains(account) }
+    package func hosts(_ account: AccountID) -> Bool { catalog.state.accounts.contains(account) }
 }

@@ -8,7 +8,7 @@ import StorePorts
 /// A target kind: what an ARN leads to, and how events get to it.
 ///
 /// An instance is one prepared target revision. ``EventRouter/register(_:backend:)`` adds a kind to a router.
-protocol TargetKind: AnyObject {
+package protocol TargetKind: AnyObject {
     /// What the kind's own service shares with all its targets, such as a pool of workers.
     associatedtype Backend
 
@@ -79,43 +79,47 @@ protocol TargetKind: AnyObject {
 }
 
 extension TargetKind {
-    static var isLocal: Bool { true }
+    package static var isLocal: Bool { true }
 
-    static var isExternal: Bool { false }
+    package static var isExternal: Bool { false }
 
-    static var backpressure: Backpressure? { nil }
+    package static var backpressure: Backpressure? { nil }
 
-    static func missingConfiguration(for arn: ARN, usedBy account: AccountID, backend: Backend) -> String? { nil }
-
-    static func scheduledInput(for arn: ARN) -> InputFormat { .text }
-
-    static func resource(_ arn: ARN, caller: AccountID, host: any TargetHost, backend: Backend) -> PolicyResource? {
+    package static func missingConfiguration(for arn: ARN, usedBy account: AccountID, backend: Backend) -> String? {
         nil
     }
 
-    static func defaultAccess(to arn: ARN, host: any TargetHost) -> DefaultAccess? { nil }
+    package static func scheduledInput(for arn: ARN) -> InputFormat { .text }
 
-    static func checkScheduled(_ request: TargetRequest) throws(TargetFault) {
+    package static func resource(_ arn: ARN, caller: AccountID, host: any TargetHost, backend: Backend)
+        -> PolicyResource?
+    {
+        nil
+    }
+
+    package static func defaultAccess(to arn: ARN, host: any TargetHost) -> DefaultAccess? { nil }
+
+    package static func checkScheduled(_ request: TargetRequest) throws(TargetFault) {
         throw .invalid("Schedules cannot have \(name) as targets: \(request.arn).")
     }
 
-    func gather(_ records: ArraySlice<IntakeRecord>, _ sequences: ArraySlice<UInt64>) -> Bool { false }
+    package func gather(_ records: ArraySlice<IntakeRecord>, _ sequences: ArraySlice<UInt64>) -> Bool { false }
 
-    func retryPolicy(acceptedAt: Timestamp) -> RetryPolicy { target.retryPolicy }
+    package func retryPolicy(acceptedAt: Timestamp) -> RetryPolicy { target.retryPolicy }
 
-    var isResting: Bool { false }
+    package var isResting: Bool { false }
 
-    var isHolding: Bool { false }
+    package var isHolding: Bool { false }
 
-    var limits: BacklogLimits? { nil }
+    package var limits: BacklogLimits? { nil }
 
-    var concurrency: Int? { nil }
+    package var concurrency: Int? { nil }
 
-    var growth: PayloadGrowth { target.growth }
+    package var growth: PayloadGrowth { target.growth }
 }
 
 /// The senders whose responses are delayed while a target gets events faster than it can take them.
-enum Backpressure {
+package enum Backpressure {
     /// Remote cells, for as long as the target is behind.
     case remoteCells
     /// Callers of PutEvents, if the target would soon catch up.
@@ -123,7 +127,7 @@ enum Backpressure {
 }
 
 /// What a target accepts as its input.
-enum InputFormat {
+package enum InputFormat {
     case text
     case json
     case jsonObject

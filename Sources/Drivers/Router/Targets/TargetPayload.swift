@@ -5,20 +5,20 @@ import SansIO
 import StorePorts
 
 /// The payload of a delivery.
-struct TargetPayload {
-    let attempt: DeliveryAttempt
+package struct TargetPayload {
+    package let attempt: DeliveryAttempt
     /// What the store has before the event: its hops and its trace header.
-    let head: StoredEvent.Head
+    package let head: StoredEvent.Head
     /// What the target's input form makes of the event. An unchanged event is not copied.
-    let body: ArraySlice<UInt8>
+    package let body: ArraySlice<UInt8>
 
     /// The event itself.
-    var envelope: ArraySlice<UInt8> { attempt.event[head.end...] }
+    package var envelope: ArraySlice<UInt8> { attempt.event[head.end...] }
     /// The trace header that came with the event, or empty.
-    var traceHeader: String { head.traceHeader }
+    package var traceHeader: String { head.traceHeader }
 
     /// Adds the field `traceparent` for an event with a trace, unless there is one.
-    func addTrace(to headers: inout [HTTPField]) {
+    package func addTrace(to headers: inout [HTTPField]) {
         guard !traceHeader.isEmpty, let trace = TraceContext(header: traceHeader)?.traceparent,
             !headers.contains(where: { $0.name == "traceparent" })
         else { return }
@@ -26,7 +26,7 @@ struct TargetPayload {
     }
 
     /// The occurrence, for the target of a schedule; nil for that of a rule.
-    var occurrence: StoredOccurrence? { StoredOccurrence(head) }
+    package var occurrence: StoredOccurrence? { StoredOccurrence(head) }
 }
 
 extension RuleTarget {
@@ -34,7 +34,7 @@ extension RuleTarget {
     /// known then. `take` returns nil for an outcome that comes later.
     ///
     /// Inlined, because queues get a hundred thousand events a second.
-    @inline(__always) func takePayloads(
+    @inline(__always) package func takePayloads(
         of attempts: [DeliveryAttempt],
         host: any TargetHost,
         take: (Int, TargetPayload) -> DeliveryOutcome?
@@ -79,7 +79,7 @@ extension RuleTarget {
 
     /// Tells what would happen to an event: `step` does so for a payload, and `consequence` says what follows if the input form
     /// gives no text.
-    func foresee(
+    package func foresee(
         _ event: ForeseenEvent,
         at time: Timestamp,
         withoutText consequence: String = "nothing is sent",

@@ -2,7 +2,7 @@ import Authorization
 import EventModel
 
 /// The target kinds of a router. An ARN belongs to the first kind that covers it.
-final class TargetRegistry {
+package final class TargetRegistry {
     /// A kind, bound to its host and backend.
     struct Entry {
         let kind: any TargetKind.Type
@@ -34,7 +34,7 @@ final class TargetRegistry {
 
     func entry(for arn: ARN) -> Entry? { entries.first { $0.covers(arn) } }
 
-    func prepare(_ revision: TargetRevision) -> any TargetKind {
+    package func prepare(_ revision: TargetRevision) -> any TargetKind {
         let target = RuleTarget(revision)
         return ARN(revision.target.arn).flatMap(entry)?.prepare(target)
             ?? UnknownTarget(target, host: host, backend: ())
@@ -49,7 +49,7 @@ final class TargetRegistry {
     }
 
     /// The ``TargetKind/defaultAccess(to:host:)`` of the kind that delivers with an action.
-    func defaultAccess(to arn: ARN, for action: String) -> DefaultAccess? {
+    package func defaultAccess(to arn: ARN, for action: String) -> DefaultAccess? {
         entries.filter { $0.kind.action == action }.compactMap { $0.kind.defaultAccess(to: arn, host: host) }.first
     }
 

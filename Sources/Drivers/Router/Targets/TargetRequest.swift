@@ -1,11 +1,11 @@
 import EventModel
 
 /// A target to validate.
-struct TargetRequest {
-    var definition: JSONObject
-    var id: String
-    var arn: ARN
-    var bus: BusAddress
+package struct TargetRequest {
+    package var definition: JSONObject
+    package var id: String
+    package var arn: ARN
+    package var bus: BusAddress
 }
 
 /// Why a target cannot be put.
@@ -15,19 +15,19 @@ public enum TargetFault: Error, Sendable, Equatable {
     /// EventBridge allows it, but this version does not support it; the text for the client.
     case unsupported(String)
 
-    static func malformed(_ arn: String) -> TargetFault {
+    package static func malformed(_ arn: String) -> TargetFault {
         .invalid("Parameter \(arn) is not valid. Reason: Provided Arn is not in correct format.")
     }
 }
 
 extension TargetFault {
     /// The ARN of a schedule's target leads to nothing (spec: control §5.1).
-    static let malformedARN = TargetFault.invalid("Provided Arn is not in correct format.")
+    package static let malformedARN = TargetFault.invalid("Provided Arn is not in correct format.")
 }
 
 extension TargetRequest {
     /// A parameter that the target must have.
-    func parameter(_ object: String, _ name: String, longest: Int) throws(TargetFault) -> String {
+    package func parameter(_ object: String, _ name: String, longest: Int) throws(TargetFault) -> String {
         let text = definition[object]?.object?[name]?.string ?? ""
         guard !text.isEmpty, text.unicodeScalars.count <= longest else {
             throw .invalid("\(object).\(name) must have between 1 and \(longest) characters for target \(arn).")
@@ -39,7 +39,7 @@ extension TargetRequest {
 /// Checks for buses, in the cluster or at an external service.
 extension TargetRequest {
     /// Checks what a schedule says about the event that it puts (spec: control §5.2).
-    func checkScheduledEvent() throws(TargetFault) {
+    package func checkScheduledEvent() throws(TargetFault) {
         _ = try parameter("EventBridgeParameters", "DetailType", longest: 128)
         let source = try parameter("EventBridgeParameters", "Source", longest: 256)
         guard !source.utf8.starts(with: "aws.".utf8) else {
@@ -48,7 +48,7 @@ extension TargetRequest {
     }
 
     /// Checks the members that no bus supports, wherever it is.
-    func checkBusFields() throws(TargetFault) {
+    package func checkBusFields() throws(TargetFault) {
         for member in ["Input", "InputPath", "InputTransformer"] where definition[member] != nil {
             throw .invalid(
                 "\(member) is not supported for target \(id): an event bus gets the event unchanged."

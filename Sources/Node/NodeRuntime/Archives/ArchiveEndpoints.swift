@@ -1,3 +1,4 @@
+import Archiving
 import EventModel
 import Router
 import SansIO

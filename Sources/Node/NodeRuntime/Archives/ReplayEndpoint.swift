@@ -1,4 +1,5 @@
 import AWSWire
+import Archiving
 import EventModel
 import EventsAPI
 import Router

@@ -1,3 +1,4 @@
+import HTTPTargets
 import Logging
 import NIOCore
 import NIOPosix

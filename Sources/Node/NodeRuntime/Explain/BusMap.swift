@@ -1,6 +1,7 @@
 import AccessPolicy
 import Authorization
 import EventModel
+import Explain
 import Router
 
 /// Where an account is hosted, and how events are sent there.

@@ -1,4 +1,5 @@
 import EventModel
+import Explain
 import Router
 import SansIO
 

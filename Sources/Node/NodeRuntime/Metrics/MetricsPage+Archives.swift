@@ -1,4 +1,4 @@
-import Router
+import Archiving
 import SansIO
 import StorePorts
 

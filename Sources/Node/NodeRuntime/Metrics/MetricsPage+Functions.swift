@@ -1,4 +1,4 @@
-import Router
+import Functions
 
 extension MetricsPage {
     /// The workers of all functions. The API tells about each function.

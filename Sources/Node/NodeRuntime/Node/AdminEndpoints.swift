@@ -1,6 +1,9 @@
 import AccountMigration
+import Archiving
 import EmbeddedStore
 import EventModel
+import Explain
+import Functions
 import NodeSettings
 import Queues
 import Replication

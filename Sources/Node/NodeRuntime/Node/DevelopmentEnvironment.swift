@@ -1,9 +1,9 @@
 import EmbeddedStore
 import EventModel
 import Foundation
+import HTTPTargets
 import Logging
 import NodeSettings
-import Router
 import TLS
 import Transport
 

@@ -2,9 +2,13 @@ import AWSAPI
 import AWSWire
 import AccountMigration
 import Accounting
+import Archiving
 import Authorization
 import EmbeddedStore
 import EventModel
+import Explain
+import Functions
+import HTTPTargets
 import Logging
 import NIOCore
 import NodeSettings

@@ -1,6 +1,7 @@
 import Accounting
 import EventModel
 import Foundation
+import HTTPTargets
 import Logging
 import NIOCore
 import NIOPosix

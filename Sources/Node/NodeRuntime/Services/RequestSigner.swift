@@ -1,6 +1,6 @@
 import EventModel
+import HTTPTargets
 import NodeSettings
-import Router
 import SansIO
 import SigV4
 

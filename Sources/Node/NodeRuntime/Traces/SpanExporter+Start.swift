@@ -1,5 +1,6 @@
 import EventModel
 import Glibc
+import HTTPTargets
 import Logging
 import NIOCore
 import NodeSettings

@@ -1,0 +1,181 @@
+import Accounting
+import EventModel
+import Router
+import SansIO
+import StorePorts
+
+/// The archives of a router: what they hold, how long, and whether there is room for more.
+///
+/// The catalog has their definitions, the store has their events, and ``ArchiveWriter`` brings these there.
+public final class Archives {
+    unowned let context: RouterContext
+    let writer: ArchiveWriter
+    /// Is told of each archive that was deleted.
+    var onDeletion: (ArchiveAddress, Archive) -> Void = { _, _ in }
+    /// Events that came while the disk had no room for them.
+    public private(set) var lostEvents: UInt64 = 0
+    /// Since when archives keep no events, by the wall clock, because the disk is nearly full; nil while they keep them.
+    public private(set) var stoppedSince: Timestamp?
+    /// How much each archive holds, as of the last look, by number.
+    private(set) var sizes: [UInt64: ArchiveSize] = [:]
+    /// The accounts whose archives have reached their quota.
+    private var excesses: [AccountID: QuotaExcess] = [:]
+    /// The archives that have changed since then.
+    private var changed: Set<UInt64> = []
+    private var nextLookAtDisk = Timestamp.zero
+    private var isStopped = false
+    let settings: ArchiveSettings
+    private var state: CatalogState { context.catalog.state }
+    /// How often the sizes are looked up of archives that get events.
+    private static let sizeInterval = Duration.seconds(60)
+
+    init(_ context: RouterContext, settings: ArchiveSettings) {
+        self.settings = settings
+        self.context = context
+        writer = ArchiveWriter(store: context.store, clock: context.clock, settings: settings)
+        writer.isKept = { [unowned context] in context.catalog.state.owner(ofArchive: $0) != nil }
+        writer.onWrite = { [weak self] in self?.changed.insert($0) }
+        writer.onLoss = { [weak self] in self?.lostEvents += UInt64($0) }
+        writer.onFailure = { [weak self] in self?.context.notice(.storeFailed($0)) }
+    }
+
+    /// Begins to look after the archives.
+    func start() {
+        changed = Set(state.archives.values.map(\.number))
+        expire()
+        measure()
+    }
+
+    func stop() {
+        isStopped = true
+        writer.stop()
+    }
+
+    /// Whether there is room for events; counts as many as lost if there is none. Archives leave more of the disk free than
+    /// everything else, so that they never keep a bus from taking events.
+    func keepsEvents(_ count: Int, of account: AccountID) -> Bool {
+        if hasRoom(for: account) { return true }
+        lostEvents += UInt64(count)
+        return false
+    }
+
+    /// Whether the archives of an account take events.
+    func hasRoom(for account: AccountID) -> Bool {
+        let now = context.clock.now
+        if now >= nextLookAtDisk {
+            nextLookAtDisk = now + .seconds(1)
+            lookAtDisk()
+        }
+        let excess = context.ledger[account].excessForArchive()
+        if excess != nil || !excesses.isEmpty { excesses[account] = excess }
+        return stoppedSince == nil && excess == nil
+    }
+
+    /// Why an account's archives keep no new events; nil when they do.
+    func obstacle(of account: AccountID) -> String? {
+        if let since = stoppedSince {
+            let time = CivilTime(since).iso8601
+            return "There is too little free disk space. Since \(time), archives keep no new events."
+        }
+        return excesses[account].map { "\($0) Archives keep no new events." }
+    }
+
+    /// Finds out whether the disk has room for archives.
+    func lookAtDisk() {
+        guard let free = context.store.statistics.freeBytes else { return }
+        if stoppedSince == nil, free < settings.reservedBytes {
+            stoppedSince = context.clock.wall
+            context.notice(.archivesStopped(freeBytes: free))
+        } else if stoppedSince != nil, free >= settings.reservedBytes + settings.reservedBytes / 8 {
+            stoppedSince = nil
+            context.notice(.archivesResumed)
+        }
+    }
+
+    /// The number of archives of all accounts.
+    public var count: Int { state.archives.count }
+
+    /// What the archives of all accounts hold, as of the last look.
+    public var total: ArchiveSize { sizes.values.reduce(.zero, +) }
+
+    /// Reads how much an archive holds.
+    func size(of archive: Archive, completion: @escaping StoreCompletion<ArchiveSize>) {
+        context.store.archiveDays(archive.number) { result in
+            completion(result.map { days in days.reduce(.zero) { $0 + $1.size } })
+        }
+    }
+
+    /// Removes what is older than the archives keep it, and what deleted archives have left. Whole days expire, so an event
+    /// stays for up to a day longer than its archive says.
+    private func expire() {
+        guard !isStopped else { return }
+        for number in state.deletedArchives.sorted() { empty(number) }
+        let archives = state.archives.values.sorted { $0.number < $1.number }
+        context.clock.inPieces(archives[...], of: 16, pause: .milliseconds(10)) { [weak self] archive in
+            self?.expire(archive)
+        } then: { [weak self] in
+            guard let self else { return }
+            _ = context.clock.schedule(after: settings.expiryInterval) { [weak self] in self?.expire() }
+        }
+    }
+
+    /// Removes what is older than an archive keeps it.
+    func expire(_ archive: Archive) {
+        guard archive.retentionDays > 0 else { return }
+        let day = context.clock.now.day - Int64(archive.retentionDays)
+        context.store.expireArchive(archive.number, before: day) { [weak self] result in
+            switch result {
+            case .success(let removed): if removed != .zero { self?.changed.insert(archive.number) }
+            case .failure(let error): self?.context.notice(.storeFailed(error))
+            }
+        }
+    }
+
+    /// Lets go of an archive that was deleted.
+    func forget(_ number: UInt64, of owner: AccountID) {
+        note(.zero, of: number, owner)
+        empty(number)
+    }
+
+    /// Removes the events of an archive that was deleted. What fails is done with the next round.
+    func empty(_ number: UInt64) {
+        writer.discard(number)
+        context.store.expireArchive(number, before: nil) { [weak self] result in
+            switch result {
+            case .success: self?.context.catalog.forgetArchive(number)
+            case .failure(let error): self?.context.notice(.storeFailed(error))
+            }
+        }
+    }
+
+    /// Looks up the sizes that have changed.
+    private func measure() {
+        guard !isStopped else { return }
+        // There may be room again although no events come.
+        if stoppedSince != nil { lookAtDisk() }
+        let numbers = changed.sorted()
+        changed = []
+        context.clock.inPieces(numbers[...], of: 16, pause: .milliseconds(10)) { [weak self] number in
+            self?.measure(number)
+        } then: { [weak self] in
+            _ = self?.context.clock.schedule(after: Self.sizeInterval) { [weak self] in self?.measure() }
+        }
+    }
+
+    private func note(_ size: ArchiveSize, of number: UInt64, _ owner: AccountID) {
+        context.ledger[owner].archivedBytes += Int(size.bytes) - Int(sizes[number]?.bytes ?? 0)
+        sizes[number] = size == .zero ? nil : size
+        if excesses[owner] != nil { excesses[owner] = context.ledger[owner].excessForArchive() }
+    }
+
+    private func measure(_ number: UInt64) {
+        context.store.archiveDays(number) { [weak self] result in
+            guard let self, let owner = state.owner(ofArchive: number) else { return }
+            switch result {
+            case .success(let days): note(days.reduce(.zero) { $0 + $1.size }, of: number, owner)
+            // The next look comes in a minute.
+            case .failure: changed.insert(number)
+            }
+        }
+    }
+}

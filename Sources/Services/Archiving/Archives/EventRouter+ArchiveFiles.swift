@@ -1,0 +1,122 @@
+import Accounting
+import EventModel
+import Router
+import SansIO
+import StorePorts
+
+/// Events that leave an archive or come into it as lines of JSON, without any bus.
+extension EventRouter {
+    /// Why events cannot be imported, for a person.
+    public struct ImportFault: Error, Sendable, Equatable {
+        /// The text.
+        public let text: String
+    }
+
+    /// The bytes of events that ``exportEvents(of:from:before:after:completion:)`` reads at a time.
+    private static let pageBytes = 512 << 10
+
+    /// Reads events of an archive whose time is in a period, a page at a time.
+    public func exportEvents(
+        of archive: Archive,
+        from: Timestamp,
+        before: Timestamp,
+        after: ArchiveCursor?,
+        completion: @escaping StoreCompletion<ArchivePage>
+    ) {
+        // The archive also has what waits in memory then.
+        if after == nil { archives.writer.write(archive.number) }
+        let reading = ArchiveReading(
+            archive: archive.number,
+            from: from,
+            before: before,
+            after: after,
+            bytes: Self.pageBytes
+        )
+        context.store.archived(reading, completion: completion)
+    }
+
+    /// Adds events to an archive, all or none, and completes when they are durable. The pattern of the archive does not matter.
+    ///
+    /// - Parameters:
+    ///   - lines: the JSON texts of the events.
+    ///   - first: the number of the first line, for faults.
+    ///   - address: the archive.
+    ///   - completion: receives the number of events, or what is wrong.
+    public func importEvents(
+        _ lines: [ArraySlice<UInt8>],
+        firstLine first: Int,
+        into address: ArchiveAddress,
+        completion: @escaping (Result<Int, ImportFault>) -> Void
+    ) {
+        guard let archive = catalog.state.archive(address) else {
+            return completion(.failure(ImportFault(text: "Archive \(address.name) does not exist.")))
+        }
+        var events: [ArchivedEvent] = []
+        for (index, line) in lines.enumerated() where !line.allSatisfy({ $0 == 0x20 || $0 == 0x0D || $0 == 0x09 }) {
+            guard let event = ArchivedEvent(importing: Array(line)) else {
+                let text =
+                    "Line \(first + index) has no event as an event bus delivers it: one JSON object with id, "
+                    + "detail-type, source, account, time, region and detail."
+                return completion(.failure(ImportFault(text: text)))
+            }
+            events.append(event)
+        }
+        guard !events.isEmpty else { return completion(.success(0)) }
+        if let refusal = refusalOfImport(address) { return completion(.failure(refusal)) }
+        let count = events.count
+        let write = ArchiveWrite(archive: archive.number, day: context.clock.now.day, events: events, durable: true)
+        context.store.archive(write) { [self] result in
+            if case .success = result { archives.writer.onWrite(archive.number) }
+            completion(result.map { count }.mapError { ImportFault(text: $0.reason) })
+        }
+    }
+
+    private func refusalOfImport(_ address: ArchiveAddress) -> ImportFault? {
+        if context.isPaused(address.account) { return ImportFault(text: "Account \(address.account) is moving.") }
+        archives.lookAtDisk()
+        if archives.stoppedSince != nil {
+            return ImportFault(text: "There is too little free disk space, so archives take no events.")
+        }
+        return context.ledger[address.account].excessForArchive().map { ImportFault(text: $0.description) }
+    }
+}
+
+extension ArchivedEvent {
+    /// Reads an event; nil unless the text is one. The name of an earlier replay is left out, because archives have none.
+    init?(importing text: [UInt8]) {
+        guard text.count <= Quotas.maximumEventBytes, EnvelopeFacts(text) != nil else { return nil }
+        var time: Timestamp?
+        EnvelopeMember.visitTexts(of: text) { member, value in
+            guard member == .time else { return true }
+            let digits = Array(text[value.range])
+            let seconds = CivilTime(digits.span, form: "0000-11-22T33:44:55Z")?.secondsSince1970
+            time = seconds.map { Timestamp(milliseconds: Int64($0) * 1_000) }
+            return false
+        }
+        guard let time else { return nil }
+        self.init(time: time, envelope: EnvelopeRewriting.removingReplayName(text))
+    }
+}
+
+extension EnvelopeRewriting {
+    /// An event without the member that replays add.
+    static func removingReplayName(_ envelope: [UInt8]) -> [UInt8] {
+        var reader = JSONReader(envelope)
+        guard (try? reader.next())?.kind == .objectStart else { return envelope }
+        var previous: Int?
+        while let key = try? reader.next(), key.kind == .key, let value = try? reader.next(),
+            (try? reader.skip(value)) != nil
+        {
+            guard key.text(in: envelope) == "replay-name" else {
+                previous = reader.position
+                continue
+            }
+            if let previous { return Array(envelope[..<previous] + envelope[reader.position...]) }
+            // The first member goes with the comma behind it.
+            let rest = envelope[reader.position...]
+            guard let comma = rest.firstIndex(of: UInt8(ascii: ",")) else { return envelope }
+            return Array(envelope[..<(key.start - 1)] + envelope[(comma + 1)...])
+        }
+        return envelope
+    }
+}

@@ -1,0 +1,73 @@
+import EventModel
+import Router
+import SansIO
+import StorePorts
+
+/// Archives (spec: control §4.7, patterns §7).
+extension EventRouter {
+    /// The archives of this cell.
+    public var archives: Archives { attached(Archives.self) }
+
+    /// Creates an archive of a bus.
+    public func createArchive(
+        _ address: ArchiveAddress,
+        of bus: BusAddress,
+        _ change: ArchiveChange,
+        completion: @escaping (Result<Archive, CatalogError>) -> Void
+    ) {
+        catalog.createArchive(address, of: bus, change, now: context.clock.wall, completion: completion)
+    }
+
+    /// Changes an archive.
+    public func updateArchive(
+        _ address: ArchiveAddress,
+        _ change: ArchiveChange,
+        completion: @escaping (Result<Archive, CatalogError>) -> Void
+    ) {
+        catalog.updateArchive(address, change) { [self] result in
+            // The owner may need the space now.
+            if case .success(let archive) = result { archives.expire(archive) }
+            completion(result)
+        }
+    }
+
+    /// Deletes an archive with its events.
+    public func deleteArchive(
+        _ address: ArchiveAddress,
+        completion: @escaping (Result<Void, CatalogError>) -> Void
+    ) {
+        catalog.deleteArchive(address) { [self] result in
+            if case .success(let archive) = result {
+                archives.forget(archive.number, of: address.account)
+                archives.onDeletion(address, archive)
+                targets.retireUnused()
+            }
+            completion(result.map { _ in })
+        }
+    }
+
+    /// Reads how many events archives have, and the bytes that these take on disk; completes with the sizes in the same order.
+    public func sizes(of archives: [Archive], completion: @escaping (Result<[ArchiveSize], StoreError>) -> Void) {
+        var sizes = [ArchiveSize](repeating: .zero, count: archives.count)
+        var (missing, fault) = (archives.count, StoreError?.none)
+        guard missing > 0 else { return completion(.success([])) }
+        for (index, archive) in archives.enumerated() {
+            self.archives.size(of: archive) { result in
+                switch result {
+                case .success(let size): sizes[index] = size
+                case .failure(let error): fault = error
+                }
+                missing -= 1
+                if missing == 0 { completion(fault.map { .failure($0) } ?? .success(sizes)) }
+            }
+        }
+    }
+
+    /// Whether an archive gets the events of its bus, and why not.
+    public func condition(of archive: Archive, at address: ArchiveAddress) -> (isEnabled: Bool, reason: String?) {
+        guard catalog.state.isFed(archive, at: address) else {
+            return (false, "The rule \(address.rule) or its target was removed. UpdateArchive puts it back.")
+        }
+        return (true, archives.obstacle(of: address.account))
+    }
+}

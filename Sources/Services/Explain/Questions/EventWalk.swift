@@ -1,0 +1,215 @@
+import Authorization
+import Delivery
+import EventModel
+import EventPattern
+import PeerProtocol
+import Queues
+import Router
+
+/// Walks a hypothetical event through policies, rules and targets, across accounts, without delivering it.
+///
+/// The walk uses the checks of the intake and the target kinds of deliveries, so it gives the same answers.
+struct EventWalk {
+    let router: EventRouter
+    private let state: CatalogState
+    /// Steps that are left. Rules that feed each other could otherwise make an endless tree.
+    private var budget: Int
+
+    /// - Parameters:
+    ///   - router: the router with the buses, rules and policies.
+    ///   - maximumSteps: the number of steps after which the walk is cut off.
+    init(router: EventRouter, maximumSteps: Int = 2_000) {
+        self.router = router
+        state = router.catalog.state
+        budget = maximumSteps
+    }
+
+    /// Tells what would happen to an event that a caller puts to a bus.
+    ///
+    /// - Parameters:
+    ///   - event: the event.
+    ///   - caller: the ARN of the principal that puts the event.
+    ///   - account: the caller's account.
+    ///   - address: the bus.
+    /// - Returns: the bus with all steps that would follow.
+    mutating func put(
+        _ event: HypotheticalEvent,
+        by caller: String,
+        of account: AccountID,
+        to address: BusAddress
+    ) -> WalkStep {
+        let context: [(key: String, values: [String])] = [
+            ("aws:SecureTransport", ["true"]), ("aws:RequestedRegion", [address.region]),
+        ]
+        let putter = EventPutter(
+            account: account,
+            arn: caller,
+            region: address.region,
+            now: router.now,
+            context: context
+        )
+        var sender = putter.sender
+        sender.subject = router.subjectAsSeenHere(sender.subject)
+        let path = IntakePath(to: address, by: sender)
+        guard !router.isRemote(path) else { return put(event, remotelyBy: putter, to: address) }
+        let arriving = ArrivingEvent(bytes: event.envelope, start: 0)
+        let admission = router.intake.rules.admit(arriving, by: path)
+        if case .failure(.unknownBus) = admission {
+            let reason = "there is no such bus; PutEvents says nothing of it"
+            return WalkStep(.bus, address.arn, .dropped, reasons: [reason])
+        }
+        let request = path.request(sources: [event.source], detailTypes: [event.detailType], router.resources)
+        let explanation = router.decider.explain(request)
+        guard case .success = admission else {
+            return WalkStep(.bus, address.arn, .refused, reasons: explanation.reasons)
+        }
+        return enter(event.envelope, address, hops: [], reasons: explanation.lines)
+    }
+
+    private func put(
+        _ event: HypotheticalEvent,
+        remotelyBy putter: EventPutter,
+        to address: BusAddress
+    ) -> WalkStep {
+        let path = IntakePath(to: address, by: putter.sender)
+        if state.accounts.contains(putter.account),
+            let failure = router.intake.rules.denial(
+                ofCallBy: path,
+                sources: [event.source],
+                detailTypes: [event.detailType]
+            )
+        {
+            return WalkStep(.bus, address.arn, .refused, reasons: [failure.message])
+        }
+        var step = WalkStep(.bus, address.arn, .decidedRemotely, reasons: linesOnBus(address, nil))
+        let entry = ForwardEntry(
+            id: .hypothetical,
+            sourceAccount: putter.account,
+            principal: putter.arn,
+            bus: address.arn,
+            envelope: event.envelope
+        )
+        step.question = WalkStep.Question(entry: entry, account: address.account, ifRefused: [])
+        return step
+    }
+
+    mutating func enter(
+        _ envelope: [UInt8],
+        _ address: BusAddress,
+        hops: [String],
+        reasons: [String]
+    ) -> WalkStep {
+        var step = WalkStep(.bus, address.arn, .accepted, reasons: reasons)
+        for name in state.ruleNames(on: address) {
+            guard let rule = try? state.existingRule(name, on: address) else { continue }
+            guard budget > 0 else {
+                step.next.append(WalkStep(.rule, address.ruleARN(name), .cutOff))
+                break
+            }
+            budget -= 1
+            step.next.append(consider(rule, envelope, address, hops))
+        }
+        if step.next.isEmpty { step.reasons.append("the bus has no rules") }
+        return step
+    }
+
+    private mutating func consider(
+        _ rule: Rule,
+        _ envelope: [UInt8],
+        _ address: BusAddress,
+        _ hops: [String]
+    ) -> WalkStep {
+        var step = WalkStep(.rule, address.ruleARN(rule.name), .matched)
+        guard rule.state != .disabled else {
+            step.outcome = .disabled
+            return step
+        }
+        guard let text = rule.pattern, let pattern = try? Pattern.parse(text),
+            let explanation = try? pattern.explain(envelope)
+        else {
+            step.outcome = .unmatched
+            let isScheduled = rule.pattern == nil && rule.schedule != nil
+            step.reasons = [isScheduled ? "only its schedule triggers it" : "the rule has no pattern that can be read"]
+            return step
+        }
+        guard explanation.matches else {
+            step.outcome = .unmatched
+            step.reasons = explanation.branches.compactMap { $0.failure?.description }
+            return step
+        }
+        if rule.targets.isEmpty { step.reasons = ["the rule has no targets"] }
+        for target in rule.targets {
+            let revision = TargetRevision(bus: address, rule: rule.name, target: target)
+            let event = ForeseenEvent(envelope: envelope, hops: hops)
+            step.next.append(follow(event, to: revision))
+        }
+        return step
+    }
+
+    /// Asks a target what it would do with an event, and adds the steps that would follow.
+    mutating func follow(_ event: ForeseenEvent, to revision: TargetRevision) -> WalkStep {
+        let prepared = router.targets.kinds.prepare(revision)
+        let (target, arn) = (prepared.target, revision.target.arn)
+        switch prepared.foresee(event) {
+        case .delivered(let reasons, let resource):
+            return WalkStep(.target, resource ?? arn, .delivered, reasons: reasons)
+        case .waiting(let reasons): return WalkStep(.target, arn, .waiting, reasons: reasons)
+        case .dropped(let reason): return WalkStep(.target, arn, .dropped, reasons: [reason])
+        case .lost(let reason): return WalkStep(.target, arn, .lost, reasons: [reason])
+        case .failed(let failure, let lines): return failed(target, failure, because: lines)
+        case .forwarded(let bus, let reasons): return deliver(event, to: bus, from: target, reasons: reasons)
+        case .remote(let bus, let entry):
+            var step = WalkStep(.target, bus.arn, .decidedRemotely, reasons: linesOnBus(bus, revision.target.key))
+            step.question = WalkStep.Question(entry: entry, account: bus.account, ifRefused: [deadLetter(target)])
+            return step
+        }
+    }
+
+    /// A target that forwards an event to another bus of this cell, with the steps that would follow on that bus.
+    private mutating func deliver(
+        _ event: ForeseenEvent,
+        to destination: BusAddress,
+        from target: RuleTarget,
+        reasons: [String]
+    ) -> WalkStep {
+        guard budget > 0 else { return WalkStep(.target, destination.arn, .cutOff) }
+        budget -= 1
+        let hops = event.hops + [target.revision.bus.arn]
+        let entered = enter(event.envelope, destination, hops: hops, reasons: reasons)
+        return WalkStep(.target, destination.arn, .delivered, next: [entered])
+    }
+
+    func linesOnBus(_ bus: BusAddress, _ target: UInt64?) -> [String] { router.linesOnBus(bus, target: target) }
+
+    private func failed(_ target: RuleTarget, _ failure: DeliveryFailure, because lines: [String] = []) -> WalkStep {
+        WalkStep(
+            .target,
+            target.revision.target.arn,
+            .failed,
+            reasons: ["\(failure.code): \(failure.message)"] + lines,
+            next: [deadLetter(target)]
+        )
+    }
+
+    private func deadLetter(_ target: RuleTarget) -> WalkStep {
+        guard let text = target.deadLetterQueue else {
+            return WalkStep(.deadLetterQueue, "(none)", .lost, reasons: ["the target has no dead-letter queue"])
+        }
+        guard let queue = router.resources.queue(text) else {
+            return WalkStep(.deadLetterQueue, text, .lost, reasons: ["the dead-letter queue does not exist"])
+        }
+        let authorizer = router.context.authorizer
+        let action = DeliveryAuthorizer.sendMessage
+        if let failure = authorizer.refusal(of: action, on: queue.resource, from: target, isDeadLetter: true) {
+            return WalkStep(.deadLetterQueue, text, .lost, reasons: [failure.message])
+        }
+        return WalkStep(.deadLetterQueue, text, .kept)
+    }
+}
+
+extension AccessExplanation {
+    var reasons: [String] {
+        guard case .denied(let text) = verdict else { return lines }
+        return [text] + lines
+    }
+}

@@ -1,0 +1,327 @@
+import Delivery
+import EventModel
+import EventPattern
+import Router
+import SansIO
+
+extension EventRouter {
+    /// Tells what became of an event.
+    ///
+    /// - Parameters:
+    ///   - id: the event's id.
+    ///   - path: the bus and the sender that the story is to tell of; nil for all, also those of other cells.
+    ///   - completion: receives the story, usually within a second.
+    public func story(of id: String, by path: StoryPath? = nil, completion: @escaping (EventStory) -> Void) {
+        let id = id.lowercased()
+        guard let history = context.history else {
+            let text = "This node keeps no history of events."
+            let advice = "set store.historyMegabytes in the configuration of the node; it is 0 now."
+            return completion(EventStory(id: id, cause: .init(kind: .unknown, text: text, advice: advice)))
+        }
+        StorySearch(history: history, id: id).run { [self] facts, limits in
+            var facts = facts
+            if let path { facts.keep(path) }
+            let isForPeer = path != nil
+            let writer = StoryWriter(
+                router: self,
+                id: id,
+                facts: facts,
+                limits: limits,
+                isForPeer: isForPeer
+            ) { [self] story, conclude in
+                guard !isForPeer else { return completion(conclude(story)) }
+                StoryElsewhere(router: self).complete(story) { completion(conclude($0)) }
+            }
+            writer.run()
+        }
+    }
+}
+
+/// The way by which an event came to a bus.
+public struct StoryPath: Sendable, Equatable {
+    /// The ARN of the bus.
+    var bus: String
+    /// The ARN of the caller or the rule.
+    var sender: String
+}
+
+/// Puts the facts on an event in order, and compares it with the rules.
+final class StoryWriter {
+    private let router: EventRouter
+    private let facts: StoryFacts
+    private let limits: StorySearch.Limits
+    private let isForPeer: Bool
+    /// Receives the story without its cause, and what finds the cause.
+    private let completion: (EventStory, @escaping (EventStory) -> EventStory) -> Void
+    private var story: EventStory
+    /// The places of arrivals whose event the history has no more.
+    private var forgotten: Set<Int> = []
+    private var state: CatalogState { router.catalog.state }
+
+    init(
+        router: EventRouter,
+        id: String,
+        facts: StoryFacts,
+        limits: StorySearch.Limits,
+        isForPeer: Bool,
+        completion: @escaping (EventStory, @escaping (EventStory) -> EventStory) -> Void
+    ) {
+        self.router = router
+        self.facts = facts
+        self.limits = limits
+        self.isForPeer = isForPeer
+        self.completion = completion
+        story = EventStory(id: id, cause: .init(kind: .unknown, text: ""))
+    }
+
+    func run() {
+        story.arrivals = facts.refusals.map { refusal in
+            var arrival = EventStory.Arrival(bus: refusal.bus, at: refusal.at, sender: refusal.sender)
+            switch refusal.reason {
+            case .unknownBus: arrival.refusal = "there is no such bus, so the event was discarded"
+            case .takenElsewhere:
+                arrival.refusal = "the cell of the bus has taken the event in"
+                arrival.isElsewhere = true
+            }
+            arrival.event = Self.members(of: EventExcerpt.mended(refusal.excerpt).text)
+            return arrival
+        }
+        addForgotten()
+        write(facts.events[...])
+    }
+
+    /// Writes the events one after the other, and the rules of each in pieces.
+    private func write(_ events: ArraySlice<HistoryFact.Event>) {
+        guard let event = events.first else { return finish() }
+        var arrival = EventStory.Arrival(bus: event.bus, at: event.at, sender: event.sender)
+        let (text, isCut) = EventExcerpt.mended(event.excerpt)
+        arrival.event = Self.members(of: text)
+        let then = BusAddress(arn: event.bus).map { RulesThen($0, at: event.at, facts.ruleChanges, state) }
+        if then?.isCut == true { story.notes.append("Only the first rules of \(event.bus) were looked at.") }
+        var left = Set(event.targets)
+        router.clock.inPieces((then?.rules ?? [])[...], of: 32) { [self] rule in
+            let keys = rule.targets.map(\.key).filter { left.remove($0) != nil }
+            var part =
+                keys.isEmpty
+                ? compare(rule, text, isCut: isCut) : EventStory.RulePart(name: rule.name, outcome: .matched)
+            part.isManaged = rule.managedBy != nil
+            part.targets = keys.map { target($0, of: event) }
+            arrival.rules.append(part)
+        } then: { [self] in
+            for key in event.targets where left.contains(key) { add(target(key, of: event), to: &arrival) }
+            story.arrivals.append(arrival)
+            write(events.dropFirst())
+        }
+    }
+
+    /// The members of an event that are not the same for every event of its sender.
+    private static func members(of text: [UInt8]) -> JSONObject {
+        guard var object = (try? JSONValue(parsing: text))?.object else { return [:] }
+        for name in ["version", "id", "account", "time", "region"] { object[name] = nil }
+        return object
+    }
+
+    private func compare(_ rule: Rule, _ event: [UInt8], isCut: Bool) -> EventStory.RulePart {
+        var part = EventStory.RulePart(name: rule.name, outcome: rule.state == .disabled ? .disabled : .unmatched)
+        guard let text = rule.pattern else {
+            part.reasons = ["it has no pattern; only its schedule triggers it"]
+            return part
+        }
+        guard let explanation = try? Pattern.parse(text).explain(event) else {
+            part.reasons = ["the history has too little of the event to compare it with the pattern"]
+            return part
+        }
+        if explanation.matches {
+            part.wouldMatch = true
+            if rule.state == .disabled {
+                part.reasons = ["its pattern matches the event"]
+            } else if rule.targets.isEmpty {
+                part.outcome = .matched
+                part.reasons = ["the rule has no targets"]
+            } else {
+                part.reasons = ["its pattern matches the event now, but the rule was changed since then"]
+            }
+        } else {
+            part.failures = explanation.branches.compactMap(\.failure)
+            part.reasons = part.failures.map(\.description)
+            if isCut { part.reasons.append("the history has only the beginning of what the rules read of the event") }
+        }
+        return part
+    }
+
+    /// Adds what is known of deliveries whose event the history has no more.
+    private func addForgotten() {
+        let known = Set(facts.events.compactMap(\.sequence)).union(facts.repetitions.map(\.sequence))
+        let deliveries = Set(facts.attempts.keys).union(facts.ends.keys).filter { !known.contains($0.sequence) }
+        for delivery in deliveries.sorted(by: { ($0.sequence, $0.target) < ($1.sequence, $1.target) }) {
+            let time = facts.attempts[delivery]?.first?.acceptedAt ?? facts.ends[delivery]?.acceptedAt
+            addForgotten(target(delivery.target, delivery.sequence), at: time)
+        }
+    }
+
+    /// Adds a delivery to an arrival whose event is not known.
+    private func addForgotten(_ part: EventStory.TargetPart, at time: Timestamp?) {
+        let rule = facts.places[part.key]?.rule ?? ""
+        let bus = BusAddress.rule(arn: rule)?.bus.arn ?? "(unknown)"
+        let place = forgotten.sorted().first { place in
+            let arrival = story.arrivals[place]
+            return arrival.bus == bus && !arrival.rules.contains { $0.targets.contains { $0.key == part.key } }
+        }
+        if place == nil {
+            forgotten.insert(story.arrivals.count)
+            let sender = "a sender that is not known any more"
+            story.arrivals.append(EventStory.Arrival(bus: bus, at: time, sender: sender))
+        }
+        add(part, to: &story.arrivals[place ?? story.arrivals.count - 1])
+    }
+
+    /// Adds a delivery to the rule that it belongs to.
+    private func add(_ part: EventStory.TargetPart, to arrival: inout EventStory.Arrival) {
+        let arn = facts.places[part.key]?.rule ?? state.revision(part.key)?.ruleARN ?? ""
+        let name = arn.split(separator: "/").last.map(String.init) ?? "(deleted)"
+        if let index = arrival.rules.firstIndex(where: { $0.name == name }) {
+            arrival.rules[index].outcome = .matched
+            arrival.rules[index].reasons = []
+            arrival.rules[index].targets.append(part)
+        } else {
+            arrival.rules.append(EventStory.RulePart(name: name, outcome: .matched, targets: [part]))
+        }
+    }
+
+    /// Adds what became of dead letters that were sent to their targets again.
+    private func addRepetitions() {
+        for one in facts.repetitions {
+            let next = target(one.target.key, one.sequence)
+            guard let found = one.former.flatMap({ place(of: $0) }) else {
+                // The history has no more of what was before.
+                addForgotten(next.sentAgain(at: one.at), at: nil)
+                continue
+            }
+            story.arrivals[found.arrival].rules[found.rule].targets[found.target].follow(with: next, at: one.at)
+        }
+    }
+
+    /// Where the story has a delivery.
+    private func place(of delivery: HistoryFact.Delivery) -> (arrival: Int, rule: Int, target: Int)? {
+        for (arrival, one) in story.arrivals.enumerated() {
+            for (rule, part) in one.rules.enumerated() {
+                let target = part.targets.firstIndex { $0.deliveries.contains(delivery) }
+                if let target { return (arrival, rule, target) }
+            }
+        }
+        return nil
+    }
+
+    private func finish() {
+        addRepetitions()
+        story.arrivals += facts.renamings.map { one in
+            var arrival = EventStory.Arrival(bus: one.bus, at: one.at, sender: one.sender)
+            arrival.newID = one.id
+            return arrival
+        }
+        if limits.damaged > 0 { story.notes.append("Parts of the history are damaged and could not be read.") }
+        for name in limits.missing.sorted() {
+            story.notes.append("\(name) does not answer; its records are missing.")
+        }
+        if limits.isCut { story.notes.append("The history has more on this event than is read for one question.") }
+        if limits.lacksRuleChanges {
+            story.notes.append("The rules were changed too often since then: some may be shown in a later form.")
+        }
+        MessageCheck(queues: router.queues).complete(story) { [router, limits, isForPeer, completion] story in
+            completion(story) { story in
+                var story = story
+                let cause = StoryCause(
+                    router: router,
+                    arrivals: story.arrivals,
+                    limits: limits,
+                    id: story.id,
+                    isForPeer: isForPeer
+                )
+                story.cause = cause.find()
+                return story
+            }
+        }
+    }
+}
+
+/// Deliveries.
+extension StoryWriter {
+    private func target(_ key: UInt64, of event: HistoryFact.Event) -> EventStory.TargetPart {
+        target(key, event.sequence ?? 0)
+    }
+
+    private func target(_ key: UInt64, _ sequence: UInt64) -> EventStory.TargetPart {
+        let delivery = HistoryFact.Delivery(sequence: sequence, target: key)
+        let revision = state.revision(key)
+        let place = facts.places[key]
+        let consumed = facts.consumed[delivery] ?? []
+        var part = EventStory.TargetPart(
+            deliveries: [delivery],
+            id: place?.id ?? revision?.target.id ?? "",
+            arn: place?.arn ?? revision?.target.arn ?? consumed.first?.queue ?? "(deleted)"
+        )
+        for attempt in facts.attempts[delivery] ?? [] {
+            let error = attempt.code.map { "\($0): \(attempt.message)" }
+            part.attempts.append(.init(at: attempt.began, milliseconds: attempt.milliseconds, error: error))
+            (part.code, part.message) = (attempt.code ?? "", attempt.message)
+        }
+        if let end = facts.ends[delivery] {
+            part.take(end)
+        } else if part.attempts.last.map({ $0.error == nil }) ?? false || consumed.first?.queue == part.arn {
+            part.outcome = .delivered
+        } else if !consumed.isEmpty {
+            // Only a dead-letter queue gets the message of a delivery that the target did not take.
+            part.outcome = .deadLettered
+        } else if !router.targets.delivery.isDrained(key) {
+            part.outcome = .waiting
+            part.next = facts.due[delivery]
+            if let last = router.history?.failures[key], part.code.isEmpty {
+                (part.code, part.message) = (last.code, last.message)
+                part.notes.append(
+                    "last trouble of the target, at \(EventStory.text(last.at)): \(last.code): \(last.message)"
+                )
+            }
+        } else if !part.attempts.isEmpty {
+            part.outcome = .dropped
+            part.notes.append("it became too old for another attempt, and the target has no dead-letter queue")
+        }
+        part.follow(consumed)
+        return part
+    }
+}
+
+extension EventStory.TargetPart {
+    /// Adds the delivery that followed, whose outcome counts.
+    fileprivate mutating func follow(with next: Self, at time: Timestamp) {
+        let former = self
+        self = next.sentAgain(at: time)
+        deliveries = former.deliveries + deliveries
+        attempts = former.attempts + attempts
+        received = former.received + received
+        notes = former.notes + notes
+    }
+
+    fileprivate func sentAgain(at time: Timestamp) -> Self {
+        var part = self
+        part.notes.insert("\(EventStory.text(time)) sent to the target again", at: 0)
+        return part
+    }
+
+    fileprivate mutating func take(_ end: HistoryFact.End) {
+        switch end.kind {
+        case .deadLettered:
+            outcome = .deadLettered
+            notes.append("\(EventStory.text(end.at)) moved to the dead-letter queue \(end.reason)")
+            placed = PlacedMessage(queue: end.reason)
+        case .dropped:
+            outcome = .dropped
+            notes.append("\(EventStory.text(end.at)) given up: \(end.reason)")
+        case .discarded:
+            outcome = .discarded
+            notes.append("\(EventStory.text(end.at)) discarded: \(end.reason)")
+        }
+        guard code.isEmpty, let colon = end.failure.firstIndex(of: ":") else { return }
+        code = String(end.failure[..<colon])
+        message = String(end.failure[colon...].dropFirst(2))
+    }
+}

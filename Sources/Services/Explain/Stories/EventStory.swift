@@ -1,0 +1,252 @@
+import EventModel
+import EventPattern
+import Router
+import SansIO
+
+/// What became of an event, as the history of this cell tells it.
+public struct EventStory: Sendable, Equatable {
+    /// Why the event did not arrive, or where it is.
+    public struct Cause: Sendable, Equatable {
+        /// The kinds of cause, for programs.
+        public enum Kind: String, Sendable {
+            case targetMissing, roleRefused, permissionMissing, targetRefused
+            case cellAway, throttled, targetFailing, receivedTooOften
+            case busMissing, ruleDisabled, ruleChanged, patternMismatch, wrongBus, noRules, noTargets
+            case consumed, received, inQueue, gone, delivered, elsewhere, underWay, lost, unknown
+        }
+
+        /// The kind.
+        public var kind: Kind
+        /// One or two sentences.
+        public var text: String
+        /// What to do; empty if there is nothing to do.
+        public var advice = ""
+    }
+
+    /// An event on one bus.
+    public struct Arrival: Sendable, Equatable {
+        /// The ARN of the bus, or the name that the caller gave.
+        public var bus: String
+        /// When the event came, by the wall clock.
+        public var at: Timestamp?
+        /// The ARN of the caller or the rule that sent it.
+        public var sender: String
+        /// What the history has of the event.
+        public var event: JSONObject = [:]
+        /// What the bus made of it, if it did not take it in.
+        public var refusal = ""
+        /// The id that the event has on the bus, if it came from another region. The story of that id has the rules.
+        public var newID: String?
+        /// Whether another cell has taken the event in.
+        var isElsewhere = false
+        /// What that cell tells of the event; the first line has the cause.
+        public var toldElsewhere: [String] = []
+        /// The rules of the bus as they were then.
+        public var rules: [RulePart] = []
+    }
+
+    /// What a rule made of the event.
+    public struct RulePart: Sendable, Equatable {
+        /// The possibilities.
+        public enum Outcome: String, Sendable {
+            case matched, unmatched, disabled
+        }
+
+        /// The name.
+        public var name: String
+        /// What it made of the event.
+        public var outcome: Outcome
+        /// For a rule that did not match, the first predicate that failed and the value that it saw.
+        public var reasons: [String] = []
+        /// The deliveries.
+        public var targets: [TargetPart] = []
+        /// Whether the pattern of a disabled rule matches the event.
+        var wouldMatch = false
+        /// Whether a service made the rule, such as that of an archive.
+        var isManaged = false
+        /// Why the pattern did not match, as far as the branches are explained.
+        var failures: [PatternExplanation.Failure] = []
+    }
+
+    /// The delivery of the event to a target.
+    public struct TargetPart: Sendable, Equatable {
+        /// The possibilities.
+        public enum Outcome: String, Sendable {
+            case delivered, waiting, deadLettered, dropped, discarded, unknown
+        }
+
+        /// One try.
+        public struct Attempt: Sendable, Equatable {
+            /// When it began.
+            public var at: Timestamp
+            /// How long it took.
+            public var milliseconds: Int64
+            /// Why it failed; nil if it succeeded.
+            public var error: String?
+        }
+
+        /// The delivery, and for an event that was sent to the target again those before it.
+        var deliveries: [HistoryFact.Delivery]
+        /// The key of the target revision.
+        var key: UInt64 { deliveries.last?.target ?? 0 }
+        /// The id in the rule.
+        public var id: String
+        /// The ARN.
+        public var arn: String
+        /// What became of the delivery.
+        public var outcome = Outcome.unknown
+        /// The attempts that the history has.
+        public var attempts: [Attempt] = []
+        /// When the next attempt is due.
+        public var next: Timestamp?
+        /// What else is known, such as the dead-letter queue, or why it has no letter.
+        public var notes: [String] = []
+        /// When consumers received the message.
+        public var received: [Timestamp] = []
+        /// When a consumer deleted it.
+        public var deleted: Timestamp?
+        /// Where the message of the delivery was last.
+        var placed: PlacedMessage?
+        /// For a bus of another cell, what that cell tells of the event; the first line has the cause.
+        public var toldElsewhere: [String] = []
+        /// The last failure.
+        var code = ""
+        var message = ""
+    }
+
+    /// The event's id.
+    public var id: String
+    /// The most probable answer to "why did nothing arrive?".
+    public var cause: Cause
+    /// The buses that the event came to, in order.
+    public var arrivals: [Arrival] = []
+    /// What limits the answer.
+    public var notes: [String] = []
+}
+
+extension EventStory {
+    /// The story for a person; the first line has the cause.
+    public var lines: [String] {
+        var lines = [cause.text]
+        if !cause.advice.isEmpty { lines.append("What to do: \(cause.advice)") }
+        for arrival in arrivals { lines += [""] + arrival.lines }
+        if !notes.isEmpty { lines += [""] + notes }
+        return lines
+    }
+
+    /// The story for a program.
+    public var json: JSONObject {
+        [
+            "id": .string(id),
+            "cause": .object([
+                "kind": .string(cause.kind.rawValue), "text": .string(cause.text), "advice": .string(cause.advice),
+            ]),
+            "buses": .array(arrivals.map(\.json)), "notes": .array(notes.map(JSONValue.string)),
+        ]
+    }
+
+    /// A time in one form for all parts of a story: in UTC, with milliseconds.
+    static func text(_ time: Timestamp) -> String {
+        let rest = (time.milliseconds % 1_000 + 1_000) % 1_000
+        let digits = String(rest)
+        let padding = String(repeating: "0", count: 3 - digits.utf8.count)
+        return "\(CivilTime(time).iso8601.dropLast()).\(padding)\(digits)Z"
+    }
+}
+
+extension EventStory.Arrival {
+    /// The region of the bus.
+    var region: String { BusAddress(arn: bus)?.region ?? "its region" }
+
+    fileprivate var lines: [String] {
+        let time = at.map { " at \(EventStory.text($0))" } ?? ""
+        var lines = ["bus \(bus)", "    from \(sender)\(time)"]
+        if !event.members.isEmpty { lines.append("    event \(JSONValue.object(event).text)") }
+        if !refusal.isEmpty { lines.append("    \(refusal)") }
+        if let newID { lines.append("    in \(region) it has the id \(newID)") }
+        if !toldElsewhere.isEmpty { lines += ["    that cell says:"] + toldElsewhere.map { "        \($0)" } }
+        return lines + rules.flatMap { $0.lines.map { "    " + $0 } }
+    }
+
+    fileprivate var json: JSONValue {
+        var object: JSONObject = ["bus": .string(bus), "sender": .string(sender), "event": .object(event)]
+        if let at { object["time"] = .string(EventStory.text(at)) }
+        if !refusal.isEmpty { object["refusal"] = .string(refusal) }
+        if let newID { object["newID"] = .string(newID) }
+        if !toldElsewhere.isEmpty { object["otherCell"] = .array(toldElsewhere.map(JSONValue.string)) }
+        object["rules"] = .array(rules.map(\.json))
+        return .object(object)
+    }
+}
+
+extension EventStory.RulePart {
+    fileprivate var lines: [String] {
+        let verdict =
+            switch outcome {
+            case .matched: "matched"
+            case .unmatched: "did not match"
+            case .disabled: "was disabled"
+            }
+        return ["rule \(name): \(verdict)"] + reasons.map { "    \($0)" }
+            + targets.flatMap { $0.lines.map { "    " + $0 } }
+    }
+
+    fileprivate var json: JSONValue {
+        .object([
+            "name": .string(name), "outcome": .string(outcome.rawValue),
+            "reasons": .array(reasons.map(JSONValue.string)), "targets": .array(targets.map(\.json)),
+        ])
+    }
+}
+
+extension EventStory.TargetPart {
+    /// The most attempts in the lines; the JSON text has all.
+    private static let shownAttempts = 8
+
+    fileprivate var lines: [String] {
+        let verdict =
+            switch outcome {
+            case .delivered: "delivered"
+            case .waiting: "waits"
+            case .deadLettered where placed?.isGone == true: "given up, and gone from the dead-letter queue"
+            case .deadLettered: "given up, in the dead-letter queue"
+            case .dropped: "given up, and lost"
+            case .discarded: "discarded"
+            case .unknown: "no outcome is known"
+            }
+        var lines = ["target \(id) \(arn): \(verdict)"]
+        let left = attempts.count - Self.shownAttempts
+        if left > 0 { lines.append("    \(left) earlier attempts") }
+        for attempt in attempts.suffix(Self.shownAttempts) {
+            let result = attempt.error.map { "failed after \(attempt.milliseconds) ms: \($0)" }
+            lines.append("    \(EventStory.text(attempt.at)) \(result ?? "succeeded after \(attempt.milliseconds) ms")")
+        }
+        if let next { lines.append("    next attempt at \(EventStory.text(next))") }
+        for time in received.suffix(Self.shownAttempts) {
+            lines.append("    \(EventStory.text(time)) a consumer received the message")
+        }
+        if let deleted { lines.append("    \(EventStory.text(deleted)) a consumer deleted the message") }
+        if !toldElsewhere.isEmpty { lines.append("    the other cell says:") }
+        return lines + (toldElsewhere.map { "    \($0)" } + notes).map { "    \($0)" }
+    }
+
+    fileprivate var json: JSONValue {
+        var object: JSONObject = [
+            "id": .string(id), "arn": .string(arn), "outcome": .string(outcome.rawValue),
+            "attempts": .array(attempts.map(\.json)), "notes": .array(notes.map(JSONValue.string)),
+            "received": .array(received.map { .string(EventStory.text($0)) }),
+        ]
+        if !toldElsewhere.isEmpty { object["otherCell"] = .array(toldElsewhere.map(JSONValue.string)) }
+        if let next { object["nextAttempt"] = .string(EventStory.text(next)) }
+        if let deleted { object["deleted"] = .string(EventStory.text(deleted)) }
+        return .object(object)
+    }
+}
+
+extension EventStory.TargetPart.Attempt {
+    fileprivate var json: JSONValue {
+        var object: JSONObject = ["time": .string(EventStory.text(at)), "milliseconds": .integer(Int(milliseconds))]
+        if let error { object["error"] = .string(error) }
+        return .object(object)
+    }
+}

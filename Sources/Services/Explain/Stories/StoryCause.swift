@@ -1,0 +1,422 @@
+import Cluster
+import EventModel
+import EventPattern
+import Router
+
+/// Finds the most probable answer to "I published it, and nothing arrived".
+///
+/// What went wrong comes before what went well: an event can reach one target, and be asked for because of another.
+struct StoryCause {
+    let router: EventRouter
+    let arrivals: [EventStory.Arrival]
+    let limits: StorySearch.Limits
+    let id: String
+    /// Whether another cell asks, which may know the rules of this bus and no others.
+    var isForPeer = false
+
+    typealias Cause = EventStory.Cause
+
+    func find() -> Cause {
+        guard !arrivals.isEmpty else { return unknown }
+        var cause = best
+        if let names = missingNames { cause.text += " But this may not be all: the records of \(names) are missing." }
+        return cause
+    }
+
+    /// The members of the cell that did not answer; nil if all did.
+    private var missingNames: String? {
+        limits.missing.isEmpty ? nil : limits.missing.sorted().joined(separator: " and ")
+    }
+
+    private var best: Cause {
+        var causes: [(rank: Int, cause: Cause)] = []
+        for arrival in arrivals {
+            if let newID = arrival.newID {
+                causes.append((8, renamed(arrival, newID)))
+                continue
+            }
+            if !arrival.refusal.isEmpty { causes.append(refusal(arrival)) }
+            for rule in arrival.rules {
+                for target in rule.targets { causes.append(delivery(target, rule, arrival)) }
+            }
+            if let cause = disabled(arrival) { causes.append((4, cause)) }
+            let isWanted = arrival.rules.contains { $0.outcome == .matched && !$0.isManaged }
+            if arrival.refusal.isEmpty, !isWanted { causes.append((5, unwanted(arrival))) }
+            if let empty = arrival.rules.first(where: { $0.outcome == .matched && $0.targets.isEmpty }) {
+                let text = "Rule \(empty.name) matched, but it has no targets."
+                causes.append((5, Cause(kind: .noTargets, text: text, advice: "add a target with put-targets.")))
+            }
+        }
+        // Of equal ranks the first counts.
+        return causes.enumerated().min { ($0.element.rank, $0.offset) < ($1.element.rank, $1.offset) }?.element.cause
+            ?? unknown
+    }
+
+    private var unknown: Cause {
+        if let names = missingNames {
+            return Cause(
+                kind: .unknown,
+                text: "Nothing is known of event \(id), but the records of \(names) are missing.",
+                advice: "start \(names) again, and repeat the question."
+            )
+        }
+        let reach = limits.since.map { "It reaches back to \(EventStory.text($0))" } ?? "It is empty"
+        return Cause(
+            kind: .unknown,
+            text: "The history of this cell has no event with the id \(id). \(reach).",
+            advice:
+                "take the EventId from the answer of PutEvents, and ask a node of the cell that has the bus. An entry that was "
+                + "refused has no id; its answer has the reason."
+        )
+    }
+}
+
+/// Events that got no further than the bus.
+extension StoryCause {
+    private func refusal(_ arrival: EventStory.Arrival) -> (Int, Cause) {
+        guard !arrival.isElsewhere else {
+            return (
+                8, elsewhere("The cell that hosts \(short(arrival.bus)) has taken the event in.", arrival.toldElsewhere)
+            )
+        }
+        let text = "There is no \(short(arrival.bus)), so the event was discarded."
+        var advice = "put the event to a bus that exists, or create this one."
+        if let address = BusAddress(arn: arrival.bus) {
+            let names = router.catalog.state.busNames(of: address.account, region: address.region)
+            let near = names.prefix(1_000).min {
+                Spelling.distance($0, address.name) < Spelling.distance($1, address.name)
+            }
+            if let near, Spelling.isNear(near, address.name) {
+                advice = "put the event to bus \(near), or create this one."
+            }
+        }
+        return (3, Cause(kind: .busMissing, text: text, advice: advice))
+    }
+
+    private func renamed(_ arrival: EventStory.Arrival, _ newID: String) -> Cause {
+        let text = "The event went to \(short(arrival.bus)). In \(arrival.region) it has the id \(newID)."
+        return Cause(kind: .elsewhere, text: text, advice: "ask for that id: busbar explain \(newID)")
+    }
+
+    private func elsewhere(_ text: String, _ told: [String]) -> Cause {
+        let answer = told.first.map { " It says: \($0)" } ?? ""
+        let below = told.count > 1 ? "see below what that cell tells; " : ""
+        let advice = "\(below)a node of that cell tells the rest: busbar explain \(id)"
+        return Cause(kind: .elsewhere, text: text + answer, advice: advice)
+    }
+
+    private func disabled(_ arrival: EventStory.Arrival) -> Cause? {
+        guard let rule = arrival.rules.first(where: { $0.outcome == .disabled && $0.wouldMatch }) else { return nil }
+        return Cause(
+            kind: .ruleDisabled,
+            text: "Rule \(rule.name) was disabled. Its pattern matches the event.",
+            advice: "enable the rule, and put the event again: aws --endpoint-url \"$AWS_ENDPOINT_URL\" events "
+                + "enable-rule --name \(rule.name) --event-bus-name \(name(of: arrival.bus))"
+        )
+    }
+
+    /// No rule wanted the event. The rule with a value that is nearly right is the most probable one, then one of another bus.
+    private func unwanted(_ arrival: EventStory.Arrival) -> Cause {
+        let bus = name(of: arrival.bus)
+        let rules = arrival.rules.filter { !$0.isManaged && $0.outcome == .unmatched }
+        if let changed = rules.first(where: \.wouldMatch) {
+            let text = "Rule \(changed.name) matches such events now, but it was made or changed after this one came."
+            return Cause(kind: .ruleChanged, text: text, advice: "put the event again.")
+        }
+        let near = rules.first { $0.failures.contains(where: Spelling.isMistake) }
+        if near == nil, !isForPeer, let other = ruleOfOtherBus(arrival) { return other }
+        guard let rule = near ?? (rules.count == 1 ? rules.first : nil) else {
+            guard !rules.isEmpty else {
+                let text = "Bus \(bus) has no enabled rule that an event could match."
+                return Cause(
+                    kind: .noRules,
+                    text: text,
+                    advice: "put the event to the bus with your rule, or make a rule."
+                )
+            }
+            let text = "None of the \(rules.count) rules of bus \(bus) matches the event."
+            let advice = "compare the event with the reason at your rule below, and correct the pattern or the event."
+            return Cause(kind: .patternMismatch, text: text, advice: advice)
+        }
+        let failure = rule.failures.first(where: Spelling.isMistake) ?? rule.failures.first
+        let reason = failure?.description ?? rule.reasons.first ?? "its pattern has other values"
+        return Cause(
+            kind: .patternMismatch,
+            text: "The pattern of rule \(rule.name) does not match: \(reason).",
+            advice: "correct the pattern of the rule or the event, and put the event again."
+        )
+    }
+
+    /// A rule of another bus of the account that asks for such events by source and detail type.
+    private func ruleOfOtherBus(_ arrival: EventStory.Arrival) -> Cause? {
+        guard let address = BusAddress(arn: arrival.bus), let source = arrival.event["source"]?.string,
+            let type = arrival.event["detail-type"]?.string
+        else { return nil }
+        let state = router.catalog.state
+        var looks = 200
+        for bus in state.storedBuses(of: address.account) where bus != address {
+            for name in state.ruleNames(on: bus) {
+                looks -= 1
+                guard looks > 0 else { return nil }
+                guard let rule = try? state.existingRule(name, on: bus), rule.state != .disabled, rule.managedBy == nil,
+                    let pattern = rule.pattern.flatMap({ try? Pattern.parse($0) })
+                else { continue }
+                let (sources, types) = (pattern.literalStrings(at: "source"), pattern.literalStrings(at: "detail-type"))
+                guard !sources.isEmpty || !types.isEmpty, sources.isEmpty || sources.contains(source),
+                    types.isEmpty || types.contains(type)
+                else { continue }
+                return Cause(
+                    kind: .wrongBus,
+                    text:
+                        "The event went to bus \(address.name), where no rule wants it. Rule \(name) of bus \(bus.name) asks for such "
+                        + "events.",
+                    advice: "put the event to that bus: EventBusName=\(bus.name)"
+                )
+            }
+        }
+        return nil
+    }
+
+    private func name(of bus: String) -> String { BusAddress(arn: bus)?.name ?? bus }
+}
+
+/// Deliveries.
+extension StoryCause {
+    private func delivery(
+        _ target: EventStory.TargetPart,
+        _ rule: EventStory.RulePart,
+        _ arrival: EventStory.Arrival
+    ) -> (Int, Cause) {
+        switch target.outcome {
+        case .deadLettered, .dropped:
+            var cause = failure(of: target, rule, arrival)
+            if let letter = target.placed {
+                let name = ARN(letter.queue)?.resource ?? letter.queue
+                if letter.isGone {
+                    let end = letter.end ?? "it is not there any more"
+                    cause.text += " The event was in the dead-letter queue \(name), but \(end)."
+                    cause.advice = "\(sentence(cause.advice)) Then put the event again."
+                } else {
+                    cause.text += " The event is in the dead-letter queue \(name)."
+                    cause.advice =
+                        "\(sentence(cause.advice)) Then send it there, with the other letters of the rule: busbar dlq redrive "
+                        + "\(name) --rule \(rule.name)"
+                }
+            } else {
+                cause.text += " The event is lost, because the target has no dead-letter queue that took it."
+                cause.advice = "\(sentence(cause.advice)) Then put the event again."
+            }
+            return (0, cause)
+        case .discarded:
+            let text =
+                "Rule \(rule.name) matched, but its target \(short(target.arn)) does not exist, so the event was discarded."
+            return (
+                0, Cause(kind: .targetMissing, text: text, advice: "create the bus, or give the rule another target.")
+            )
+        case .waiting where target.code.isEmpty:
+            return (2, Cause(kind: .underWay, text: "The delivery to \(short(target.arn)) is under way."))
+        case .waiting: return (1, waiting(target, rule))
+        case .delivered: return delivered(target)
+        case .unknown:
+            let text =
+                "Rule \(rule.name) matched, but the history has no outcome of the delivery to \(short(target.arn))."
+            return (6, Cause(kind: .lost, text: text, advice: "look at the target. Nothing waits for it any more."))
+        }
+    }
+
+    /// Why a delivery was given up.
+    private func failure(
+        of target: EventStory.TargetPart,
+        _ rule: EventStory.RulePart,
+        _ arrival: EventStory.Arrival
+    ) -> Cause {
+        let place = short(target.arn)
+        if target.code == "NO_PERMISSIONS", let cause = refusal(of: target, rule, arrival) { return cause }
+        switch target.code {
+        case "FAILED_TO_ASSUME_ROLE":
+            return Cause(
+                kind: .roleRefused,
+                text: "Rule \(rule.name) may not use its role for \(place): \(sentence(target.message))",
+                advice:
+                    "let events.amazonaws.com assume the role in the trust policy of the role, or give the target another role."
+            )
+        case "NO_RESOURCE":
+            return Cause(
+                kind: .targetMissing,
+                text: "Rule \(rule.name) matched, but its target \(place) does not exist any more.",
+                advice: "create the target again, or give the rule another one with put-targets."
+            )
+        default:
+            let tries = target.attempts.count > 1 ? " after \(target.attempts.count) attempts" : ""
+            return Cause(
+                kind: .targetRefused,
+                text:
+                    "Target \(place) of rule \(rule.name) did not take the event\(tries): \(sentence(target.message))",
+                advice: "mend the target."
+            )
+        }
+    }
+
+    /// A refusal by policies; nil for targets whose policies are not known here.
+    private func refusal(
+        of target: EventStory.TargetPart,
+        _ rule: EventStory.RulePart,
+        _ arrival: EventStory.Arrival
+    ) -> Cause? {
+        let deed: String
+        var advice: String
+        if isQueue(target) {
+            deed = "send to"
+            advice =
+                "allow events.amazonaws.com the action sqs:SendMessage in the policy of the queue, for the rule as aws:SourceArn."
+        } else if BusAddress(arn: target.arn) != nil {
+            let account = BusAddress(arn: arrival.bus).map { "\($0.account)" } ?? "ACCOUNT"
+            deed = "put events to"
+            advice =
+                "the owner of that bus must allow it: aws --endpoint-url \"$AWS_ENDPOINT_URL\" events put-permission "
+                + "--event-bus-name \(name(of: target.arn)) --action events:PutEvents "
+                + "--principal \(account) --statement-id \(account)"
+        } else if ARN(target.arn)?.service == "lambda" {
+            deed = "invoke"
+            advice =
+                "allow events.amazonaws.com the action lambda:InvokeFunction with add-permission, for the rule as source-arn."
+        } else {
+            return nil
+        }
+        // The policy of the target cannot mend what the role lacks.
+        if target.message.contains("no identity-based policy allows") {
+            advice = "allow this action in a policy of the role that the target has in the rule."
+        }
+        let text = "Rule \(rule.name) may not \(deed) \(short(target.arn)): \(sentence(target.message))"
+        return Cause(kind: .permissionMissing, text: text, advice: advice)
+    }
+
+    private func waiting(_ target: EventStory.TargetPart, _ rule: EventStory.RulePart) -> Cause {
+        let place = short(target.arn)
+        let next = target.next.map { " The next attempt is due at \(EventStory.text($0))." } ?? ""
+        if let bus = BusAddress(arn: target.arn), router.context.isRemote(bus.account), isAway(target, bus) {
+            return Cause(
+                kind: .cellAway,
+                text:
+                    "The cell of account \(bus.account) cannot be reached, so the event waits for \(place): \(sentence(target.message))",
+                advice: "start that cell, or mend the network to it. The event then goes there by itself.\(next)"
+            )
+        }
+        if target.code == "THROTTLING" {
+            return Cause(
+                kind: .throttled,
+                text:
+                    "Target \(place) of rule \(rule.name) takes no more at the moment, so the event waits: \(sentence(target.message))",
+                advice: "let the target take more, or send it less. The event is tried again by itself.\(next)"
+            )
+        }
+        return Cause(
+            kind: .targetFailing,
+            text: "Target \(place) of rule \(rule.name) fails, so the event waits: \(sentence(target.message))",
+            advice: "mend the target. The event is tried again by itself.\(next)"
+        )
+    }
+
+    /// Whether the last attempt did not reach the cell of a bus. A cell that answers can have other reasons to put an event off.
+    private func isAway(_ target: EventStory.TargetPart, _ bus: BusAddress) -> Bool {
+        ["CONNECTION_FAILURE", "TIMEOUT"].contains(target.code)
+            || target.message == ForwardFailure.noRoute(to: bus.account).message
+    }
+
+    private func delivered(_ target: EventStory.TargetPart) -> (Int, Cause) {
+        if let message = target.placed { return outcome(of: message) }
+        let place = short(target.arn)
+        if let bus = BusAddress(arn: target.arn), router.context.isRemote(bus.account) {
+            let text = "The cell that hosts account \(bus.account) has taken the event in for \(place)."
+            return (8, elsewhere(text, target.toldElsewhere))
+        }
+        let time = target.attempts.last.map { " at \(EventStory.text($0.at))" } ?? ""
+        return (9, Cause(kind: .delivered, text: "Target \(place) has taken the event\(time)."))
+    }
+
+    /// What became of the event in the last queue that had it.
+    private func outcome(of message: PlacedMessage) -> (Int, Cause) {
+        let place = short(message.queue)
+        if let source = message.source { return (1, receivedTooOften(message, source)) }
+        if let time = message.deleted {
+            let text = "A consumer took the event from \(place), and deleted the message at \(EventStory.text(time))."
+            return (6, Cause(kind: .consumed, text: text, advice: "look for another program that reads this queue."))
+        }
+        if message.isGone {
+            let end = message.end ?? "it is not there any more, and no consumer is known to have deleted it"
+            let advice =
+                "put the event again. A queue loses messages when it is purged or deleted, and after its retention period; a "
+                + "FIFO queue takes no repetitions."
+            return (5, Cause(kind: .gone, text: "The event came to \(place), but \(end).", advice: advice))
+        }
+        if let time = message.received {
+            let text =
+                "A consumer received the event from \(place) at \(EventStory.text(time)), and has not deleted the message."
+            let advice =
+                "look at the log of the consumer. The queue gives the message again when its visibility timeout is over."
+            return (6, Cause(kind: .received, text: text, advice: advice))
+        }
+        // The member that does not answer may know of a consumer.
+        let text = "The event is in \(place)\(limits.missing.isEmpty ? ", and nobody has received it" : "")."
+        let advice = "start a consumer. Messages leave the queue when it is purged, and after its retention period."
+        return (7, Cause(kind: .inQueue, text: text, advice: advice))
+    }
+
+    private func receivedTooOften(_ message: PlacedMessage, _ source: String) -> Cause {
+        let end = message.isGone ? " But \(message.end ?? "it is not there any more")." : ""
+        return Cause(
+            kind: .receivedTooOften,
+            text:
+                "Consumers received the event from \(short(source)) too often without deleting the message, so it went to the "
+                + "dead-letter queue \(ARN(message.queue)?.resource ?? message.queue).\(end)",
+            advice: message.isGone
+                ? "look at the log of the consumer, and put the event again."
+                : "look at the log of the consumer. Then move the messages of the queue back: "
+                    + "aws --endpoint-url \"$AWS_ENDPOINT_URL\" sqs start-message-move-task --source-arn \(message.queue)"
+        )
+    }
+
+    /// A target in few words: the kind and the name, with the account of a bus.
+    private func short(_ arn: String) -> String {
+        if let bus = BusAddress(arn: arn) { return "bus \(bus.name) of account \(bus.account)" }
+        guard let parts = ARN(arn) else { return arn }
+        let name = parts.resource.split(separator: "/").dropFirst().first.map(String.init) ?? parts.resource
+        return parts.service == "sqs" ? "queue \(parts.resource)" : name
+    }
+
+    private func isQueue(_ target: EventStory.TargetPart) -> Bool { ARN(target.arn)?.service == "sqs" }
+
+    private func sentence(_ text: String) -> String { text.hasSuffix(".") ? text : text + "." }
+}
+
+/// Compares words that may have a typing mistake.
+enum Spelling {
+    /// Whether the event has a value that is nearly one of those that the pattern asks for.
+    static func isMistake(_ failure: PatternExplanation.Failure) -> Bool {
+        failure.values.prefix(4).contains { value in
+            failure.alternatives.prefix(50).contains { $0.hasPrefix("\"") && isNear($0, value) }
+        }
+    }
+
+    static func isNear(_ left: String, _ right: String) -> Bool {
+        let longer = max(left.utf8.count, right.utf8.count)
+        return left != right && longer <= 64
+            && (left.lowercased() == right.lowercased() || distance(left, right) * 4 <= longer)
+    }
+
+    /// How many letters must be added, removed or replaced to get from one text to the other.
+    static func distance(_ left: String, _ right: String) -> Int {
+        let (left, right) = (Array(left.utf8.prefix(65)), Array(right.utf8.prefix(65)))
+        var row = Array(0...right.count)
+        for (index, letter) in left.enumerated() {
+            var corner = row[0]
+            row[0] = index + 1
+            for (place, other) in right.enumerated() {
+                let cost = letter == other ? corner : 1 + min(corner, row[place], row[place + 1])
+                corner = row[place + 1]
+                row[place + 1] = cost
+            }
+        }
+        return row[right.count]
+    }
+}

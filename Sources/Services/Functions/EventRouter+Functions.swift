@@ -1,0 +1,12 @@
+import Router
+import ServiceKit
+
+extension EventRouter {
+    /// Adds functions and their workers. Call it before the start.
+    public func installFunctions() {
+        catalog.register(FunctionRecord.self)
+        attach(FunctionWorkers(clock: clock) { [catalog] in catalog.state.paused.contains($0) })
+        durableServices.add(FunctionData(self))
+        register(FunctionTarget.self, backend: functions)
+    }
+}

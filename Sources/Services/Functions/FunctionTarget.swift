@@ -1,0 +1,161 @@
+import Authorization
+import Delivery
+import EventModel
+import Router
+import SansIO
+import StorePorts
+
+/// A function, which workers run.
+///
+/// The delivery stays in the store until a worker has reported success. Without a worker, the deliveries wait in the retry queue
+/// untouched. What one event does to the function says nothing about the next one, so a failure concerns only its event.
+final class FunctionTarget: TargetKind {
+    static let name = "functions (lambda)"
+    static let action = "lambda:InvokeFunction"
+    static let isLocal = false
+
+    let target: RuleTarget
+    private let host: any TargetHost
+    private let workers: FunctionWorkers
+    private let reference: FunctionReference?
+    private var arn: String { target.revision.target.arn }
+
+    init(_ target: RuleTarget, host: any TargetHost, backend workers: FunctionWorkers) {
+        self.target = target
+        self.host = host
+        self.workers = workers
+        reference = ARN(target.revision.target.arn).flatMap(FunctionReference.init)
+    }
+
+    static func covers(_ arn: ARN, backend: FunctionWorkers) -> Bool { arn.service == "lambda" }
+
+    static func scheduledInput(for arn: ARN) -> InputFormat { .json }
+
+    static func resource(_ arn: ARN, caller: AccountID, host: any TargetHost, backend: FunctionWorkers)
+        -> PolicyResource?
+    {
+        FunctionReference(arn).map { host.resources.function($0).resource }
+    }
+
+    static func defaultAccess(to arn: ARN, host: any TargetHost) -> DefaultAccess? {
+        FunctionReference(arn).map { host.resources.defaultAccess(to: $0.function) }
+    }
+
+    static func check(_ request: TargetRequest) throws(TargetFault) {
+        guard FunctionReference(request.arn) != nil else { throw .malformed("\(request.arn)") }
+    }
+
+    static func checkScheduled(_ request: TargetRequest) throws(TargetFault) {
+        guard FunctionReference(request.arn) != nil else { throw .malformedARN }
+    }
+
+    var isResting: Bool { reference.map { !workers.hasRoom($0.function) } ?? false }
+
+    /// Why the function gets nothing from this target; nil when it may.
+    private func refusal(_ reference: FunctionReference) -> DeliveryFailure? {
+        let owner = reference.function.account
+        guard host.hosts(owner) else {
+            return .permanent("NO_RESOURCE", "Function not found: \(arn). This cell does not host account \(owner).")
+        }
+        // The caller of Invoke was asked when the invocation was accepted.
+        if target.revision.isInvocation { return nil }
+        let resource = host.resources.function(reference).resource
+        return host.authorizer.refusal(
+            of: Self.action,
+            on: resource,
+            withoutPolicy: host.resources.defaultAccess(to: reference.function),
+            from: target
+        )
+    }
+
+    func attempt(_ attempts: [DeliveryAttempt], report: @escaping ([DeliveryResult]) -> Void) {
+        guard let reference else {
+            return report(.all(attempts.count, .failed(.permanent("NO_RESOURCE", "Function not found: \(arn)"))))
+        }
+        if let failure = refusal(reference) { return report(.all(attempts.count, .failed(failure))) }
+        let results = target.takePayloads(of: attempts, host: host) { index, payload in
+            let refusal = workers.invoke(invocation(payload, of: reference)) { [workers] outcome in
+                report([DeliveryResult(index, DeliveryOutcome(outcome, of: reference, workers))])
+            }
+            guard let refusal else { return nil }
+            if refusal == .noWorker, workers.noteMissing(reference.function) {
+                host.notice(.noWorker(function: arn))
+            }
+            return DeliveryOutcome(.returned(refusal), of: reference, workers)
+        }
+        if !results.isEmpty { report(results) }
+    }
+
+    private func invocation(_ payload: TargetPayload, of reference: FunctionReference) -> Invocation {
+        let id = requestID(of: payload.attempt, contentFrom: payload.head.end)
+        var invocation = Invocation(reference, requestID: id, payload: payload.body)
+        if target.revision.isInvocation { invocation.function.qualifier = payload.head.hops.first }
+        invocation.traceHeader = payload.traceHeader
+        return invocation
+    }
+
+    /// The id that the function sees. All attempts of a delivery have the same, as on AWS, also after a restart and after the
+    /// account has moved to another cell: functions tell by it what they have done already.
+    private func requestID(of attempt: DeliveryAttempt, contentFrom start: Int) -> String {
+        // The event's own id is in the first bytes of its content.
+        let content = Fingerprint.of(attempt.event.prefix(start + 512))
+        let revision = target.revision
+        var place = "\(revision.bus.arn) \(revision.rule) \(revision.target.id)"
+        // What a caller leaves to the cell has no id of its own, and may be the same several times.
+        if revision.isInvocation {
+            place = "\(attempt.acceptedAt.milliseconds) \(attempt.ref.event) \(attempt.ref.target)"
+        }
+        var generator = SeededGenerator(seed: Fingerprint.of(place.utf8, after: content))
+        return EventID.make(using: &generator)
+    }
+
+    func foresee(_ event: ForeseenEvent) -> TargetForecast {
+        guard let reference else {
+            return .failed(.permanent("NO_RESOURCE", "Function not found: \(arn)"))
+        }
+        if let failure = refusal(reference) { return .failed(failure) }
+        let consequence = "the function is not invoked"
+        return target.foresee(event, at: host.clock.wall, withoutText: consequence) { bytes in
+            let reasons = ["an event of \(bytes.count) bytes"]
+            if workers.isServed(reference.function) {
+                return .delivered(reasons)
+            }
+            return .waiting(reasons + [workers.whyUnserved(reference)])
+        }
+    }
+}
+
+extension DeliveryOutcome {
+    /// What an outcome of a function means for the delivery (spec: patterns §5.3, §5.4).
+    fileprivate init(_ outcome: InvocationOutcome, of reference: FunctionReference, _ workers: FunctionWorkers) {
+        var arn: String { reference.arn }
+        var failure: DeliveryFailure
+        switch outcome {
+        case .succeeded:
+            self = .delivered
+            return
+        case .failed(let error):
+            let error = FunctionError(error)
+            failure = DeliveryFailure(
+                code: error.isTimeout ? "TIMEOUT" : "ERROR_FROM_TARGET",
+                message: error.description,
+                isRetryable: true
+            )
+            failure.isOfEvent = true
+        case .lost:
+            let text = "The worker did not report the outcome of \(arn) in time."
+            failure = DeliveryFailure(code: "TIMEOUT", message: text, isRetryable: true)
+            failure.isOfEvent = true
+        case .returned(.noWorker):
+            let text = workers.whyUnserved(reference)
+            failure = DeliveryFailure(code: "CONNECTION_FAILURE", message: text, isRetryable: true, isOwn: true)
+        case .returned(.noRoom):
+            let text = "All workers of \(arn) are busy."
+            failure = DeliveryFailure(code: "THROTTLING", message: text, isRetryable: true, isOwn: true)
+        case .returned(.moving):
+            let text = "The account of \(arn) is moving to another cell."
+            failure = DeliveryFailure(code: "THROTTLING", message: text, isRetryable: true, isOwn: true)
+        }
+        self = .failed(failure)
+    }
+}

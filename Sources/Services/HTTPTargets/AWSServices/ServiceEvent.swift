@@ -1,0 +1,136 @@
+import Delivery
+import EventModel
+import EventTransform
+import Router
+import SansIO
+import StorePorts
+
+/// An event on its way to a service, with what the members of a call can contain.
+struct ServiceEvent {
+    let payload: TargetPayload
+    let target: RuleTarget
+    let service: TargetService
+    let arn: ARN
+    /// The URL of the service, without a slash at its end.
+    let url: String
+
+    /// The occurrence, if the target is that of a schedule.
+    private var occurrence: StoredOccurrence? { target.isScheduled ? payload.occurrence : nil }
+
+    /// The payload as text.
+    var text: String { String(decoding: payload.body, as: UTF8.self) }
+
+    /// The name in the target's ARN.
+    var name: String { Self.name(in: arn, of: service) }
+
+    static func name(in arn: ARN, of service: TargetService) -> String {
+        let name = arn.resource.dropFirst(service.resource.count)
+        // The ARN of a log group often ends with `:*`.
+        return String(arn.service == "logs" && name.hasSuffix(":*") ? name.dropLast(2) : name)
+    }
+
+    /// The event's id and a part that belongs to the delivery: the same text for all attempts.
+    var uniqueName: String {
+        if let occurrence { return occurrence.id }
+        let ref = payload.attempt.ref
+        var generator = SeededGenerator(seed: ref.event &* 0x9E37_79B9_7F4A_7C15 ^ ref.target)
+        let suffix = EventID.make(using: &generator)
+        let id = (try? JSONValue(parsing: Array(payload.envelope)))?.object?["id"]?.string
+        return id.map { "\($0)_\(suffix)" } ?? suffix
+    }
+
+    /// `MessageGroupId` of the target: a constant, or what a path selects in the event (spec: patterns §4.8).
+    var messageGroup: String? {
+        guard let text = parameter("SqsParameters", "MessageGroupId") else { return nil }
+        if target.isScheduled { return text }
+        return TargetParameter(text).text(for: Array(payload.envelope)) ?? "{}"
+    }
+
+    /// What `PartitionKeyPath` of the target selects in the event, as JSON text (spec: patterns §4.9). A schedule has the key
+    /// itself.
+    var partitionKey: String? {
+        if target.isScheduled { return parameter("KinesisParameters", "PartitionKey") }
+        guard let text = parameter("KinesisParameters", "PartitionKeyPath"), let path = try? InputPath(text) else {
+            return nil
+        }
+        return path.evaluate(Array(payload.envelope)).map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    private func parameter(_ object: String, _ name: String) -> String? {
+        let text = target.revision.target.definition[object]?.object?[name]?.string
+        return text?.isEmpty == false ? text : nil
+    }
+
+    /// The log stream of the target.
+    var logStream: String { Self.logStream(of: target) }
+
+    static func logStream(of target: RuleTarget) -> String {
+        let revision = target.revision
+        return "\(revision.bus.name)/\(revision.rule)/\(revision.target.id)"
+    }
+
+    /// The entry for PutLogEvents. A transformer makes an object with `timestamp` and `message` (spec: patterns §4.9).
+    var logEvent: Result<JSONObject, DeliveryFailure> {
+        let made = target.input == .event ? nil : (try? JSONValue(parsing: Array(payload.body)))?.object
+        let message: String
+        let time: JSONValue?
+        if target.input == .event {
+            message = text
+            time = (try? JSONValue(parsing: Array(payload.envelope)))?.object?["time"]
+        } else if let made, let value = made["message"] {
+            message = value.string ?? value.text
+            time = made["timestamp"]
+        } else {
+            return .failure(.logForm)
+        }
+        guard let milliseconds = Self.milliseconds(time) else { return .failure(.logForm) }
+        return .success(["timestamp": .integer(milliseconds), "message": .string(message)])
+    }
+
+    /// A time in milliseconds: a number, or a text like `2026-01-31T09:30:00Z`, also with milliseconds.
+    private static func milliseconds(_ value: JSONValue?) -> Int? {
+        if let number = value?.integer { return number }
+        guard let text = value?.string else { return nil }
+        if let number = Int(text) { return number }
+        for form: StaticString in ["0000-11-22T33:44:55Z", "0000-11-22T33:44:55.???Z"] {
+            guard let seconds = CivilTime(text.utf8.span, form: form)?.secondsSince1970 else { continue }
+            return seconds * 1_000 + (text.utf8.count > 20 ? Int(text.suffix(4).prefix(3)) ?? 0 : 0)
+        }
+        return nil
+    }
+
+    /// The entry for PutEvents: the event keeps everything but its id, account and region.
+    var busEntry: Result<JSONObject, DeliveryFailure> {
+        if let occurrence { return .success(busEntry(of: occurrence)) }
+        guard let event = (try? JSONValue(parsing: Array(payload.envelope)))?.object, let detail = event["detail"]
+        else {
+            return .failure(.unreadable)
+        }
+        var entry: JSONObject = ["EventBusName": .string(arn.description), "Detail": .string(detail.text)]
+        entry["Source"] = event["source"]
+        entry["DetailType"] = event["detail-type"]
+        entry["Resources"] = event["resources"]
+        if let milliseconds = Self.milliseconds(event["time"]) { entry["Time"] = .integer(milliseconds / 1_000) }
+        if !payload.traceHeader.isEmpty { entry["TraceHeader"] = .string(payload.traceHeader) }
+        return .success(entry)
+    }
+
+    /// The entry for PutEvents of a schedule (spec: patterns §8.7).
+    private func busEntry(of occurrence: StoredOccurrence) -> JSONObject {
+        [
+            "EventBusName": .string(arn.description), "Detail": .string(text),
+            "Source": .string(parameter("EventBridgeParameters", "Source") ?? ""),
+            "DetailType": .string(parameter("EventBridgeParameters", "DetailType") ?? ""),
+            "Resources": .array([.string(occurrence.schedule)]),
+        ]
+    }
+}
+
+extension DeliveryFailure {
+    /// The payload for a log group has another form than the service takes.
+    fileprivate static let logForm = permanent(
+        "INVALID_PARAMETER",
+        "The input for a log group must be {\"timestamp\": TIME, \"message\": TEXT}; "
+            + "the time is in milliseconds or in ISO 8601."
+    )
+}

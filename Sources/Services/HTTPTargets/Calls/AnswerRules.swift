@@ -1,0 +1,116 @@
+import Delivery
+import EventModel
+import Router
+import SansIO
+
+/// What the result of a call means for the delivery (spec: patterns §5.3, §5.4, §5.7, control §11.5).
+///
+/// | result | code | retried |
+/// |---|---|---|
+/// | 2xx | | delivered |
+/// | 429 | `THROTTLING` | yes |
+/// | 401, 407 | `NO_PERMISSIONS` | yes |
+/// | 409 | `RESOURCE_MODIFICATION_COLLISION` | yes |
+/// | 5xx | `SDK_CLIENT_ERROR` | yes |
+/// | every other status, redirects included | `ERROR_FROM_TARGET` | no |
+/// | no answer in time | `TIMEOUT` | yes |
+/// | no connection, a TLS failure, a connection that breaks | `CONNECTION_FAILURE` | yes |
+/// | an unknown host name, an address that is not allowed | `INVALID_PARAMETER` | no |
+enum AnswerRules {
+    /// Characters of the target's own error that a failure's message has.
+    static let errorCharacters = 512
+    /// Bytes of an answer that are read for them.
+    private static let errorBytes = 4_096
+
+    static func outcome(
+        of result: Result<HTTPResponse, HTTPClientFailure>,
+        to call: TargetCall,
+        now: @autoclosure () -> Timestamp
+    ) -> DeliveryOutcome {
+        switch result {
+        case .success(let response): call.judge(response) ?? outcome(of: response, to: call, now: now())
+        case .failure(let failure): outcome(of: failure, to: call, now: now())
+        }
+    }
+
+    static func outcome(
+        of response: HTTPResponse,
+        to call: TargetCall,
+        now: @autoclosure () -> Timestamp
+    ) -> DeliveryOutcome {
+        guard !(200..<300).contains(response.status) else { return .delivered }
+        let said = words(of: response.body, call.allSecrets)
+        let kind = kind(of: response.status)
+        var text = "\(call.request.authority) answered with status \(response.status)"
+        if (300..<400).contains(response.status) { text += ", and redirects are not followed" }
+        var failure = DeliveryFailure(
+            code: kind.code,
+            message: said.isEmpty ? text + "." : "\(text): \(said)",
+            isRetryable: kind.isRetried
+        )
+        switch RetryAfter.read(response, now: now()) {
+        case .never?: failure.isRetryable = false
+        case .wait(let delay)? where kind.isRetried: failure.retryAfter = delay
+        case .wait?, nil: break
+        }
+        return .failed(failure)
+    }
+
+    private static func kind(of status: Int) -> (code: String, isRetried: Bool) {
+        switch status {
+        case 401, 407: ("NO_PERMISSIONS", true)
+        case 409: ("RESOURCE_MODIFICATION_COLLISION", true)
+        case 429: ("THROTTLING", true)
+        case 500...: ("SDK_CLIENT_ERROR", true)
+        default: ("ERROR_FROM_TARGET", false)
+        }
+    }
+
+    private static func outcome(
+        of failure: HTTPClientFailure,
+        to call: TargetCall,
+        now: Timestamp
+    ) -> DeliveryOutcome {
+        // The target has decided; the rest of its answer does not matter.
+        if let status = failure.status, call.deliveries == 1 || !(200..<300).contains(status) {
+            return outcome(of: HTTPResponse(status: status), to: call, now: now)
+        }
+        let host = call.request.host
+        switch failure.kind {
+        case .nameNotFound:
+            return .failed(.permanent("INVALID_PARAMETER", "The host name \(host) has no address."))
+        case .addressNotAllowed:
+            // Without the address, because accounts are not told what names of the private network lead to.
+            let text =
+                call.request.scheme == .http
+                ? "\(host) can be reached over https only."
+                : "\(host) is at an address that targets may not have."
+            return .failed(.permanent("INVALID_PARAMETER", text))
+        case .overloaded, .closed:
+            let text = call.allSecrets.hide(in: failure.message)
+            return .failed(DeliveryFailure(code: "THROTTLING", message: text, isRetryable: true, isOwn: true))
+        case .timedOut, .refused, .unreachable, .handshake, .reset, .broken:
+            let code = failure.kind == .timedOut ? "TIMEOUT" : "CONNECTION_FAILURE"
+            let text = call.allSecrets.hide(in: failure.message)
+            return .failed(DeliveryFailure(code: code, message: text, isRetryable: true))
+        }
+    }
+
+    /// The beginning of an answer in one line, without secrets and control characters.
+    static func words(of body: [UInt8], _ secrets: SecretTexts) -> String {
+        var text = String.UnicodeScalarView()
+        var needsSpace = false
+        for scalar in String(decoding: secrets.hide(in: body, limit: errorBytes), as: UTF8.self).unicodeScalars {
+            guard scalar.value > 0x20, !(0x7F...0x9F).contains(scalar.value), scalar.value & 0xFFFE != 0xFFFE else {
+                needsSpace = !text.isEmpty
+                continue
+            }
+            if needsSpace { text.append(" ") }
+            needsSpace = false
+            text.append(scalar)
+            if text.count >= errorCharacters { break }
+        }
+        return String(text)
+    }
+
+}

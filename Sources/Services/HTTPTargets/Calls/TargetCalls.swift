@@ -1,0 +1,114 @@
+import Delivery
+import RetryControl
+import Router
+import SansIO
+
+/// Makes the HTTP calls of one target, for every target kind that calls something over HTTP.
+///
+/// For each delivery, it sends one request within a time limit and a size limit, and turns the answer or the failure into a
+/// ``DeliveryOutcome`` (``AnswerRules``). It adapts the number of calls at a time to the target, and makes none while the target
+/// has asked for a pause with `Retry-After`. The delivery driver does the rest with the outcomes: retries, circuit breaker and
+/// pacing after an outage. ``HTTPTarget`` has an example.
+final class TargetCalls {
+    private let target: RuleTarget
+    private let host: any TargetHost
+    private let http: OutboundHTTP
+    private let caller: HTTPCaller
+    private var limit: ConcurrencyLimit
+    private var underWay = 0
+    /// Until when the target wants no calls.
+    private var pauseEnd = Timestamp.zero
+
+    /// The longest pause at a time. After it, one call finds out whether the target still wants it.
+    private static let longestPause = Duration.seconds(600)
+
+    /// Failures of a target that works as fast as ever.
+    private static let answers: Set = ["NO_PERMISSIONS", "RESOURCE_MODIFICATION_COLLISION"]
+
+    init(_ target: RuleTarget, host: any TargetHost, http: OutboundHTTP, limit: ConcurrencyLimit.Settings = .init()) {
+        self.target = target
+        self.host = host
+        self.http = http
+        caller = http.newCaller(of: target.account)
+        self.limit = ConcurrencyLimit(limit)
+    }
+
+    /// How many deliveries may be under way. Those that share a call count each.
+    var concurrency: Int { limit.value }
+
+    /// Renders the payload of each attempt, and reports the outcomes.
+    ///
+    /// - Parameters:
+    ///   - attempts: the attempts of ``TargetKind/attempt(_:report:)``.
+    ///   - report: its other argument.
+    ///   - begin: begins a delivery, and completes with its outcome, perhaps at once.
+    func deliver(
+        _ attempts: [DeliveryAttempt],
+        report: @escaping ([DeliveryResult]) -> Void,
+        begin: (TargetPayload, @escaping (DeliveryOutcome) -> Void) -> Void
+    ) {
+        let results = TurnResults(attempts.count, host.clock, report)
+        let known = target.takePayloads(of: attempts, host: host) { index, payload in
+            begin(payload) { results.add(DeliveryResult(index, $0)) }
+            return nil
+        }
+        for result in known { results.add(result) }
+    }
+
+    /// Sends one call. The completion runs once, perhaps at once. Whoever has just read the clock gives the time.
+    func send(_ call: consuming TargetCall, at time: Timestamp? = nil, completion: @escaping (DeliveryOutcome) -> Void)
+    {
+        let began = time ?? host.clock.now
+        guard began >= pauseEnd else { return completion(.failed(.paused(for: pauseEnd - began))) }
+        guard let clients = http.clients else { return completion(.failed(.noClient)) }
+        underWay += call.deliveries
+        call.request.caller = caller
+        // The completion takes the call over, which needs no copy.
+        let call = consume call
+        clients.client(for: call).send(
+            call.request,
+            timeout: call.timeout,
+            maximumResponseBytes: call.maximumResponseBytes
+        ) { [self] result in
+            let outcome = AnswerRules.outcome(of: result, to: call, now: host.clock.wall)
+            note(outcome, of: call.deliveries, began: began)
+            underWay -= call.deliveries
+            completion(outcome)
+        }
+    }
+
+    /// Learns from the outcome of a call how much the target bears.
+    private func note(_ outcome: DeliveryOutcome, of deliveries: Int, began: Timestamp) {
+        let now = host.clock.now
+        guard case .failed(let failure) = outcome, failure.isRetryable, !Self.answers.contains(failure.code) else {
+            for _ in 0..<deliveries { limit.noteAnswer(after: now - began, underWay: underWay) }
+            return
+        }
+        // Without a connection, nothing is known of how much the target bears.
+        guard !failure.isOwn, failure.code != "CONNECTION_FAILURE" else { return }
+        limit.noteOverload(began: began, now: now)
+        if let pause = failure.retryAfter { pauseEnd = max(pauseEnd, now + min(pause, Self.longestPause)) }
+    }
+}
+
+extension DeliveryFailure {
+    /// The target has asked for a pause, so the delivery is not attempted.
+    fileprivate static func paused(for rest: Duration) -> DeliveryFailure {
+        DeliveryFailure(
+            code: "THROTTLING",
+            message: "The target has asked for a pause.",
+            isRetryable: true,
+            isOwn: true,
+            retryAfter: rest
+        )
+    }
+
+    /// The router has no client; only in tests, or while the node starts.
+    static let noClient = DeliveryFailure(
+        code: "CONNECTION_FAILURE",
+        message: "This node makes no HTTP calls.",
+        isRetryable: true,
+        isOwn: true,
+        retryAfter: .seconds(1)
+    )
+}

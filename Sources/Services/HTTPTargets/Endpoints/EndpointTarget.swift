@@ -1,0 +1,200 @@
+import Authorization
+import Delivery
+import EventModel
+import EventTransform
+import Router
+import SansIO
+import ServiceKit
+
+/// An API destination: an HTTP endpoint of anybody (spec: control §11, patterns §5.7).
+final class EndpointTarget: HTTPTarget {
+    static let name = "API destinations (events)"
+    static let action = "events:InvokeApiDestination"
+    static var backpressure: Backpressure? { .callers }
+
+    let target: RuleTarget
+    let host: any TargetHost
+    private let endpoints: Endpoints
+    let calls: TargetCalls
+    private let parameters: HTTPParameters
+    private let arn: String
+    /// An API destination has neither tags nor a policy, so it is resolved once.
+    private let place: Resolved<(key: ResourceKey, uuid: String)>?
+    /// Where the request of this target is prepared; nil once the connection has other credentials or none.
+    private weak var requests: PreparedRequests?
+
+    init(_ target: RuleTarget, host: any TargetHost, backend endpoints: Endpoints) {
+        self.target = target
+        self.host = host
+        arn = target.revision.target.arn
+        place = ARN(arn).flatMap(ResourceKey.parse).map {
+            Resolved(address: $0, resource: host.resources.endpoint($0.key, uuid: $0.uuid))
+        }
+        self.endpoints = endpoints
+        calls = TargetCalls(target, host: host, http: endpoints.http)
+        parameters = HTTPParameters(target.revision.target.definition)
+    }
+
+    deinit { requests?.byTarget[ObjectIdentifier(self)] = nil }
+
+    static func covers(_ arn: ARN, backend: Endpoints) -> Bool {
+        ResourceKey.parse(arn)?.key.kind == .apiDestination
+    }
+
+    static func resource(_ arn: ARN, caller: AccountID, host: any TargetHost, backend: Endpoints) -> PolicyResource? {
+        backend.resource(arn, caller: caller)
+    }
+
+    static func check(_ request: TargetRequest) throws(TargetFault) {
+        if let fault = HTTPParameters(request.definition).fault { throw .invalid(fault) }
+        guard request.definition["RoleArn"]?.string != nil else {
+            throw .invalid("RoleArn is required for target \(request.arn).")
+        }
+        guard request.arn.account == request.bus.account.description, request.arn.region == request.bus.region else {
+            throw .invalid(
+                "Parameter \(request.arn) is not valid. Reason: "
+                    + "The API destination must belong to the account and the region of the rule."
+            )
+        }
+    }
+
+    /// What a request needs besides the payload. The calls of a batch share it.
+    final class Way {
+        let key: ResourceKey
+        let destination: APIDestination
+        let connection: (key: ResourceKey, connection: Connection)
+        let credentials: ConnectionCredentials
+
+        init(
+            _ key: ResourceKey,
+            _ destination: APIDestination,
+            _ connection: (key: ResourceKey, connection: Connection),
+            _ credentials: ConnectionCredentials
+        ) {
+            self.key = key
+            self.destination = destination
+            self.connection = connection
+            self.credentials = credentials
+        }
+    }
+
+    func way() -> Result<Way, DeliveryFailure> {
+        guard let place, case let (key, uuid) = place.address, let destination = endpoints.destination(key),
+            destination.uuid == uuid
+        else { return .failure(.permanent("NO_RESOURCE", "The API destination does not exist: \(arn).")) }
+        if let failure = host.authorizer.refusal(of: Self.action, on: place.resource, from: target) {
+            return .failure(failure)
+        }
+        let unusable = { (text: String) in
+            DeliveryFailure(code: "NO_PERMISSIONS", message: text, isRetryable: true, retryWithin: .seconds(60))
+        }
+        guard let found = endpoints.connection(arn: destination.connection) else {
+            return .failure(unusable("The API destination's connection does not exist: \(destination.connection)."))
+        }
+        let name = found.key.name
+        guard found.connection.state == .authorized else {
+            let state = found.connection.state.rawValue
+            return .failure(unusable("The connection \(name) cannot be used; its state is \(state)."))
+        }
+        guard let credentials = endpoints.credentials(of: found.key) else {
+            let text = "The node's sealing key does not open the secrets of the connection \(name)"
+            return .failure(unusable("\(text); UpdateConnection with new ones authorizes it again."))
+        }
+        return .success(Way(key, destination, found, credentials))
+    }
+
+    /// Deliveries that wait for the rate of the destination are under way too, so there are no more of them than a second takes.
+    var concurrency: Int? {
+        guard let key = place?.address.key, let destination = endpoints.destination(key) else {
+            return calls.concurrency
+        }
+        return min(calls.concurrency, destination.rate)
+    }
+
+    /// Each request also contains the parameters of the target and of the connection.
+    var growth: PayloadGrowth {
+        let destination = place.flatMap { endpoints.destination($0.address.key) }
+        let sealed = destination.flatMap { endpoints.connection(arn: $0.connection) }?.connection.sealed
+        return PayloadGrowth(
+            copies: target.growth.copies + parameters.selections,
+            constant: target.growth.constant + parameters.footprint + (sealed?.utf8.count ?? 0)
+        )
+    }
+
+    func attempt(_ attempts: [DeliveryAttempt], by way: Way, report: @escaping ([DeliveryResult]) -> Void) {
+        let builder = builder(for: way)
+        let line = endpoints.line(of: way.key, rate: way.destination.rate)
+        var now = host.clock.now
+        calls.deliver(attempts, report: report) { payload, completion in
+            switch builder.make(payload) {
+            case .failure(let failure): completion(.failed(failure))
+            case .success(let request):
+                var call = TargetCall(request)
+                call.secrets = way.credentials.secrets
+                if line.startsNow(now) { return send(call, way, at: now, completion: completion) }
+                line.start { [self, call] in send(call, way, completion: completion) }
+                // The line has read the clock. With an older time, it would count the time since then twice.
+                now = host.clock.now
+            }
+        }
+    }
+
+    private func send(
+        _ call: consuming TargetCall,
+        _ way: Way,
+        at time: Timestamp? = nil,
+        completion: @escaping (DeliveryOutcome) -> Void
+    ) {
+        if case .header = way.credentials.authorization { return calls.send(call, at: time, completion: completion) }
+        sendWithToken(call, way, completion: completion)
+    }
+
+    private func builder(for way: Way) -> EndpointRequest {
+        let (id, requests) = (ObjectIdentifier(self), endpoints.credentials[way.connection.key]?.requests)
+        let resource = endpoints.destinations.row(way.key)
+        if let known = requests?.byTarget[id], known.destination === resource { return known.request }
+        let request = EndpointRequest(
+            destination: way.destination,
+            credentials: way.credentials,
+            parameters: parameters,
+            hasInputForm: target.input != .event
+        )
+        if self.requests !== requests { self.requests?.byTarget[id] = nil }
+        self.requests = requests
+        requests?.byTarget[id] = (request, resource)
+        return request
+    }
+
+    /// Sends a call with a token of the connection. A refused token is replaced once.
+    private func sendWithToken(
+        _ call: TargetCall,
+        _ way: Way,
+        isRepeated: Bool = false,
+        completion: @escaping (DeliveryOutcome) -> Void
+    ) {
+        endpoints.tokens.token(of: way.connection.key, way.connection.connection) { [self] result in
+            switch result {
+            case .failure(var failure):
+                // Somebody can authorize the connection again before the event is too old.
+                failure.isRetryable = true
+                completion(.failed(failure))
+            case .success(let field):
+                var authorized = call
+                authorized.request.headers.replace(with: field)
+                authorized.token = field.value.split(separator: " ").last
+                calls.send(authorized) { [self] outcome in
+                    guard case .failed(let failure) = outcome, failure.code == "NO_PERMISSIONS" else {
+                        return completion(outcome)
+                    }
+                    endpoints.tokens.forget(field, of: way.connection.key)
+                    guard !isRepeated else { return completion(outcome) }
+                    sendWithToken(call, way, isRepeated: true, completion: completion)
+                }
+            }
+        }
+    }
+
+    func foresee(_ payload: [UInt8], by way: Way) -> String {
+        "\(way.destination.method) \(way.destination.endpoint) with \(payload.count) bytes"
+    }
+}

@@ -1,0 +1,174 @@
+import EventModel
+import Router
+import ServiceKit
+import StorePorts
+
+/// The connections and API destinations of a router: their operations, their credentials and their rates
+/// (spec: control §4.8, §4.9, §11).
+///
+/// Each kind has a resource table. The secrets of a connection are sealed in the store, and no answer contains them.
+public final class Endpoints {
+    /// What a request says about a connection; nil for what it leaves out.
+    public struct ConnectionChange {
+        /// `AuthorizationType`
+        public var authorization: Connection.Authorization?
+        /// `AuthParameters`
+        public var parameters: JSONObject?
+        /// `Description`
+        public var description: String?
+        /// `KmsKeyIdentifier`; an empty one removes it.
+        public var keyIdentifier: String?
+
+        /// Creates a change that changes nothing.
+        public init() {}
+    }
+
+    /// What a request says about an API destination; nil for what it leaves out.
+    public struct DestinationChange {
+        /// `Description`
+        public var description: String?
+        /// `ConnectionArn`
+        public var connection: String?
+        /// `InvocationEndpoint`
+        public var endpoint: String?
+        /// `HttpMethod`
+        public var method: String?
+        /// `InvocationRateLimitPerSecond`
+        public var rate: Int?
+        /// The destination's current connection, if the caller may use it. A new origin without a `ConnectionArn` needs this.
+        public var authorizedConnection: String?
+
+        /// Creates a change that changes nothing.
+        public init() {}
+    }
+
+    unowned let context: RouterContext
+    let http: OutboundHTTP
+    /// The credentials of connections, with the requests that targets have prepared with them. Nobody else keeps these, because
+    /// they contain the secrets.
+    private(set) var credentials:
+        [ResourceKey: (resource: ResourceRow<Connection>, value: ConnectionCredentials, requests: PreparedRequests)] =
+            [:]
+    let connections: ResourceTable<Connection>
+    let destinations: ResourceTable<APIDestination>
+    private var lines: [ResourceKey: RateLine] = [:]
+    private(set) lazy var tokens = TokenKeeper(self)
+
+    init(_ context: RouterContext, http: OutboundHTTP) {
+        self.http = http
+        self.context = context
+        let (storage, quotas) = (context.resourceStorage, context.settings.quotas)
+        connections = ResourceTable(storage, quota: quotas.connectionsPerAccount, transfer: .configurationPieces)
+        destinations = ResourceTable(storage, quota: quotas.apiDestinationsPerAccount, transfer: .configurationPieces)
+        connections.onChange = { [weak self] in self?.release($0) }
+        connections.onAccountChange = { [weak self] in self?.resume($0) }
+        destinations.onChange = { [weak self] key in
+            if self?.destinations[key] == nil { self?.lines[key] = nil }
+        }
+    }
+
+    /// Forgets the secrets of a connection that was changed or deleted, or whose account has left this cell.
+    private func release(_ key: ResourceKey) {
+        credentials[key] = nil
+        tokens.release(key)
+    }
+
+    /// Goes on with a connection that still waited for its first token when the node stopped, or when its account moved:
+    /// meanwhile, nothing could be noted about it. One whose credentials were refused is tried again later.
+    private func resume(_ key: ResourceKey) {
+        let state = context.catalog.state
+        guard state.accounts.contains(key.account) else { return release(key) }
+        guard !state.paused.contains(key.account), let connection = connections[key], connection.authorization == .oauth
+        else { return }
+        switch connection.state {
+        case .authorizing: tokens.authorize(key, connection)
+        case .deauthorized where connection.sealed != nil: tokens.authorizeLater(key, connection)
+        case .authorized, .deauthorized: break
+        }
+    }
+
+    /// The connection of a key; nil when there is none.
+    public func connection(_ key: ResourceKey) -> Connection? { connections[key] }
+
+    /// The API destination of a key; nil when there is none.
+    public func destination(_ key: ResourceKey) -> APIDestination? { destinations[key] }
+
+    /// The names of an account's resources of a kind, sorted.
+    public func names(_ kind: ResourceKey.Kind, of account: AccountID, region: String) -> [String] {
+        kind == .connection
+            ? connections.names(of: account, region: region) : destinations.names(of: account, region: region)
+    }
+
+    /// The connection with this ARN; nil when it was deleted.
+    func connection(arn text: String) -> (key: ResourceKey, connection: Connection)? {
+        guard let (key, uuid) = ARN(text).flatMap(ResourceKey.parse), key.kind == .connection,
+            let connection = connection(key), connection.uuid == uuid
+        else { return nil }
+        return (key, connection)
+    }
+
+    /// Whether rules can use a destination: its connection exists and is authorized (spec: control §4.9).
+    public func isActive(_ destination: APIDestination) -> Bool {
+        connection(arn: destination.connection)?.connection.state == .authorized
+    }
+
+    /// The credentials of a connection; nil when it has none that this node can open.
+    func credentials(of key: ResourceKey) -> ConnectionCredentials? {
+        guard let resource = connections.row(key) else {
+            credentials[key] = nil
+            return nil
+        }
+        if let known = credentials[key], known.resource === resource { return known.value }
+        guard let parameters = open(resource.record, key),
+            let value = ConnectionCredentials(parameters, resource.record.authorization)
+        else { return nil }
+        if context.catalog.state.accounts.contains(key.account) {
+            credentials[key] = (resource, value, PreparedRequests())
+        }
+        return value
+    }
+
+    /// The line in which the calls of a destination wait.
+    func line(of key: ResourceKey, rate: Int) -> RateLine {
+        let line = lines[key] ?? RateLine(rate: rate, clock: context.clock)
+        lines[key] = line
+        line.setRate(rate)
+        return line
+    }
+
+    func open(_ connection: Connection, _ key: ResourceKey) -> JSONObject? {
+        guard let sealed = connection.sealed, let text = connections.open(sealed, for: key) else { return nil }
+        return (try? JSONValue(parsing: text))?.object
+    }
+
+    func seal(_ parameters: JSONObject, _ key: ResourceKey) throws(CatalogError) -> String {
+        do { return try connections.seal(JSONValue.object(parameters).text, for: key) } catch {
+            throw CatalogError(error)
+        }
+    }
+}
+
+extension CatalogError: ResourceFailure {
+    package init(_ error: ResourceError) {
+        self =
+            switch error {
+            case .notFound(let key): .missing(key)
+            case .quotaExceeded: .limit
+            case .tooManyTags: .tooManyTags
+            case .tooLarge(let text): .tooLarge(text)
+            case .undecodable: .invalid("The resource cannot be stored, because its record could not be loaded again.")
+            case .noSealingKey:
+                .invalid(
+                    "This node cannot store the secrets of connections: its configuration names no sealing key "
+                        + "(endpoints.sealingKeyFile)."
+                )
+            case .store(let error): .store(error)
+            }
+    }
+
+    static func missing(_ key: ResourceKey) -> CatalogError {
+        key.kind == .connection
+            ? .missing("Failed to describe the connection(s). Connection '\(key.name)' does not exist.")
+            : .missing("Failed to describe the api-destination(s). An api-destination '\(key.name)' does not exist.")
+    }
+}

@@ -1,0 +1,215 @@
+import Delivery
+import EventModel
+import Router
+import SansIO
+import ServiceKit
+
+/// Fetches the tokens of OAuth connections, keeps them in memory, and renews them (spec: control §11.4).
+final class TokenKeeper {
+    /// The value of an `Authorization` header.
+    typealias Completion = (Result<HTTPField, DeliveryFailure>) -> Void
+
+    struct Token {
+        /// The sealed secret for which the token was given. A changed connection needs a new token.
+        var secret: String?
+        var field: HTTPField
+        /// When the token is replaced; nil if the server did not say when it ends.
+        var renewal: Timestamp?
+    }
+
+    private unowned let endpoints: Endpoints
+    private(set) var tokens: [ResourceKey: Token] = [:]
+    /// Who waits for the token of a connection, by its ARN: a new connection of the same name gets no token of the old one.
+    private var waiting: [String: [Completion]] = [:]
+    /// The next attempts to authorize connections without a token.
+    private var retries: [ResourceKey: TimerToken] = [:]
+    private var context: RouterContext { endpoints.context }
+
+    /// A token is renewed this many seconds before its end, or after half of its life if that is later. Otherwise each delivery
+    /// would fetch a token from a server whose tokens live for a minute.
+    private static let reserve = 60.0
+    private static let timeout = Duration.seconds(10)
+    /// Seconds between the attempts to get a first token; the last number repeats. Clients wait up to two minutes for it.
+    private static let delays: [Int64] = [1, 3, 10, 20, 60, 300, 600]
+    /// The same after the server has refused the client.
+    static let delaysOfRefused: [Int64] = [300, 900, 3_600]
+
+    init(_ endpoints: Endpoints) { self.endpoints = endpoints }
+
+    /// Completes with a valid token, which is fetched if there is none.
+    func token(of key: ResourceKey, _ connection: Connection, completion: @escaping Completion) {
+        if let token = tokens[key], token.secret == connection.sealed,
+            token.renewal.map({ context.clock.now < $0 }) ?? true
+        {
+            return completion(.success(token.field))
+        }
+        let arn = connection.arn(key)
+        if waiting[arn] != nil {
+            waiting[arn]?.append(completion)
+            return
+        }
+        waiting[arn] = [completion]
+        fetch(key, connection) { [self] result in
+            if case .failure(let failure) = result, !failure.isRetryable, isCurrent(key, connection) {
+                endpoints.note(.deauthorized, failure.message, of: key, version: connection)
+                authorizeLater(key, connection)
+            }
+            for completion in waiting.removeValue(forKey: arn) ?? [] { completion(result) }
+        }
+    }
+
+    /// Forgets a token that a destination has refused, unless there is a newer one.
+    func forget(_ refused: HTTPField, of key: ResourceKey) {
+        if tokens[key]?.field == refused { tokens[key] = nil }
+    }
+
+    /// Forgets what a connection has no use for after a change: all of it if it was deleted or its account has left the cell.
+    func release(_ key: ResourceKey) {
+        let isHosted = context.catalog.state.accounts.contains(key.account)
+        let connection = isHosted ? endpoints.connection(key) : nil
+        if connection?.sealed != tokens[key]?.secret || connection?.state == .deauthorized { tokens[key] = nil }
+        if connection?.sealed == nil, let timer = retries.removeValue(forKey: key) { context.clock.cancel(timer) }
+    }
+
+    /// Gets the first token of a connection, and notes whether the connection is authorized. Goes on until it is, or until the
+    /// connection changes. `attempt` counts the failures before.
+    func authorize(_ key: ResourceKey, _ connection: Connection, attempt: Int = 0) {
+        if let timer = retries.removeValue(forKey: key) { context.clock.cancel(timer) }
+        fetch(key, connection) { [self] result in
+            guard isCurrent(key, connection), let state = endpoints.connection(key)?.state else { return }
+            switch result {
+            case .success: endpoints.note(.authorized, nil, of: key, version: connection)
+            case .failure(let failure) where failure.isRetryable:
+                if state == .authorizing {
+                    endpoints.note(.authorizing, failure.message, of: key, version: connection)
+                }
+                let pause = min(failure.retryAfter ?? .zero, .seconds(600))
+                authorizeLater(key, connection, Self.delays, attempt: attempt, atLeast: pause)
+            case .failure(let failure):
+                endpoints.note(.deauthorized, failure.message, of: key, version: connection)
+                let former = state == .deauthorized ? attempt : 0
+                authorizeLater(key, connection, Self.delaysOfRefused, attempt: former)
+            }
+        }
+    }
+
+    /// Tries to authorize a connection again after a while.
+    func authorizeLater(
+        _ key: ResourceKey,
+        _ connection: Connection,
+        _ delays: [Int64] = TokenKeeper.delaysOfRefused,
+        attempt: Int = 0,
+        atLeast pause: Duration = .zero
+    ) {
+        let longest = delays[min(attempt, delays.count - 1)] * 1_000
+        // Connections that failed together do not come back together.
+        let random = Int64(context.generator.next() % UInt64(longest / 2))
+        if let timer = retries[key] { context.clock.cancel(timer) }
+        retries[key] = context.clock.schedule(after: max(pause, .milliseconds(longest - random))) { [weak self] in
+            guard let self else { return }
+            retries[key] = nil
+            guard isCurrent(key, connection) else { return }
+            authorize(key, connection, attempt: attempt + 1)
+        }
+    }
+
+    /// Whether a connection still has the credentials that it had.
+    private func isCurrent(_ key: ResourceKey, _ connection: Connection) -> Bool {
+        guard context.catalog.state.accounts.contains(key.account), let current = endpoints.connection(key) else {
+            return false
+        }
+        return current.uuid == connection.uuid && current.sealed == connection.sealed && current.sealed != nil
+    }
+
+    private func fetch(_ key: ResourceKey, _ connection: Connection, completion: @escaping Completion) {
+        // A call that has waited may belong to a deleted connection, whose name another one has now.
+        guard endpoints.connection(key)?.uuid == connection.uuid, let credentials = endpoints.credentials(of: key),
+            case .client(let client) = credentials.authorization
+        else { return completion(.failure(.permanent("NO_PERMISSIONS", "The connection has no credentials."))) }
+        guard let clients = endpoints.http.clients else { return completion(.failure(.noClient)) }
+        guard var request = Self.request(client) else {
+            let text = "The AuthorizationEndpoint of the connection is no valid URL."
+            return completion(.failure(.permanent("INVALID_PARAMETER", text)))
+        }
+        // Each connection fetches one token at a time, so each request can be a caller.
+        request.caller = endpoints.http.newCaller(of: key.account)
+        let authority = request.authority
+        var call = TargetCall(request)
+        call.secrets = credentials.secrets
+        clients.client(for: call).send(
+            request,
+            timeout: Self.timeout,
+            maximumResponseBytes: call.maximumResponseBytes
+        ) { [self] result in
+            switch AnswerRules.outcome(of: result, to: call, now: context.clock.wall) {
+            case .failed(var failure):
+                failure.isRetryable = !Self.refusesClient(result)
+                failure.message = "No token: \(failure.message)"
+                completion(.failure(failure))
+            case .settled, .delivered, .discarded:
+                guard case .success(let response) = result, let token = read(response, for: connection) else {
+                    let text = "No token: \(authority) answered without an access_token."
+                    let failure = DeliveryFailure(code: "NO_PERMISSIONS", message: text, isRetryable: true)
+                    return completion(.failure(failure))
+                }
+                if isCurrent(key, connection) { tokens[key] = token }
+                completion(.success(token.field))
+            }
+        }
+    }
+
+    /// Whether the server refuses the client itself, so that the same credentials get the same answer (RFC 6749 §5.2). Whatever
+    /// else goes wrong may pass: servers have bad moments, and proxies in front of them have answers of their own.
+    private static func refusesClient(_ result: Result<HTTPResponse, HTTPClientFailure>) -> Bool {
+        switch result {
+        case .failure(let failure): return failure.status == 401
+        case .success(let response):
+            guard response.status == 400 else { return response.status == 401 }
+            let error = (try? JSONValue(parsing: response.body))?.object?["error"]?.string
+            return error == "invalid_client" || error == "unauthorized_client"
+        }
+    }
+
+    private func read(_ response: HTTPResponse, for connection: Connection) -> Token? {
+        guard let object = (try? JSONValue(parsing: response.body))?.object,
+            let token = object["access_token"]?.string, !token.isEmpty,
+            token.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F })
+        else { return nil }
+        let type = object["token_type"]?.string ?? ""
+        // Servers write the type in any case, and some destinations take only this one.
+        let scheme = type.isEmpty || type.lowercased() == "bearer" ? "Bearer" : type
+        // Some servers write 0 for a token that does not end. One that has ended is replaced once a destination refuses it.
+        let seconds = object["expires_in"]?.double ?? object["expires_in"]?.string.flatMap(Double.init)
+        let life = seconds.flatMap { $0 > 0 ? min($0, 1e9) : nil }
+        return Token(
+            secret: connection.sealed,
+            field: HTTPField("authorization", "\(scheme) \(token)"),
+            renewal: life.map { context.clock.now + .milliseconds(Int64(max($0 - Self.reserve, $0 / 2) * 1_000)) }
+        )
+    }
+
+    /// The request of the client credentials grant (RFC 6749 §4.4): a form, or JSON if a header parameter says so.
+    private static func request(_ client: ConnectionCredentials.OAuthClient) -> HTTPClientRequest? {
+        var pairs = [("client_id", client.id), ("client_secret", client.secret)]
+        for parameter in client.body { pairs.append((parameter.key, parameter.value)) }
+        let isComplete = (client.body + client.query).contains { $0.key == "grant_type" }
+        if !isComplete { pairs.insert(("grant_type", "client_credentials"), at: 0) }
+        let form = pairs.map { (key: $0.0, value: $0.1) }
+        var headers = client.headers.map { HTTPField.written($0.key, $0.value) }
+        headers.removeAll { ConnectionParameters.httpFields.contains($0.name) }
+        var query = client.query.map { (key: $0.key, value: $0.value) }
+        var body: [UInt8] = []
+        let type = headers.first { $0.name == "content-type" }?.value.lowercased()
+        if client.method == "GET" {
+            query += form
+        } else if type?.contains("json") == true {
+            body = JSONValue.object(JSONObject(form.map { .init(key: $0.key, value: .string($0.value)) })).bytes
+        } else {
+            body = Array(URLEncoding.pairs(form, isForm: true).utf8)
+            if type == nil { headers.append(HTTPField("content-type", "application/x-www-form-urlencoded")) }
+        }
+        if !headers.contains(where: { $0.name == "accept" }) { headers.append(HTTPField("accept", "application/json")) }
+        let url = URLEncoding.adding(query, to: client.endpoint)
+        return HTTPClientRequest(method: client.method, url: url, headers: headers, body: body)
+    }
+}

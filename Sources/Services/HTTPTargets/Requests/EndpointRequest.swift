@@ -1,0 +1,191 @@
+import Delivery
+import EventModel
+import Router
+import SansIO
+import ServiceKit
+
+/// Builds the request of an API destination (spec: control §11.3).
+struct EndpointRequest {
+    /// A request without its body. That of a CloudEvent also lacks what ``complete(_:)`` adds.
+    private struct Head {
+        var request: HTTPClientRequest
+        let form: RequestForm
+    }
+
+    private let destination: APIDestination
+    private let credentials: ConnectionCredentials
+    private let parameters: HTTPParameters
+    private let hasInputForm: Bool
+    /// The head for all events; nil if it depends on the event, is large, or cannot be made.
+    private var fixedHead: Head?
+    /// Each target would keep a copy of its connection's parameters in the head, so they must be small.
+    private static let maximumCachedBytes: Int = 8 << 10
+
+    /// Prepares requests. The payload of a target with an input form is the data of a CloudEvent.
+    init(
+        destination: APIDestination,
+        credentials: ConnectionCredentials,
+        parameters: HTTPParameters,
+        hasInputForm: Bool
+    ) {
+        self.destination = destination
+        self.credentials = credentials
+        self.parameters = parameters
+        self.hasInputForm = hasInputForm
+        let shared = (credentials.query + credentials.headers).reduce(0) {
+            $0 + $1.key.utf8.count + $1.value.utf8.count
+        }
+        if parameters.areFixed, shared <= Self.maximumCachedBytes { fixedHead = try? head(for: []).get() }
+    }
+
+    /// As EventBridge names itself, with Busbar's own name behind it.
+    static let userAgent = "Amazon/EventBridge/ApiDestinations (Busbar)"
+
+    /// Header fields that no parameter sets.
+    private static let reserved: Set = [
+        "connection", "content-length", "expect", "host", "keep-alive", "max-forwards", "proxy-authenticate",
+        "proxy-connection", "range", "te", "trailer", "transfer-encoding", "upgrade", "user-agent", "via",
+    ]
+
+    /// The request for a payload. Only a token is not in it.
+    func make(_ payload: TargetPayload) -> Result<HTTPClientRequest, DeliveryFailure> {
+        if let fixedHead { return fill(fixedHead, with: payload) }
+        return head(for: Array(payload.envelope)).flatMap { fill($0, with: payload) }
+    }
+
+    private func fill(_ head: Head, with payload: TargetPayload) -> Result<HTTPClientRequest, DeliveryFailure> {
+        var request = head.request
+        // Most requests share all header fields. A change of these would copy them.
+        let keepsFields = head.form == .plain && payload.traceHeader.isEmpty
+        var headers = keepsFields ? [] : request.headers
+        guard let body = body(payload, head.form, &headers) else { return .failure(.unreadable) }
+        if !keepsFields {
+            if head.form != .plain { complete(&headers) }
+            payload.addTrace(to: &headers)
+            request.headers = headers
+        }
+        // Servers and proxies refuse these methods with a body.
+        if !["GET", "HEAD"].contains(destination.method) { request.content = body }
+        return .success(request)
+    }
+
+    /// Adds the type of the body, and the field that authorizes the request.
+    private func complete(_ headers: inout [HTTPField]) {
+        if !headers.contains(where: { $0.name == "content-type" }) {
+            headers.append(HTTPField("content-type", "application/json; charset=utf-8"))
+        }
+        if case .header(let field) = credentials.authorization { headers.replace(with: field) }
+    }
+
+    private func head(for event: [UInt8]) -> Result<Head, DeliveryFailure> {
+        let values: HTTPParameters.Resolved
+        do throws(DeliveryFailure) { values = try parameters.resolved(for: event) } catch { return .failure(error) }
+        guard let base = url(with: values.path) else {
+            let text = "The values of the target do not fill the path of \(destination.endpoint)."
+            return .failure(.permanent("INVALID_PARAMETER", text))
+        }
+        let query = Self.merged(values.query, credentials.query) { $0 }
+        var headers = Self.merged(values.headers, credentials.headers) {
+            $0.lowercased()
+        }.map { HTTPField.written($0.key, $0.value) }
+        headers.removeAll { Self.isReserved($0.name) || !Self.isFieldValue($0.value) }
+        headers.append(HTTPField("user-agent", Self.userAgent))
+        let form = RequestForm(headers)
+        if form == .plain { complete(&headers) }
+        let address = URLEncoding.adding(query, to: base)
+        guard var request = HTTPClientRequest(method: destination.method, url: address, headers: headers)
+        else {
+            let text = "\(destination.endpoint) is no URL that begins with https:// or http://."
+            return .failure(.permanent("INVALID_PARAMETER", text))
+        }
+        request.needsFields = false
+        return .success(Head(request: request, form: form))
+    }
+
+    /// The body in the form that the header fields choose; nil if the event cannot be read.
+    private func body(
+        _ payload: TargetPayload,
+        _ form: RequestForm,
+        _ headers: inout [HTTPField]
+    ) -> ArraySlice<UInt8>? {
+        guard form != .plain else { return adding(credentials.body, to: payload.body) }
+        let envelope = Array(payload.envelope)
+        let data = hasInputForm ? Array(payload.body) : nil
+        guard var event = CloudEvent(envelope: envelope, data: data) else { return nil }
+        event.data = event.data.map { Array(adding(credentials.body, to: $0[...])) }
+        guard form == .binary else {
+            // Several lines of a template are no JSON value.
+            if let data, (try? JSONValue(parsing: data)) == nil { event.holdText(data) }
+            return event.structured[...]
+        }
+        headers.removeAll { $0.name.hasPrefix("ce-") }
+        headers += event.headers
+        return (event.data ?? [])[...]
+    }
+
+    /// The endpoint with the values of the target for each `*` in its path; nil if a value is missing.
+    ///
+    /// A `*` elsewhere stays: an event must not choose the host, which gets the secrets of the connection.
+    private func url(with values: [String?]) -> String? {
+        let endpoint = destination.endpoint
+        let end = endpoint.firstIndex { $0 == "?" || $0 == "#" } ?? endpoint.endIndex
+        guard let host = endpoint[..<end].firstRange(of: "://")?.upperBound,
+            let start = endpoint[host..<end].firstIndex(of: "/")
+        else { return endpoint }
+        let parts = endpoint[start..<end].split(separator: "*", omittingEmptySubsequences: false)
+        guard parts.count > 1 else { return endpoint }
+        guard parts.count - 1 <= values.count else { return nil }
+        var path = String(parts[0])
+        for (part, value) in zip(parts.dropFirst(), values) {
+            guard let text = value, !text.isEmpty, text != ".", text != ".." else { return nil }
+            path += String(decoding: URLEncoding.encode(text), as: UTF8.self) + part
+        }
+        return "\(endpoint[..<start])\(path)\(endpoint[end...])"
+    }
+
+    /// The parameters of target and connection. For equal keys, the connection wins.
+    private static func merged(
+        _ target: [(key: String, value: String)],
+        _ connection: [ConnectionCredentials.Parameter],
+        _ normalized: (String) -> String
+    ) -> [(key: String, value: String)] {
+        let taken = Set(connection.map { normalized($0.key) })
+        return target.filter { !taken.contains(normalized($0.key)) } + connection.map { ($0.key, $0.value) }
+    }
+
+    private static func isReserved(_ name: String) -> Bool {
+        reserved.contains(name) || name.hasPrefix("x-forwarded-") || name.hasPrefix("x-amzn-")
+    }
+
+    /// Whether a value can stand in a header. One from an event can contain anything.
+    private static func isFieldValue(_ value: String) -> Bool {
+        value.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7F || $0 == 0x09 }
+    }
+
+    /// Adds members to a body that is a JSON object; another body stays as it is.
+    private func adding(
+        _ members: [ConnectionCredentials.Parameter],
+        to body: ArraySlice<UInt8>
+    ) -> ArraySlice<UInt8> {
+        guard !members.isEmpty, var object = (try? JSONValue(parsing: Array(body)))?.object else { return body }
+        var added = JSONObject()
+        for member in members { added[member.key] = .string(member.value) }
+        let keys = Set(members.map { Array($0.key.utf8) })
+        object.members.removeAll { keys.contains(Array($0.key.utf8)) }
+        object.members += added.members
+        return JSONValue.object(object).bytes[...]
+    }
+}
+
+extension [HTTPField] {
+    /// Adds a field in place of all with its name.
+    mutating func replace(with field: HTTPField) {
+        removeAll { $0.name == field.name }
+        append(field)
+    }
+}
+
+/// The requests that targets have prepared with the credentials of a connection, as long as their destinations are the same.
+final class PreparedRequests {
+    var byTarget: [ObjectIdentifier: (request: EndpointRequest, destination: ResourceRow<APIDestination>?)] = [:]
+}
