@@ -1,8 +1,11 @@
 import AWSWire
+import Archiving
 import Authorization
 import CloudWatchAPI
 import EventModel
 import EventsAPI
+import Functions
+import HTTPTargets
 import IdentityAPI
 import MemoryPorts
 import Queues

@@ -55,14 +55,14 @@ final class DenyScene {
             [
                 ServiceEndpoint(
                     account: $0,
-                    services: Set(Router.ServiceDirectory.names),
+                    services: Set(HTTPTargets.ServiceDirectory.names),
                     url: "https://services.example.com",
                     users: Set(api.accounts),
                     signer: Secrets()
                 )
             ]
         }
-        router.services = Router.ServiceDirectory(endpoints ?? [])
+        router.services = HTTPTargets.ServiceDirectory(endpoints ?? [])
         api.front.keys["AKIABBBBBBBBBBBBBBBB"]?.caller = .user(alice, name: "alice", of: api.accounts[0])
         deny(nil)
         createResources()

@@ -39,11 +39,24 @@ import Testing
         ]
     }
 
+    @Test func theErrorForAnUnknownServiceListsTheKinds() throws {
+        let scene = DenyScene()
+        let arn = try #require(ARN(scene.arn("test", "t")))
+        let bus = try #require(BusAddress(arn: scene.arn("events", "event-bus/default")))
+        let text =
+            "Parameter \(arn) is not valid. Reason: Busbar cannot deliver to targets of service 'test' yet; "
+            + "it delivers to AWS services that the configuration names (services), queues (sqs), event buses (events), "
+            + "API destinations (events) and functions (lambda)."
+        #expect(throws: TargetFault.invalid(text)) {
+            try scene.router.checkTarget(id: "t", arn: arn, definition: [:], on: bus)
+        }
+    }
+
     @Test func everyKindHasARow() {
         // Two tests below cover the first two. The third needs two cells: see `RemoteDenyTests`.
         let others: [any TargetKind.Type] = [ArchiveTarget.self, OperationTarget.self, RemoteBusTarget.self]
         let covered = rows(DenyScene()).map { $0.kind } + others
-        #expect(Set(covered.map { "\($0)" }) == Set(TargetKinds.all.map { "\($0)" }))
+        #expect(Set(covered.map { "\($0)" }) == Set(DenyScene().router.targets.kinds.entries.map { "\($0.kind)" }))
     }
 
     @Test(arguments: DenyScene.regions) func aDenyOfTheRoleStopsDeliveries(region: String) throws {
@@ -52,7 +65,8 @@ import Testing
             let scene = DenyScene(region)
             let roles = scene.spellings(scene.role, anyPartition: true)
             for (index, spelling) in row.spellings(scene).enumerated() {
-                #expect(row.kind.covers(try #require(ARN(spelling)), in: scene.router.context))
+                let entry = scene.router.targets.kinds.entry(for: try #require(ARN(spelling)))
+                #expect(entry.map { "\($0.kind)" } == "\(row.kind)")
                 scene.putTarget(spelling, role: roles[(index + 1) % roles.count])
                 for statement in ["'Action':'*','Resource':'\(row.arn)'"] + (row.isTagged ? [DenyScene.byTag] : []) {
                     scene.deny(statement)

@@ -1,6 +1,8 @@
 import AccountMigration
 import Cluster
 import EventModel
+import Functions
+import HTTPTargets
 import MemoryPorts
 import PeerProtocol
 import Queues

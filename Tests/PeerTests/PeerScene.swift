@@ -1,6 +1,10 @@
+import Archiving
 import Cluster
 import Delivery
 import EventModel
+import Explain
+import Functions
+import HTTPTargets
 import Membership
 import PeerProtocol
 import Queues

@@ -4,6 +4,7 @@ import Testing
 
 @testable import Authorization
 @testable import Router
+@testable import RouterTestSupport
 
 /// What a change or a question costs does not depend on what others have in the catalog.
 @Suite struct CatalogScaleTests {

@@ -5,6 +5,8 @@ import Queues
 import Router
 import Testing
 
+@testable import RouterTestSupport
+
 /// Changes and move tasks of one account leave room and turns for the others.
 @Suite struct ChangeShareTests {
     private let scene: RouterScene

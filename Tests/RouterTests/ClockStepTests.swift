@@ -5,6 +5,7 @@ import SansIO
 import Testing
 
 @testable import Router
+@testable import RouterTestSupport
 
 /// Clocks that are set, in a running node and while it does not run.
 @Suite struct ClockStepTests {

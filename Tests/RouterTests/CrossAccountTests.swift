@@ -1,12 +1,13 @@
 import Authorization
 import Delivery
 import EventModel
-import Explain
 import MemoryPorts
 import Queues
 import Router
 import StorePorts
 import Testing
+
+@testable import RouterTestSupport
 
 /// Events across accounts, by policy (spec: patterns §6, control §7, §10).
 @Suite struct CrossAccountTests {
@@ -75,27 +76,6 @@ import Testing
         scene.putRule("other", pattern: all, on: scene.bus(), targets: [(open, [:])])
         scene.put("shop")
         #expect(scene.bodies("open", of: RouterScene.b).count == 1, "the policy names one rule")
-    }
-
-    /// Two common ways to write that a queue takes messages over TLS only.
-    @Test func aPolicyThatDemandsTLSLetsEventsIn() throws {
-        let scene = RouterScene()
-        let policy =
-            #"{"Version":"2012-10-17","Statement":[{"Effect":"Allow","#
-            + #""Principal":{"Service":"events.amazonaws.com"},"Action":"sqs:SendMessage","Resource":"*","#
-            + #""Condition":{"Bool":{"aws:SecureTransport":"true"}}},{"Effect":"Deny","Principal":"*","Action":"sqs:*","#
-            + #""Resource":"*","Condition":{"BoolIfExists":{"aws:SecureTransport":"false"}}}]}"#
-        let queue = scene.createQueue("q", policy: policy)
-        scene.putRule("r", pattern: all, on: scene.bus(), targets: [(queue, [:])])
-        scene.put("shop")
-        #expect(scene.bodies("q").count == 1)
-        let question = AccessQuestion(
-            principal: "events.amazonaws.com",
-            action: "sqs:SendMessage",
-            resource: queue,
-            context: [(key: "aws:SourceArn", values: [scene.bus().ruleARN("r")])]
-        )
-        #expect(try scene.router.explain(question).verdict == .allowed)
     }
 
     @Test func inStrictModeEvenAnOwnQueueNeedsAPolicy() {
@@ -187,14 +167,5 @@ import Testing
         #expect(String(decoding: letter.content.body, as: UTF8.self) == #"{"x":"{"k":"v"}"}"#)
         #expect(letter.attribute("ERROR_CODE") == "INVALID_JSON")
         #expect(letter.attribute("ERROR_MESSAGE") == "Invalid input for target.")
-    }
-}
-
-extension ReceivedQueueMessage {
-    func attribute(_ name: String) -> String? {
-        for attribute in content.attributes where attribute.name == name {
-            if case .text(let text) = attribute.value { return text }
-        }
-        return nil
     }
 }

@@ -6,6 +6,7 @@ import StorePorts
 import Testing
 
 @testable import Router
+@testable import RouterTestSupport
 
 /// What operators do with dead letters.
 @Suite struct DeadLetterTests {

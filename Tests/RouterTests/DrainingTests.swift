@@ -4,6 +4,8 @@ import Queues
 import Router
 import Testing
 
+@testable import RouterTestSupport
+
 /// A node that takes nothing new and delivers what it has.
 @Suite struct DrainingTests {
     private let everything = #"{"source":["shop"]}"#

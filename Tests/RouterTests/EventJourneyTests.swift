@@ -5,6 +5,8 @@ import Router
 import StorePorts
 import Testing
 
+@testable import RouterTestSupport
+
 /// From PutEvents to a queue (spec: patterns §1, §5; architecture §2).
 @Suite struct EventJourneyTests {
     @Test func aMatchingEventReachesTheQueueInTheRecordedForm() throws {

@@ -5,6 +5,8 @@ import Queues
 import Router
 import Testing
 
+@testable import RouterTestSupport
+
 /// Every event that is accepted can be delivered, whatever the service adds to it.
 @Suite struct EventSizeTests {
     /// The detail that makes an entry with the source `shop` and the detail type `T` as large as PutEvents allows.

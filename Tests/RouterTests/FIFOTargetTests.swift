@@ -5,6 +5,7 @@ import Scheduler
 import Testing
 
 @testable import Router
+@testable import RouterTestSupport
 
 /// FIFO queues as targets of rules and schedules (spec: patterns §4.8, §4.9).
 @Suite struct FIFOTargetTests {

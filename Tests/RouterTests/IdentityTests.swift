@@ -4,6 +4,8 @@ import Queues
 import Router
 import Testing
 
+@testable import RouterTestSupport
+
 /// Users and roles on the data path (spec: control §7.5, §8.8, §10.1).
 @Suite struct IdentityTests {
     private let all = #"{"source":["shop"]}"#

@@ -6,6 +6,8 @@ import Router
 import SansIO
 import Testing
 
+@testable import RouterTestSupport
+
 /// Figures for CloudWatch in the store.
 @Suite struct MetricStoreTests {
     private let scene = RouterScene()

@@ -6,6 +6,7 @@ import Scheduler
 import Testing
 
 @testable import Router
+@testable import RouterTestSupport
 
 /// Occurrences on their way through the router, without the schedule driver.
 @Suite struct OccurrenceTests {

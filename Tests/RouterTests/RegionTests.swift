@@ -3,6 +3,8 @@ import MemoryPorts
 import Router
 import Testing
 
+@testable import RouterTestSupport
+
 /// Clients choose the names of regions, so a node only accepts the configured ones.
 @Suite struct RegionTests {
     @Test func aRegionThatTheNodeDoesNotHaveHasNoDefaultBus() {

@@ -3,6 +3,8 @@ import MemoryPorts
 import Router
 import Testing
 
+@testable import RouterTestSupport
+
 /// Rules change between events: each change updates the compiled rules, which must stay equal to the catalog.
 @Suite struct RuleChangeTests {
     @Test func changesTakeEffectWithTheNextEvent() {

@@ -1,7 +1,6 @@
 import Accounting
 import Delivery
 import EventModel
-import Functions
 import MemoryPorts
 import Queues
 import SansIO
@@ -9,6 +8,7 @@ import Scheduler
 import Testing
 
 @testable import Router
+@testable import RouterTestSupport
 
 /// The targets of EventBridge Scheduler (spec: patterns §8.6-§8.8).
 @Suite struct ScheduleTargetTests {
@@ -59,25 +59,6 @@ import Testing
         #expect(scene.router.catalog.state.schedules.revisions.isEmpty)
     }
 
-    @Test func aFunctionSeesTheNumberOfTheAttempt() throws {
-        let function = FunctionAddress(region: "us-east-1", account: RouterScene.a, name: "f")
-        scene.createSchedule("s", function.arn, ["Input": "<aws.scheduler.attempt-number>"])
-        scene.shard.advance(by: RouterScene.untilOne)
-        var payloads: [String] = []
-        for outcome in [InvocationOutcome.failed(Array("{}".utf8)), .succeeded([])] {
-            var found: Invocation?
-            let request = WorkerRequest(function, worker: "w", timeout: .seconds(5), wait: .seconds(20))
-            _ = scene.router.functions.next(request) { found = $0 }
-            scene.shard.advance(by: .seconds(4))
-            let invocation = try #require(found)
-            payloads.append(String(decoding: invocation.payload, as: UTF8.self))
-            _ = scene.router.functions.report(outcome, of: invocation.requestID, by: "w", function: function)
-            scene.shard.run()
-        }
-        #expect(payloads == ["1", "2"])
-        #expect(scene.book(scene.bus()).waiting == 0)
-    }
-
     @Test func aBusGetsANewEvent() throws {
         let queue = scene.createQueue("q")
         scene.putRule("r", pattern: #"{"source":["clock"]}"#, on: scene.bus(), targets: [(queue, [:])])
@@ -112,18 +93,6 @@ import Testing
         #expect(scene.book(scene.bus()).deadLettered == 1)
     }
 
-    @Test func aServiceElsewhereGetsTheParameters() throws {
-        let services = ServiceScene()
-        let stream = ServiceScene.arn("kinesis", "stream/s")
-        let key: JSONObject = ["PartitionKey": "k"]
-        services.scene.createSchedule("s", stream, ["KinesisParameters": .object(key), "Input": "hello"])
-        services.scene.shard.advance(by: RouterScene.untilOne)
-        let request = try #require(services.requests.first)
-        let members = try JSONValue(parsing: request.body).object
-        #expect(members?["PartitionKey"]?.string == "k")
-        #expect(members?["Data"]?.string == "aGVsbG8=")
-    }
-
     @Test func theRoleMustTrustTheScheduler() throws {
         let queue = scene.createQueue("q")
         let dead = scene.createQueue("dead")
@@ -133,44 +102,35 @@ import Testing
         let trust = Declared.trust(sourceARN: group)
         let members: JSONObject = ["RoleArn": .string(role), "DeadLetterConfig": .object(letters)]
         scene.declare([Declared.role("sender", trust: trust, Declared.allow("sqs:SendMessage"))])
-        #expect(fault(queue, members)?.contains("must allow AWS EventBridge Scheduler to assume the role") == true)
+        #expect(
+            scene.scheduleFault(queue, members)?.contains("must allow AWS EventBridge Scheduler to assume the role")
+                == true
+        )
         let right = trust.replacing("events.amazonaws.com", with: "scheduler.amazonaws.com")
         scene.declare([Declared.role("sender", trust: right, Declared.allow("sqs:SendMessage", dead))])
-        #expect(fault(queue, members) == nil)
+        #expect(scene.scheduleFault(queue, members) == nil)
         scene.createSchedule("s", queue, members)
         scene.shard.advance(by: RouterScene.untilOne)
         // The role may send to the dead-letter queue only.
         #expect(scene.drain("dead").first?.attribute("ERROR_CODE") == "NO_PERMISSIONS")
     }
 
-    private func fault(_ arn: String, _ members: JSONObject = [:]) -> String? {
-        do throws(TargetFault) {
-            try scene.router.checkScheduleTarget(RouterScene.target(arn, members), of: scene.schedule("s"))
-            return nil
-        } catch {
-            switch error {
-            case .invalid(let text), .unsupported(let text): return text
-            }
-        }
-    }
-
     @Test func targetsAreChecked() {
         let bus = scene.bus().arn
-        #expect(fault("nonsense") == "Provided Arn is not in correct format.")
-        #expect(fault("arn:aws:lambda:us-east-1:111122223333:function:f") == nil)
-        #expect(fault(bus)?.contains("EventBridgeParameters.DetailType") == true)
+        #expect(scene.scheduleFault("nonsense") == "Provided Arn is not in correct format.")
+        #expect(scene.scheduleFault(bus)?.contains("EventBridgeParameters.DetailType") == true)
         let forged: JSONObject = ["DetailType": "T", "Source": "aws.s3"]
-        #expect(fault(bus, ["EventBridgeParameters": .object(forged)])?.contains("aws.") == true)
+        #expect(scene.scheduleFault(bus, ["EventBridgeParameters": .object(forged)])?.contains("aws.") == true)
         let own: JSONObject = ["DetailType": "T", "Source": "shop"]
-        #expect(fault(bus, ["EventBridgeParameters": .object(own)]) == nil)
+        #expect(scene.scheduleFault(bus, ["EventBridgeParameters": .object(own)]) == nil)
         // An Input is checked with examples of its attributes, because these are no JSON before they are replaced.
-        let function = "arn:aws:lambda:us-east-1:111122223333:function:f"
-        #expect(fault(function, ["Input": "hello"])?.contains("JSON syntax error in input for the target") == true)
-        #expect(fault(function, ["Input": .string(attributes)]) == nil)
+        #expect(scene.scheduleFault(bus, ["EventBridgeParameters": .object(own), "Input": .string(attributes)]) == nil)
         let list: JSONObject = ["EventBridgeParameters": .object(own), "Input": "[1]"]
-        #expect(fault(bus, list)?.contains("must be a JSON object") == true)
-        #expect(fault(scene.createQueue("q"), ["Input": "hello"]) == nil)
+        #expect(scene.scheduleFault(bus, list)?.contains("must be a JSON object") == true)
+        #expect(scene.scheduleFault(scene.createQueue("q"), ["Input": "hello"]) == nil)
         let fifo: JSONObject = ["Arn": "arn:aws:sqs:us-east-1:111122223333:q.fifo"]
-        #expect(fault(bus, ["EventBridgeParameters": .object(own), "DeadLetterConfig": .object(fifo)]) != nil)
+        #expect(
+            scene.scheduleFault(bus, ["EventBridgeParameters": .object(own), "DeadLetterConfig": .object(fifo)]) != nil
+        )
     }
 }

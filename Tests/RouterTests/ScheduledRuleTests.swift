@@ -4,6 +4,7 @@ import Scheduler
 import Testing
 
 @testable import Router
+@testable import RouterTestSupport
 
 /// Rules with a schedule (spec: patterns §8.4).
 @Suite struct ScheduledRuleTests {

@@ -7,6 +7,8 @@ import Router
 import Scheduler
 import Testing
 
+@testable import RouterTestSupport
+
 /// What an account stores, and what happens to events when that is too much.
 @Suite struct StorageQuotaTests {
     private let all = #"{"source":["shop"]}"#

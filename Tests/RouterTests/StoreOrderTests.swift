@@ -5,6 +5,7 @@ import StorePorts
 import Testing
 
 @testable import Router
+@testable import RouterTestSupport
 
 /// Accounts take turns in the store, so the router tells it whose work is whose, and relies on no order between accounts.
 @Suite struct StoreOrderTests {

@@ -3,6 +3,8 @@ import MemoryPorts
 import Router
 import Testing
 
+@testable import RouterTestSupport
+
 /// architecture §2: accepted events are not lost while this cell's store refuses writes, whatever a target's retry policy allows.
 @Suite struct StoreRefusalTests {
     private static let noRetries: JSONObject = ["RetryPolicy": .object(["MaximumRetryAttempts": 0])]

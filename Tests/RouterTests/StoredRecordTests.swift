@@ -5,6 +5,7 @@ import StorePorts
 import Testing
 
 @testable import Router
+@testable import RouterTestSupport
 
 /// Records that are nested as deeply as earlier releases allowed, or that cannot be decoded.
 @Suite struct StoredRecordTests {

@@ -1,0 +1,25 @@
+import EventModel
+import MemoryPorts
+import StorePorts
+import Testing
+
+@testable import Router
+@testable import RouterTestSupport
+
+/// The stored format of archives.
+@Suite struct ArchiveRecordTests {
+    @Test(arguments: [
+        (
+            "archive/us-east-1/111122223333/a",
+            #"{"number":7,"bus":"arn:aws:events:us-east-1:111122223333:event-bus/b","created":1,"retentionDays":2}"#
+        ),
+        ("deleted-archive/7", "{}"),
+    ])
+    func aStoredRecordIsEncodedAsItWasRead(key: String, value: String) {
+        let state = RouterScene().router.catalog.state
+        let change = state.decode(ConfigurationEntry(key: key, value: Array(value.utf8), revision: 0))?.change
+        #expect(change?.key == key)
+        #expect(change?.value == Array(value.utf8))
+        #expect(state.decode(ConfigurationEntry(key: key + "/x", value: Array(value.utf8), revision: 0)) == nil)
+    }
+}

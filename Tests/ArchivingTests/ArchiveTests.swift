@@ -1,0 +1,236 @@
+import Accounting
+import Delivery
+import EventModel
+import MemoryPorts
+import SansIO
+import StorePorts
+import Testing
+
+@testable import Archiving
+@testable import Router
+@testable import RouterTestSupport
+
+/// What archives keep, and for how long (spec: patterns §7.2).
+@Suite struct ArchiveTests {
+    private let scene = RouterScene()
+
+    @Test func whatMatchesIsKeptAsRulesSeeIt() throws {
+        let queue = scene.createQueue("q")
+        scene.putRule("r", pattern: #"{"source":["shop"]}"#, on: scene.bus(), targets: [(queue, [:])])
+        scene.createArchive(pattern: #"{"source":["shop"]}"#)
+        scene.put("shop", detail: #"{"price":1}"#)
+        scene.put("other")
+        // Events wait for others, but nothing waits for them.
+        #expect(scene.archived().isEmpty && scene.router.activeDeliveries == 0)
+        scene.gather()
+        let events = scene.archived()
+        #expect(events.map { String(decoding: $0.envelope, as: UTF8.self) } == scene.bodies("q"))
+        #expect(events.first?.time == Timestamp(milliseconds: scene.shard.now.seconds * 1_000 - 10_000))
+        #expect(scene.store.statistics.unresolvedDeliveries == 0)
+    }
+
+    @Test func eachEventOfACallKeepsItsTextAndTime() {
+        let queue = scene.createQueue("q")
+        scene.putRule("r", pattern: #"{"source":["shop"]}"#, on: scene.bus(), targets: [(queue, [:])])
+        scene.createArchive()
+        let now = scene.shard.now
+        let entries = (0..<5).map { number in
+            PutEventsEntry(
+                source: "shop",
+                detailType: "T",
+                detail: Array(#"{"text":"\#(String(repeating: "x", count: 10 * number))"}"#.utf8),
+                time: now + .seconds(40 * (number / 2)),
+                traceHeader: number == 3 ? "Root=1-5759e988-bd862e3fe1be46a994272793" : nil
+            )
+        }
+        let arn = "arn:aws:iam::\(RouterScene.a):root"
+        scene.router.putEvents(
+            entries,
+            by: EventPutter(account: RouterScene.a, arn: arn, region: "us-east-1", now: now)
+        ) { _ in }
+        scene.shard.run()
+        scene.gather()
+        let events = scene.archived()
+        #expect(events.map { String(decoding: $0.envelope, as: UTF8.self) } == scene.bodies("q"))
+        #expect(events.map(\.time.seconds) == entries.compactMap { $0.time?.seconds })
+    }
+
+    @Test func manyEventsAreWrittenSooner() {
+        var settings = ArchiveSettings()
+        settings.gatheredEvents = 3
+        let scene = RouterScene { [settings] in $0.installArchiving(archives: settings) }
+        scene.createArchive()
+        for _ in 0..<4 { scene.put("shop") }
+        #expect(scene.archived().count == 3)
+        scene.gather()
+        #expect(scene.archived().count == 4)
+    }
+
+    @Test func aCrashLosesAndRepeatsNothing() {
+        scene.createArchive()
+        for number in 0..<50 {
+            scene.put("n\(number)")
+            if number % 7 == 0 { scene.shard.advance(by: .seconds(number % 12)) }
+            if number % 10 == 0 { scene.restart() }
+        }
+        scene.gather()
+        #expect(scene.archived().sources.sorted() == (0..<50).map { "n\($0)" }.sorted())
+    }
+
+    @Test func aStopWritesWhatWaits() {
+        scene.createArchive()
+        scene.put("shop")
+        scene.router.stop()
+        scene.shard.run()
+        #expect(scene.archived().count == 1)
+    }
+
+    @Test func eventsExpireDaysAfterTheyCame() {
+        scene.createArchive(retentionDays: 2)
+        scene.createArchive("ever")
+        scene.put("old")
+        scene.shard.advance(by: .seconds(2 * 86_400))
+        scene.put("new")
+        #expect(scene.archived().count == 1)
+        scene.shard.advance(by: .seconds(86_400))
+        #expect(scene.archived().sources == ["new"])
+        #expect(scene.archived("ever").count == 2)
+        var change = ArchiveChange()
+        change.retentionDays = 1
+        scene.router.updateArchive(scene.archive("ever"), change) { _ in }
+        scene.shard.run()
+        #expect(scene.archived("ever").sources == ["new"])
+    }
+
+    @Test func aDeletedArchiveIsGoneAndANewOneIsEmpty() throws {
+        let former = try #require(try scene.createArchive()?.get())
+        scene.put("written")
+        scene.gather()
+        scene.put("waiting")
+        scene.deleteArchive()
+        scene.createArchive()
+        scene.gather()
+        #expect(scene.archived().isEmpty && scene.archived(number: former.number).isEmpty)
+        #expect(scene.store.statistics.unresolvedDeliveries == 0)
+        #expect(scene.router.catalog.state.deletedArchives.isEmpty)
+    }
+
+    /// The process may end between the deletion and the removal of the events.
+    @Test func theEventsOfADeletedArchiveGoAfterARestart() throws {
+        let former = try #require(try scene.createArchive()?.get())
+        scene.put("shop")
+        scene.gather()
+        scene.router.catalog.deleteArchive(scene.archive()) { _ in }
+        scene.shard.run()
+        #expect(scene.archived(number: former.number).count == 1)
+        scene.restart()
+        #expect(scene.archived(number: former.number).isEmpty)
+        #expect(scene.router.catalog.state.deletedArchives.isEmpty)
+    }
+
+    @Test func aNearlyFullDiskStopsArchivesAndNotBuses() {
+        let queue = scene.createQueue("q")
+        scene.putRule("r", pattern: #"{"source":["shop"]}"#, on: scene.bus(), targets: [(queue, [:])])
+        scene.createArchive()
+        scene.put("shop")
+        scene.gather()
+        scene.store.faults.freeBytes = 100 << 20
+        let since = scene.shard.now
+        scene.put("shop")
+        scene.gather()
+        #expect(scene.archived().count == 1 && scene.bodies("q").count == 2)
+        #expect(scene.router.archives.lostEvents == 1 && scene.router.archives.stoppedSince == since)
+        scene.store.faults.freeBytes = 1 << 30
+        scene.put("shop")
+        scene.gather()
+        #expect(scene.archived().count == 2 && scene.router.archives.stoppedSince == nil)
+        let notices = scene.notices.map(\.kind).filter { $0.hasPrefix("archives") }
+        #expect(notices == ["archivesStopped", "archivesResumed"])
+    }
+
+    @Test func importsLeaveRoomForBuses() {
+        scene.createArchive()
+        let line =
+            #"{"version":"0","id":"1","detail-type":"t","source":"s","account":"111122223333","#
+            + #""time":"2026-01-01T00:00:00Z","region":"us-east-1","resources":[],"detail":{}}"#
+        var counts: [Int?] = []
+        for free: UInt64 in [100 << 20, 1 << 30] {
+            scene.store.faults.freeBytes = free
+            scene.router.importEvents([Array(line.utf8)[...]], firstLine: 1, into: scene.archive()) { result in
+                counts.append(try? result.get())
+            }
+            scene.shard.run()
+        }
+        #expect(counts == [nil, 1])
+        // The sizes of archives are looked up once a minute.
+        scene.shard.advance(by: .seconds(61))
+        #expect(scene.router.archives.total.events == 1)
+    }
+
+    /// The store fails when the sizes of archives are looked up, and nothing new comes afterwards.
+    @Test func theSizesAreLookedUpAgainAfterAFailure() {
+        scene.createArchive()
+        scene.put("shop")
+        scene.gather()
+        scene.store.faults.isFailing = true
+        scene.shard.advance(by: .seconds(60))
+        #expect(scene.router.archives.total == .zero)
+        scene.store.faults.isFailing = false
+        scene.shard.advance(by: .seconds(61))
+        #expect(scene.router.archives.total.events == 1)
+    }
+
+    @Test func aFullArchiveDoesNotKeepABusFromTakingEvents() {
+        let queue = scene.createQueue("q")
+        scene.putRule("r", pattern: #"{"source":["shop"]}"#, on: scene.bus(), targets: [(queue, [:])])
+        scene.createArchive()
+        scene.router.ledger.apply([RouterScene.a: [.archivedMegabytes: 1]])
+        let filling = #"{"x":"\#(String(repeating: "x", count: 600_000))"}"#
+        for _ in 0..<2 { scene.put("shop", detail: filling) }
+        // The sizes of archives are looked up once a minute.
+        scene.shard.advance(by: .seconds(60))
+        scene.put("shop")
+        scene.gather()
+        #expect(scene.archived().count == 2 && scene.bodies("q").count == 3)
+        let condition = scene.router.catalog.state.archive(scene.archive()).map {
+            scene.router.condition(of: $0, at: scene.archive())
+        }
+        #expect(condition?.reason?.contains("archivedMegabytes is 1") == true)
+        scene.deleteArchive()
+        scene.createArchive()
+        scene.put("shop")
+        scene.gather()
+        #expect(scene.archived().count == 1)
+    }
+
+    /// A store that finds a damaged place refuses everything until its files are open again.
+    @Test(arguments: [false, true]) func aFailingStoreDelaysEvents(isDamaged: Bool) {
+        scene.createArchive()
+        scene.put("shop")
+        scene.store.faults.isFailing = true
+        scene.store.faults.isDamaged = isDamaged
+        scene.gather()
+        scene.store.faults.isFailing = false
+        scene.shard.advance(by: .seconds(2))
+        #expect(scene.archived().count == 1 && scene.router.archives.lostEvents == 0)
+    }
+
+    /// The owner may have removed the archive's rule, and made another one of the same name.
+    @Test func anUpdateReplacesNoRuleOfTheOwner() {
+        scene.createArchive()
+        let name = scene.archive().rule
+        scene.router.removeTargets([name], rule: name, on: scene.bus(), isForced: true) { _ in }
+        scene.shard.run()
+        scene.router.catalog.deleteRule(name, on: scene.bus(), isForced: true) { _ in }
+        scene.shard.run()
+        let queue = scene.createQueue("q")
+        scene.putRule(name, pattern: #"{"source":["shop"]}"#, on: scene.bus(), targets: [(queue, [:])])
+        var change = ArchiveChange()
+        change.retentionDays = 1
+        var isChanged = false
+        scene.router.updateArchive(scene.archive(), change) { result in isChanged = (try? result.get()) != nil }
+        scene.shard.run()
+        scene.put("shop")
+        #expect(!isChanged && scene.bodies("q").count == 1)
+    }
+}
