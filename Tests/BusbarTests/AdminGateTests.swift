@@ -75,7 +75,7 @@ import Testing
             "POST /backup", "POST /moves/1", "POST /replays/a", "POST /cluster/keys", "POST /cluster/leave",
             "POST /cell/members", "POST /cell/hand-over", "POST /config/reload", "POST /dead-letters",
             #"POST /dead-letters {"action":"peek"}"#, #"POST /dead-letters {"action":"purge"}"#, "GET /unlisted",
-            "POST /livez", "GET /livez/../map", "GET /explain/1?/livez", "PUT /map",
+            "POST /livez", "GET /livez/../map", "GET /explain/1?/livez", "PUT /map", "POST /purges", "GET /purges/1",
         ]
         let cases = [
             (["GET /livez", "HEAD /readyz"], [200, 200, 200, 200]), (viewers, [401, 401, 200, 200]),

@@ -39,6 +39,10 @@ extension LightNodeTests {
             try await runWithCell("cell_tenants.py", within: 240)
         }
 
+        @Test func aPurgeDeletesATenantOnAllMembers() async throws {
+            try await runWithCell("tenant_purge.py", within: 240)
+        }
+
         @Test func aMistakeIsTakenBackWithABackupAndTheLog() async throws {
             try await runWithCell("cell_history.py", within: 240)
         }

@@ -86,7 +86,7 @@ import Testing
             }
         }
         var later = try Self.frame(.cancel).encoded
-        later[2] = 6
+        later[2] = 7
         #expect(throws: FrameError.self) { try MoveFrame(decoding: later) }
     }
 
@@ -95,7 +95,7 @@ import Testing
         let versions = try Self.requests.map { try Self.frame($0).encoded[2] }
         #expect(versions == [1, 1, 1, 1, 1, 1, 1, 1, 1, 2, 2, 2])
         #expect(MoveFrame.answerVersion(for: [77, 86, 2]) == 2)
-        #expect(MoveFrame.answerVersion(for: [77, 86, 9]) == 5)
+        #expect(MoveFrame.answerVersion(for: [77, 86, 9]) == 6)
         #expect(MoveFrame.answerVersion(for: []) == 1)
     }
 
@@ -134,6 +134,20 @@ import Testing
         let frame = try Self.frame(.piece(1, .messages(queue: 6, messages)))
         #expect(frame.encoded[2] == 4)
         #expect(try MoveFrame(decoding: frame.encoded) == frame)
+    }
+
+    @Test func namedServicesNeedTheSixthVersion() throws {
+        var offer = MoveOffer(now: .zero, origin: 1, bytes: 2, hasSchedules: true)
+        offer.services = ["note": 1, "key": 3]
+        var totals = MoveTotals()
+        totals.services = ["note": 7]
+        let piece = MovePiece.service(name: "note", format: 2, [MoveEntry(key: "k", value: [1])])
+        for request in [MoveFrame.Request.offer(offer), .piece(1, piece), .commit(pieces: 1, totals)] {
+            let frame = try Self.frame(request)
+            #expect(frame.version == 6)
+            #expect(try MoveFrame(decoding: frame.encoded) == frame)
+            #expect(throws: FrameError.self) { try MoveFrame(decoding: frame.encoded.dropLast()) }
+        }
     }
 
     @Test func archivesNeedTheFifthVersion() throws {

@@ -1,6 +1,6 @@
-import AccountMigration
 import EventModel
 import MemoryPorts
+import ServiceKit
 import Simulation
 import StorePorts
 import Testing
@@ -14,9 +14,8 @@ import Testing
         scene.peers.crash(0)
         scene.peers.restart(0)
         scene.peers.run(.seconds(1))
-        try scene.begin()
+        #expect(throws: MoveFault.undecodable(key)) { try scene.begin() }
         scene.peers.run(.seconds(60))
-        #expect(scene.status?.text.contains(key) == true)
         #expect(scene.hosts == [0])
     }
 }

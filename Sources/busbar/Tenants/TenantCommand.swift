@@ -108,11 +108,14 @@ struct TenantCommand: AsyncParsableCommand {
         @OptionGroup var node: TenantNodeOptions
         @Flag(help: "Remove it without a question.")
         var yes = false
+        @Flag(help: "Also delete all its data for good. The account may have been removed earlier.")
+        var purge: Bool = false
 
         func run() async throws {
             let account = try TenantCommand.account(account)
             let files = try node.files()
             try node.checkIsActive(files)
+            if purge { return try await removeAndPurge(account, files) }
             let tenant = try files.removable(account)
             let view = try node.client(files)?.getIfAvailable("/accounts/\(account)")
             for line in TenantCommand.warning(tenant, view) { TenantCommand.say(line) }
@@ -124,7 +127,7 @@ struct TenantCommand: AsyncParsableCommand {
             try node.apply(files, account, isHosted: false)
         }
 
-        private func isConfirmed(_ account: AccountID) -> Bool {
+        func isConfirmed(_ account: AccountID) -> Bool {
             guard isatty(STDIN_FILENO) == 1 else {
                 TenantCommand.say("Run the command with --yes to remove the account.")
                 return false

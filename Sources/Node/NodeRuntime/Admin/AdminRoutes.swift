@@ -20,6 +20,8 @@ enum AdminRoutes {
         "POST /cell/members": .operator, "POST /cell/hand-over": .operator,
         "POST /drain": .operator, "POST /backup": .operator, "POST /moves": .operator, "POST /replays": .operator,
         "POST /archives/import": .operator, "POST /config/reload": .operator, "POST /store/scrub": .operator,
+        // The command asks for the status first, so a viewer is refused before any file changes.
+        "GET /purges/": .operator, "POST /purges": .operator,
     ]
 
     /// The method and the path of a request. HEAD counts as GET.

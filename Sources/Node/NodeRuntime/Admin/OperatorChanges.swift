@@ -26,6 +26,7 @@ struct OperatorChanges {
         letters: ["action", "queue", "reason", "target", "rule", "before"],
         archiveImport: ["archive", "firstLine"],
         "/moves": ["account", "to", "cancel"],
+        "/purges": ["account"],
         "/backup": ["directory"],
         "/replays": ["archive", "from", "before", "bus", "rules", "pattern", "rate", "name", "dryRun"],
         "/cluster/keys": ["use", "remove"],

@@ -45,12 +45,13 @@ struct MoveEndpoint {
     private func view(of account: AccountID) -> JSONObject {
         guard let status = router.moves.status(of: account) else { return ["state": "none"] }
         let totals = status.totals
-        let counts: JSONObject = [
+        var counts: JSONObject = [
             "buses": .integer(totals.buses), "rules": .integer(totals.rules), "queues": .integer(totals.queues),
             "messages": .integer(totals.messages), "waitingEvents": .integer(totals.deliveries),
             "schedules": .integer(totals.schedules), "archives": .integer(totals.archives),
             "archivedEvents": .integer(totals.archivedEvents),
         ]
+        for (name, rows) in totals.services.sorted(by: { $0.key < $1.key }) { counts["\(name) rows"] = .integer(rows) }
         return [
             "state": .string(status.isOver ? (status.isMoved ? "moved" : "stayed") : "moving"),
             "text": .string(status.text), "counts": .object(counts),

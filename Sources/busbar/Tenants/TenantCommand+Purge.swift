@@ -1,0 +1,49 @@
+import ArgumentParser
+import EventModel
+import NodeSettings
+
+extension TenantCommand.Remove {
+    /// Removes the account if the files still have it, and then has the node delete its data.
+    func removeAndPurge(_ account: AccountID, _ files: TenantFiles) async throws {
+        let isListed = try files.tenants().contains { $0.account == account }
+        if isListed { _ = try files.removable(account) }
+        guard let client = try node.client(files), client.isListening else {
+            throw AdminClient.Failure(
+                description: "--purge needs a running node and its admin address. Nothing was changed."
+            )
+        }
+        let status = try client.get("/purges/\(account)")
+        if let obstacle = status["obstacle"]?.string {
+            throw AdminClient.Failure(description: "\(obstacle). Nothing was changed.")
+        }
+        TenantCommand.say("This deletes the data of account \(account), and cannot be undone:")
+        if isListed { TenantCommand.say("- its access keys, users and roles") }
+        for resource in status["resources"]?.object?.members ?? [] {
+            TenantCommand.say("- \(resource.key): \(resource.value.text)")
+        }
+        TenantCommand.say("- any messages, archived events, waiting events and metrics")
+        guard yes || isConfirmed(account) else {
+            TenantCommand.say("Nothing was changed.")
+            throw ExitCode(1)
+        }
+        if isListed { try files.remove(account) }
+        try node.apply(files, account, isHosted: false)
+        _ = try client.post("/purges", ["account": .string(account.description)])
+        do {
+            try await waitForPurge(of: account, client)
+        } catch let failure as AdminClient.Failure {
+            let advice = "The node continues the purge by itself; run the command again to confirm its end."
+            throw AdminClient.Failure(description: "\(failure.description)\n\(advice)")
+        }
+        TenantCommand.say("The data of account \(account) is deleted. Existing backups still contain it.")
+    }
+
+    private func waitForPurge(of account: AccountID, _ client: AdminClient) async throws {
+        while true {
+            let status = try client.get("/purges/\(account)")
+            if status["isPending"]?.bool == false { return }
+            if let fault = status["fault"]?.string { throw AdminClient.Failure(description: fault) }
+            try await Task.sleep(for: .milliseconds(250))
+        }
+    }
+}
