@@ -129,11 +129,6 @@ let modules: [Target] = [
     library(.services, "Explain", ["Router"]),
     library(.services, "Functions", ["Router"]),
     library(.services, "HTTPTargets", ["Router", "XMLReader"]),
-    library(
-        .apis,
-        "AWSAPI",
-        ["CloudWatchAPI", "EventsAPI", "FunctionsAPI", "IdentityAPI", "QueuesAPI", "SchedulerAPI"]
-    ),
     library(.apis, "AWSWire", ["Authorization", "SigV4"]),
     library(.apis, "CloudWatchAPI", ["AWSWire", "Router"]),
     library(.apis, "EventsAPI", ["AWSWire", "Archiving", "HTTPTargets"]),
@@ -141,6 +136,15 @@ let modules: [Target] = [
     library(.apis, "IdentityAPI", ["AWSWire"]),
     library(.apis, "QueuesAPI", ["AWSWire"]),
     library(.apis, "SchedulerAPI", ["AWSWire", "Router"]),
+    library(.apis, "ServiceHosting", ["AWSWire", "Router"]),
+    library(
+        .apis,
+        "ServiceRegistry",
+        [
+            "CloudWatchAPI", "EventsAPI", "Explain", "FunctionsAPI", "IdentityAPI", "QueuesAPI", "SchedulerAPI",
+            "ServiceHosting",
+        ]
+    ),
     library(.adapters, "Compression", ["CZlib", "SansIO"]),
     library(
         .adapters,
@@ -157,7 +161,7 @@ let modules: [Target] = [
         .node,
         "NodeRuntime",
         [
-            "AWSAPI", "AccountMigration", "Compression", "Explain", "NodeSettings", lifecycle("ServiceLifecycle"),
+            "AccountMigration", "Compression", "NodeSettings", "ServiceRegistry", lifecycle("ServiceLifecycle"),
             lifecycle("UnixSignals"),
         ]
     ),

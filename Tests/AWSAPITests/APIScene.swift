@@ -12,6 +12,8 @@ import Queues
 import QueuesAPI
 import Router
 import SansIO
+import ServiceHosting
+import ServiceRegistry
 import SigV4
 
 /// The API front over a whole router in memory, called as a client would: with signed requests.
@@ -39,9 +41,7 @@ final class APIScene {
             seed: 3,
             settings: settings
         )
-        router.installHTTPTargets()
-        router.installFunctions()
-        router.installArchiving()
+        ServiceRegistry.all().install(in: router)
         var keys = AccessKeys()
         for (account, name) in zip(accounts, ["AKIAAAAAAAAAAAAAAAAA", "AKIABBBBBBBBBBBBBBBB"]) {
             keys[name] = AccessKeys.Key(

@@ -7,11 +7,12 @@ import MemoryPorts
 import QueuesAPI
 import SansIO
 import ServiceKit
+import ServiceRegistry
 import SigV4
 import Testing
 
-@testable import AWSAPI
 @testable import Router
+@testable import ServiceHosting
 
 /// An account with one resource of each kind, tagged `env=prod` where possible, and with the user alice and the role
 /// `team/admin`. Both may do everything except what ``deny(_:)`` says. JSON is written with single quotes.
@@ -49,8 +50,7 @@ final class DenyScene {
         router.clients = TargetClients(client)
         router.sealer = Secrets()
         router.operations = api.front
-        let queues = QueueService(driver: router.queues, access: router.decider, digest: WeakDigest())
-        for service in APIServices.all(router: router, queues: queues) { api.front.serve(service) }
+        ServiceRegistry.all().serve(on: api.front, router: router, digest: WeakDigest())
         let endpoints = AccountID(Self.external).map {
             [
                 ServiceEndpoint(

@@ -1,7 +1,8 @@
-import AWSAPI
 import AWSWire
 import EventModel
 import SansIO
+import ServiceHosting
+import ServiceRegistry
 
 /// Why a member has no answer for a client.
 enum RelayRefusal {
@@ -32,7 +33,7 @@ enum RelayRefusal {
 
 /// Writes the answers of a member that cannot have a request answered, in the form that the client understands.
 final class RelayRefusals {
-    private let calls = APIRefusals(APIServices.outlines)
+    private let calls = APIRefusals(ServiceRegistry.all().compactMap(\.outline))
     private var generator: SeededGenerator
 
     /// - Parameter seed: seeds the ids of requests.

@@ -1,4 +1,3 @@
-import AWSAPI
 import AWSWire
 import AccountMigration
 import Accounting
@@ -13,9 +12,10 @@ import Logging
 import NIOCore
 import NodeSettings
 import Queues
-import QueuesAPI
 import Router
 import SansIO
+import ServiceHosting
+import ServiceRegistry
 import SigV4
 import TLS
 import Transport
@@ -90,10 +90,8 @@ final class NodeCore {
             settings: configuration.routerSettings,
             zones: zones
         )
-        router.installHTTPTargets()
-        router.installFunctions()
-        router.installArchiving(archives: configuration.archiveSettings)
-        router.installExplain()
+        let services = ServiceRegistry.all(archives: configuration.archiveSettings)
+        services.install(in: router)
         self.history = try history ?? NodeHistory(configuration.store, side: SideWork(eventLoop: eventLoop))
         if let history = self.history { router.history = EventHistory(history, clock: router.clock) }
         calls = OutboundCalls(configuration, for: router, shard: eventLoop, log: log)
@@ -109,7 +107,7 @@ final class NodeCore {
         front.ledger = router.ledger
         front.defaultRegion = configuration.regions.first ?? front.defaultRegion
         router.ledger.capacity.connections = configuration.http.maximumConnections
-        for service in Self.services(configuration, router, decider, zones, log: log) { front.serve(service) }
+        services.serve(on: front, router: router, digest: OpenSSLDigest(), zones: zones)
         router.operations = front
         router.replays.callsWait = { [weak front] in front?.hasWaitingCalls ?? false }
         admin = AdminEndpoints(router: router, store: store, side: SideWork(eventLoop: eventLoop))
@@ -136,25 +134,6 @@ final class NodeCore {
         let notices = RouterLog(log: log, clock: router.clock)
         router.notice = { notice in notices.write(notice) }
         router.ledger.onExcess = { excess in notices.write(.overQuota(excess)) }
-    }
-
-    private static func services(
-        _ configuration: NodeConfiguration,
-        _ router: EventRouter,
-        _ decider: PolicyDecider,
-        _ zones: SystemTimeZones,
-        log: Logger
-    ) -> [any APIService] {
-        let queues = QueueService(
-            driver: router.queues,
-            access: decider,
-            quotas: configuration.quotas,
-            digest: OpenSSLDigest()
-        )
-        queues.onDoubtfulPolicy = { queue, warning in
-            RouterLog.write(.doubtfulPolicy(resource: queue, warning: warning), to: log)
-        }
-        return APIServices.all(router: router, queues: queues, zones: zones)
     }
 
     private static func cluster(

@@ -1,0 +1,56 @@
+import AWSWire
+import Router
+import Schedules
+import SigV4
+
+/// Everything that a node needs to know about a service (architecture §13).
+package struct ServiceRegistration {
+    /// Adds the service's durable state and target kinds to a router that has not started.
+    package let install: (EventRouter) -> Void
+    /// The names and protocols of its API, with which a standby refuses calls; nil if it has no API of its own.
+    package let outline: ServiceModel?
+    /// Creates its API, after all services are installed.
+    package let makeAPI: (APIEnvironment) -> (any APIService)?
+
+    /// A service with an API.
+    package init(
+        _ outline: ServiceModel,
+        install: @escaping (EventRouter) -> Void = { _ in },
+        api: @escaping (APIEnvironment) -> any APIService
+    ) {
+        self.install = install
+        self.outline = outline
+        makeAPI = api
+    }
+
+    /// A service that is used through the API of another.
+    package init(install: @escaping (EventRouter) -> Void) {
+        self.install = install
+        outline = nil
+        makeAPI = { _ in nil }
+    }
+}
+
+/// What a node provides to the APIs of its services.
+package struct APIEnvironment {
+    package let router: EventRouter
+    package let digest: any SigV4Digest
+    package let zones: any TimeZones
+}
+
+extension [ServiceRegistration] {
+    package func install(in router: EventRouter) {
+        for service in self { service.install(router) }
+    }
+
+    /// Serves the APIs of services that are installed in `router`.
+    package func serve(
+        on front: APIFront,
+        router: EventRouter,
+        digest: any SigV4Digest,
+        zones: any TimeZones = OnlyUTC()
+    ) {
+        let environment = APIEnvironment(router: router, digest: digest, zones: zones)
+        for api in compactMap({ $0.makeAPI(environment) }) { front.serve(api) }
+    }
+}

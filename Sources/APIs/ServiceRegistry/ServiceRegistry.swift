@@ -1,0 +1,46 @@
+import Archiving
+import CloudWatchAPI
+import EventsAPI
+import Explain
+import Functions
+import FunctionsAPI
+import HTTPTargets
+import IdentityAPI
+import QueuesAPI
+import Router
+import SchedulerAPI
+import ServiceHosting
+
+/// The services of a node. Tests use the same list, so they see every operation and every owner of account data.
+package enum ServiceRegistry {
+    /// In the order of installation. A service may depend on earlier ones.
+    package static func all(archives: ArchiveSettings = ArchiveSettings()) -> [ServiceRegistration] {
+        [
+            .init(EventService.outline, api: { EventService(router: $0.router) }),
+            .init(QueueService.outline, api: queueAPI),
+            .init(IdentityService.outline, api: { _ in IdentityService() }),
+            .init(install: { $0.installHTTPTargets() }),
+            .init(
+                FunctionService.outline,
+                install: { $0.installFunctions() },
+                api: { FunctionService(router: $0.router) }
+            ),
+            .init(ScheduleService.outline, api: { ScheduleService(router: $0.router, zones: $0.zones) }),
+            .init(MetricService.outline, api: { MetricService(router: $0.router) }),
+            .init(install: { $0.installArchiving(archives: archives) }),
+            .init(install: { $0.installExplain() }),
+        ]
+    }
+
+    private static func queueAPI(_ environment: APIEnvironment) -> QueueService {
+        let router = environment.router
+        let api = QueueService(
+            driver: router.queues,
+            access: router.decider,
+            quotas: router.catalog.state.quotas,
+            digest: environment.digest
+        )
+        api.onDoubtfulPolicy = { router.notice(.doubtfulPolicy(resource: $0, warning: $1)) }
+        return api
+    }
+}

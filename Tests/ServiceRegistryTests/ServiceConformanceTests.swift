@@ -1,0 +1,78 @@
+import AccountMigration
+import Authorization
+import EventModel
+import MemoryPorts
+import Router
+import ServiceHosting
+import ServiceKit
+import Testing
+
+@Suite struct ServiceConformanceTests {
+    private static var registered: [String] {
+        let clock = VirtualShard()
+        let router = EventRouter(
+            accounts: [],
+            store: MemoryStore(schedule: clock.post),
+            clock: clock,
+            decider: PolicyDecider(clock: clock),
+            seed: 1
+        )
+        TestCluster.services.install(in: router)
+        return router.durableServices.all.map(\.name)
+    }
+
+    @Test func everyFixtureHasAService() {
+        #expect(Set(ServiceFixture.all.keys).isSubset(of: Self.registered))
+    }
+
+    @Test(arguments: registered) func dataLastsUntilItIsPurged(service: String) throws {
+        let fixture = try #require(ServiceFixture.all[service], "add a fixture for \(service) to ServiceFixture.all")
+        try TestCluster.run { cluster in
+            let (mover, purged, bystander) = (cluster.accounts[0], cluster.accounts[1], cluster.accounts[2])
+            var east = try TestNode("east", hosting: Set(cluster.accounts), in: cluster, log: ReplicatedLog())
+            var expected: [AccountID: (data: String, inventory: [String: Int])] = [:]
+            func read(_ account: AccountID, _ node: TestNode) throws -> String {
+                try fixture.read(TestClient(account, at: node))
+            }
+            func expectIntact(_ account: AccountID, _ node: TestNode, _ step: Comment) throws {
+                #expect(try read(account, node) == expected[account]?.data, step)
+                #expect(node.router.durableServices.inventory(of: account) == expected[account]?.inventory, step)
+            }
+
+            for account in cluster.accounts {
+                try #require(try !read(account, east).contains(fixture.evidence))
+                try fixture.fill(TestClient(account, at: east))
+                try cluster.advance { try read(account, east).contains(fixture.evidence) }
+                expected[account] = (try read(account, east), east.router.durableServices.inventory(of: account))
+            }
+            try cluster.advance()
+            east = try east.failedOver()
+            try expectIntact(mover, east, "failover")
+            east = try east.restarted()
+            try expectIntact(mover, east, "restart")
+            east = try east.restoredFromBackup()
+            try expectIntact(mover, east, "restore")
+
+            let formerRows = try east.rows(of: mover) + east.rows(of: purged)
+            let west = try TestNode("west", hosting: [], in: cluster)
+            let status = try east.move(mover, to: west)
+            try #require(status.isMoved, "\(status.text)")
+            if fixture.moves {
+                try expectIntact(mover, west, "move")
+                try expectIntact(mover, west.restarted(), "restart after the move")
+            }
+
+            try east.purge(purged)
+            #expect(east.router.durableServices.inventory(of: purged) == [:])
+            try expectIntact(bystander, east, "purge")
+            // Periodic work must not bring anything back.
+            try cluster.advance(by: .seconds(61))
+            east = try east.restarted()
+            #expect(try east.rows(of: mover) + east.rows(of: purged) == [])
+            #expect(try !east.hasContents(namedIn: formerRows))
+            try expectIntact(bystander, east, "restart after the purge")
+            east.accounts.insert(purged)
+            #expect(try read(purged, east).contains(fixture.evidence) == fixture.outlivesPurge)
+        }
+    }
+}

@@ -1,0 +1,76 @@
+import AWSWire
+import EventModel
+import MemoryPorts
+import NodeSettings
+import SansIO
+import SigV4
+import Testing
+
+/// Sends signed requests to a node.
+struct TestClient {
+    let node: TestNode
+    let account: AccountID
+    var caller: Caller
+    private static let targets = [
+        "events": "AWSEvents", "sqs": "AmazonSQS", "notes": "Notes", "monitoring": "GraniteServiceVersion20100801",
+    ]
+
+    init(_ account: AccountID, at node: TestNode) {
+        (self.node, self.account, caller) = (node, account, .root(of: account))
+    }
+
+    func arn(_ service: String, _ resource: String) -> String { "arn:aws:\(service):us-east-1:\(account):\(resource)" }
+
+    /// Calls an operation, given by its name or as `METHOD /path`. In `fields` and in the response, `'` stands for `"`.
+    func send(_ service: String, _ operation: String, _ fields: String = "") throws -> (status: Int, body: String) {
+        var request = HTTPRequest(
+            method: "POST",
+            target: "/",
+            headers: [HTTPField("host", "localhost")],
+            body: Array("{\(fields)}".replacing("'", with: "\"").utf8),
+            connection: HTTPConnectionInfo(remoteAddress: "127.0.0.1", isSecure: false, majorVersion: 1)
+        )
+        if let prefix = Self.targets[service] {
+            request.headers += [
+                HTTPField("x-amz-target", "\(prefix).\(operation)"),
+                HTTPField("content-type", "application/x-amz-json-1.1"),
+            ]
+        } else {
+            let parts = operation.split(separator: " ").map(String.init)
+            (request.method, request.target) = (parts[0], parts[1])
+        }
+        let (key, secret) = ("AKIAAAAAAAAAAAAAAAAA", "example")
+        node.front.keys[key] = AccessKeys.Key(credential: SigV4Credential(secret: secret), caller: caller)
+        var signer = SigV4Signer(accessKeyID: key, secret: secret, region: "us-east-1", service: service)
+        signer.sign(&request, at: node.clock.now, digest: OpenSSLDigest())
+        let response: HTTPResponse = try node.cluster.wait { node.front.handle(request, ClosureReply($0)) }
+        return (response.status, String(decoding: response.body, as: UTF8.self).replacing("\"", with: "'"))
+    }
+
+    /// Calls an operation that must succeed.
+    @discardableResult
+    func call(_ service: String, _ operation: String, _ fields: String = "") throws -> String {
+        let response = try send(service, operation, fields)
+        try #require(response.status < 300, "\(operation): \(response.body)")
+        return response.body
+    }
+
+    func putRule(target: String, _ fields: String = "") throws {
+        try call("events", "PutRule", #"'Name':'r','EventPattern':'{\'source\':[\'s\']}'"#)
+        try call("events", "PutTargets", "'Rule':'r','Targets':[{'Id':'t','Arn':'\(target)'\(fields)}]")
+    }
+
+    func putEvent() throws {
+        try call("events", "PutEvents", "'Entries':[{'Source':'s','DetailType':'order','Detail':'{}'}]")
+    }
+}
+
+final class ClosureReply: HTTPReply {
+    var onCancel: (() -> Void)?
+    var onClientEnd: (() -> Void)?
+    private let receive: (HTTPResponse) -> Void
+
+    init(_ receive: @escaping (HTTPResponse) -> Void) { self.receive = receive }
+
+    func send(_ response: HTTPResponse) { receive(response) }
+}
