@@ -150,8 +150,15 @@ class Node:
         self.process.kill()
         self.process.wait()
 
+    def handles(self, number: int) -> bool:
+        """Whether the process has a handler for a signal."""
+        with open(f"/proc/{self.process.pid}/status") as file:
+            caught = next(line for line in file if line.startswith("SigCgt:"))
+        return bool(int(caught.split()[1], 16) >> (number - 1) & 1)
+
     def stop(self):
-        """Asks the process to end."""
+        """Asks the process to end. A node answers requests shortly before it traps SIGTERM, which would kill it until then."""
+        harness.until(f"{self.name} traps SIGTERM", lambda: self.process.poll() is not None or self.handles(signal.SIGTERM), 60)
         self.process.terminate()
         harness.equal(self.process.wait(30), 0, f"status of {self.name}")
 

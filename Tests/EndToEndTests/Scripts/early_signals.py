@@ -9,22 +9,14 @@ from harness import check, equal, part, until
 READ_AGAIN = "the files of the node are read again"
 
 
-def has_handler(node, number):
-    """Whether the process does something of its own with a signal."""
-    check(node.process.poll() is None, "the process has ended")
-    with open(f"/proc/{node.process.pid}/status") as file:
-        caught = next(line for line in file if line.startswith("SigCgt:"))
-    return int(caught.split()[1], 16) >> (number - 1) & 1
-
-
 def launch_and_signal(number):
     """Sends a signal when the process remembers hang-ups and has not written to its log yet, long before the node serves."""
 
     def is_early():
         """Starts the node, and stops its process, so that nothing happens before the signal. Ends it if that was too late."""
         node.launch()
-        while not has_handler(node, signal.SIGHUP):
-            pass
+        while not node.handles(signal.SIGHUP):
+            check(node.process.poll() is None, "the process has ended")
         node.signal(signal.SIGSTOP)
         os.waitid(os.P_PID, node.process.pid, os.WSTOPPED)
         return node.log() == [] or node.kill()
