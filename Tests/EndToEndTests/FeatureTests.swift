@@ -79,6 +79,13 @@ import Testing
         try await replaceProgram(former)
     }
 
+    @Test(.enabled(if: TestScale.isLong || Tools.formerBusbar != nil, "runs with deploy/test --long"))
+    func anAccountMovesFromAndToTheLastRelease() async throws {
+        let former = try #require(Tools.formerBusbar, "BUSBAR_FORMER_BINARY is not set")
+        let nodes = ["west/west-1=*", "east/east-1=*"]
+        expectSuccess(try await runWithCluster("move_between_releases.py", nodes, with: [former]))
+    }
+
     private func replaceProgram(_ former: String) async throws {
         let nodes = ["west/west-1=111122223333", "east/east-1=444455556666"]
         let result = try await runWithCluster("rolling_upgrade.py", nodes, with: [former], within: 240)
