@@ -28,6 +28,12 @@ public struct ResourceKey: Hashable, Sendable {
         self.name = name
     }
 
+    /// Compares bytes, as the store does. `String` would equate different spellings of one character.
+    public static func == (left: ResourceKey, right: ResourceKey) -> Bool {
+        left.account == right.account && left.kind == right.kind && left.region == right.region
+            && left.name.utf8.elementsEqual(right.name.utf8)
+    }
+
     /// The region of resources that have none, such as those of IAM.
     package static let global: String = "global"
 

@@ -129,7 +129,7 @@ package final class ResourceTable<Record: ResourceRecord> {
         if (rows[key] == nil) != (row == nil) {
             var names = index[key.account]?.removeValue(forKey: key.region) ?? []
             let place = names.orderedIndex { $0.utf8.lexicographicallyPrecedes(key.name.utf8) }
-            if row == nil { names.removeAll { $0 == key.name } } else { names.insert(key.name, at: place) }
+            if row == nil { names.remove(at: place) } else { names.insert(key.name, at: place) }
             if !names.isEmpty { index[key.account, default: [:]][key.region] = names }
             if index[key.account]?.isEmpty == true { index[key.account] = nil }
         }
