@@ -55,6 +55,14 @@ import Testing
         #expect(events.map(\.time.seconds) == entries.compactMap { $0.time?.seconds })
     }
 
+    @Test func aPatternMustLeaveRoomForTheFieldOfReplays() {
+        let scene = RouterScene()
+        let pattern = "{" + (0..<256).map { #""f\#($0)":[1]"# }.joined(separator: ",") + "}"
+        let text = "With the field replay-name that an archive adds: A branch of the pattern has more than 256 fields"
+        #expect(scene.createArchive(pattern: pattern) == .failure(.invalid(text)))
+        #expect(scene.router.archives.count == 0)
+    }
+
     @Test func manyEventsAreWrittenSooner() {
         var settings = ArchiveSettings()
         settings.gatheredEvents = 3

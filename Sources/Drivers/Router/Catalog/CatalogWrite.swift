@@ -38,13 +38,8 @@ struct CatalogWrite {
     }
 
     private static func checkPattern(of rule: Rule) throws(CatalogError) {
-        guard let text = rule.pattern else { return }
-        let pattern: Pattern
-        do throws(PatternError) { pattern = try Pattern.parse(text) } catch {
-            // Callers validate patterns, but the rule of an archive has one more field.
-            guard rule.managedBy != nil else { return }
-            throw .invalid("With the field replay-name that an archive adds: \(error.message)")
-        }
+        // Callers validate the syntax.
+        guard let text = rule.pattern, let pattern = try? Pattern.parse(text) else { return }
         if let refusal = PatternExpansion(pattern).refusal { throw .tooLarge(refusal) }
     }
 

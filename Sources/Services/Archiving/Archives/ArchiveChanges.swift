@@ -1,4 +1,5 @@
 import EventModel
+import EventPattern
 import Router
 import SansIO
 
@@ -46,7 +47,7 @@ extension Catalog {
                 guard state.ruleCount(on: bus) < state.quotas.rulesPerBus else { throw .limit }
                 var archive = Archive(number: nextKey(), bus: bus, created: now)
                 change.apply(to: &archive)
-                return (deltas(of: archive, at: address, in: state), archive)
+                return (try deltas(of: archive, at: address, in: state), archive)
             },
             completion: completion
         )
@@ -65,7 +66,7 @@ extension Catalog {
                 _ = try state.existingBus(archive.bus)
                 try state.checkRuleName(of: address, on: archive.bus)
                 change.apply(to: &archive)
-                return (deltas(of: archive, at: address, in: state), archive)
+                return (try deltas(of: archive, at: address, in: state), archive)
             },
             completion: completion
         )
@@ -98,9 +99,17 @@ extension Catalog {
     }
 
     /// The archive with its rule. A target that is still there keeps its revision, and so the events that wait for it.
-    private func deltas(of archive: Archive, at address: ArchiveAddress, in state: CatalogState) -> [CatalogDelta] {
+    private func deltas(of archive: Archive, at address: ArchiveAddress, in state: CatalogState) throws(CatalogError)
+        -> [CatalogDelta]
+    {
         let present = state.rule(of: archive, at: address)?.targets.first { state.revision($0.key) != nil }
         let rule = archive.rule(address, target: present?.key ?? nextKey())
+        if let pattern = rule.pattern, pattern != state.rule(of: archive, at: address)?.pattern {
+            // Callers validate the archive's pattern, but that of its rule has one more field.
+            do throws(PatternError) { _ = try Pattern.parse(pattern) } catch {
+                throw .invalid("With the field replay-name that an archive adds: \(error.message)")
+            }
+        }
         var deltas = [CatalogDelta.archive(address, archive)]
         if present == nil {
             let revision = TargetRevision(bus: archive.bus, rule: rule.name, target: rule.targets[0])
