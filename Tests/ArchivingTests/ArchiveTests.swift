@@ -58,7 +58,9 @@ import Testing
     @Test func aPatternMustLeaveRoomForTheFieldOfReplays() {
         let scene = RouterScene()
         let pattern = "{" + (0..<256).map { #""f\#($0)":[1]"# }.joined(separator: ",") + "}"
-        let text = "With the field replay-name that an archive adds: A branch of the pattern has more than 256 fields"
+        let text =
+            "With the field replay-name that an archive adds: Event pattern is not valid. Reason: "
+            + "A branch of the pattern has more than 256 fields"
         #expect(scene.createArchive(pattern: pattern) == .failure(.invalid(text)))
         #expect(scene.router.archives.count == 0)
     }
