@@ -98,8 +98,8 @@ let modules: [Target] = [
     library(.cores, "EventPattern", ["EventModel"]),
     library(.cores, "EventTransform", ["EventModel"]),
     library(.cores, "Membership", ["EventModel", collections("HeapModule")]),
-    library(.cores, "Metrics", ["Monitoring"]),
-    library(.cores, "Monitoring", ["EventModel"]),
+    library(.cores, "Metrics", ["EventModel"]),
+    library(.cores, "Monitoring", ["Metrics"]),
     library(.cores, "PeerProtocol", ["EventModel", "StorePorts", collections("HeapModule")]),
     library(.cores, "RetryControl", ["SansIO"]),
     library(.cores, "SansIO", []),
@@ -161,8 +161,8 @@ let modules: [Target] = [
         .node,
         "NodeRuntime",
         [
-            "AccountMigration", "Compression", "NodeSettings", "ServiceRegistry", lifecycle("ServiceLifecycle"),
-            lifecycle("UnixSignals"),
+            "AccountMigration", "Compression", "Monitoring", "NodeSettings", "ServiceRegistry",
+            lifecycle("ServiceLifecycle"), lifecycle("UnixSignals"),
         ]
     ),
     library(
@@ -176,7 +176,55 @@ let modules: [Target] = [
     program(["CAllocator", "FunctionHost", "NodeRuntime", "Simulation", argumentParser]),
 ]
 
-let testTargets: [Target] = []
+let testTargets: [Target] = [
+    support("ExampleService", ["ServiceHosting"]),
+    support("RouterTestSupport", ["MemoryPorts", "Router"]),
+    support("TestSupport", []),
+    tests("AWSAPITests", ["MemoryPorts", "ServiceRegistry"]),
+    tests("AccessPolicyTests", ["AccessPolicy"]),
+    tests("AccountingTests", ["Accounting", "MemoryPorts"]),
+    tests("ArchivingTests", ["Archiving", "RouterTestSupport", "TestSupport"]),
+    tests("BusbarTests", ["TestSupport", "busbar", nio("NIOEmbedded")]),
+    tests("ClusterTests", ["Simulation"]),
+    tests("CompressionTests", ["Compression"]),
+    tests("ConsensusTests", ["Simulation", "TestSupport"]),
+    tests("DeliveryTests", ["Delivery", "MemoryPorts"]),
+    tests("EmbeddedStoreTests", ["EmbeddedStore", "MemoryPorts", "TestSupport"]),
+    tests("EndToEndTests", ["TestSupport", "busbar"], exclude: ["Scripts"]),
+    tests("EventModelTests", ["EventModel"]),
+    tests("EventPatternTests", ["EventPattern", "TestSupport"]),
+    tests("EventTransformTests", ["EventTransform"]),
+    tests("ExplainTests", ["Explain", "Functions", "RouterTestSupport"]),
+    tests("FunctionsTests", ["Explain", "Functions", "RouterTestSupport"]),
+    tests("HTTPTargetsTests", ["HTTPTargets", "RouterTestSupport"]),
+    tests("MembershipTests", ["Membership", "TestSupport"]),
+    tests("MemoryPortsTests", ["MemoryPorts"]),
+    tests("MetricsTests", ["Metrics"]),
+    tests("PeerProtocolTests", ["Compression", "PeerProtocol"]),
+    tests(
+        "PeerTests",
+        [
+            "AccountMigration", "Archiving", "Compression", "Explain", "Functions", "HTTPTargets", "Simulation",
+            "TestSupport",
+        ]
+    ),
+    tests("QueueTests", ["MemoryPorts", "QueuesAPI"]),
+    tests("ReplicationTests", ["Simulation", "TestSupport"]),
+    tests("RepositoryTests", ["Monitoring", "TestSupport", "Yams"]),
+    tests("RetryControlTests", ["RetryControl"]),
+    tests("RouterTests", ["RouterTestSupport"]),
+    tests("SansIOTests", ["StorePorts"]),
+    tests("SchedulerTests", ["MemoryPorts", "Scheduler", "TestSupport"]),
+    tests("SchedulesTests", ["Schedules"]),
+    tests(
+        "ServiceRegistryTests",
+        ["AccountMigration", "ExampleService", "MemoryPorts", "NodeSettings", "ServiceRegistry"]
+    ),
+    tests("SigV4Tests", ["SigV4"]),
+    tests("SimulationTests", ["Simulation", "TestSupport"]),
+    tests("TransportTests", ["TestSupport", "Transport", nio("NIOEmbedded")]),
+    tests("XMLReaderTests", ["SansIO", "XMLReader"]),
+]
 
 let package = Package(
     name: "busbar",

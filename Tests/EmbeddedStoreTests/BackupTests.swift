@@ -220,7 +220,7 @@ struct BackupTests {
             #expect(throws: StoreError(.corrupt, "")) { _ = try StoreUnderTest(directory: other) }
             // What the opening created instead.
             for (made, _) in TestDirectory.entries(other.path) where made != "rocksdb" {
-                if access("\(place.path)/\(made)", F_OK) == 0 { FileCopier.remove("\(other.path)/\(made)") }
+                if access("\(place.path)/\(made)", F_OK) == 0 { DirectoryEntry.removeTree("\(other.path)/\(made)") }
             }
         }
     }

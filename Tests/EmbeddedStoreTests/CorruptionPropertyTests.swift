@@ -74,7 +74,10 @@ struct CorruptionPropertyTests {
     private func expectNoSilentLoss(_ store: CorruptibleStore, _ directory: TestDirectory, _ comment: Comment) throws {
         var opened: StoreUnderTest?
         let code = try errorCode { opened = try StoreUnderTest(directory: directory) }
-        guard let test = opened else { return #expect(code == .corrupt, comment) }
+        guard let test = opened else {
+            let namesLaterFormat = (try? StoreDescription(of: directory.path))?.format ?? 0 > StoreFormat.current
+            return #expect(code == (namesLaterFormat ? .failed : .corrupt), comment)
+        }
         let integrity = try #require(test.embedded?.integrity)
         let events = try test.recover().records.map(\.sequence)
         #expect(store.events == Set(events) || !integrity.status.findings.isEmpty, comment)

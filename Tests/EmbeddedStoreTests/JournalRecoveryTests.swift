@@ -222,6 +222,8 @@ struct JournalRecoveryTests {
         }
         test.close()
         try TestFile.write(test.directory.path + "/format", Array("busbar embedded store, format 99\n".utf8))
+        #expect(try errorCode { _ = try StoreUnderTest(directory: test.directory) } == .failed)
+        try TestFile.write(test.directory.path + "/format", Array("busbar embedded store, format ?\n".utf8))
         #expect(try errorCode { _ = try StoreUnderTest(directory: test.directory) } == .corrupt)
     }
 

@@ -1,5 +1,4 @@
 import EventModel
-import Monitoring
 import Testing
 
 @testable import Metrics

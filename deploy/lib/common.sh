@@ -4,7 +4,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 tools=$root/.build-tools
 
 # The flags of every debug build. A build with other flags recompiles everything.
-debug_flags=(-debug-info-format none --disable-index-store)
+debug_flags=(-debug-info-format none)
 
 say() {
     printf '\n==> %s\n' "$*"

@@ -1,7 +1,6 @@
 import AWSWire
 import EventModel
 import Metrics
-import Monitoring
 import Router
 import SansIO
 

@@ -428,3 +428,5 @@ public final class EmbeddedStore: StorePort {
         return figures
     }
 }
+
+extension EmbeddedStore: ShardGateReceiver {}

@@ -1,5 +1,3 @@
-import Monitoring
-
 /// One declaration for each metric.
 extension Metric {
     typealias Declared = (SeriesDeclaration, [MetricSubject.Kind])

@@ -1,5 +1,3 @@
-import Monitoring
-
 /// A metric of CloudWatch that Busbar has (spec: patterns §9, control §14).
 ///
 /// The number of a metric is in stored rows: it stays, and no other metric ever gets it. The upper bits are the family, whose

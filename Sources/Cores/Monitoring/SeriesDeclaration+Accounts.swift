@@ -1,3 +1,5 @@
+import Metrics
+
 /// Accounts, their queues and functions.
 extension SeriesDeclaration {
     private static let byQueue = ["account", "region", "queue"]

@@ -1,3 +1,5 @@
+import Metrics
+
 /// Events, deliveries, schedules, archives and replays.
 extension SeriesDeclaration {
     private static let byBus = ["account", "region", "bus"]

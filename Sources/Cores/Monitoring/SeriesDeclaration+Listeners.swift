@@ -1,3 +1,5 @@
+import Metrics
+
 /// Listeners and certificates.
 extension SeriesDeclaration {
     static let listenerSeries: [SeriesDeclaration] =

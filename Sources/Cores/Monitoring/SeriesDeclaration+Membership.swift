@@ -1,3 +1,5 @@
+import Metrics
+
 /// Gossip.
 extension SeriesDeclaration {
     static let membershipSeries: [SeriesDeclaration] = [

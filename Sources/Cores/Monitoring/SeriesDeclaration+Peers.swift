@@ -1,3 +1,5 @@
+import Metrics
+
 /// Other cells.
 extension SeriesDeclaration {
     static let peerSeries: [SeriesDeclaration] = [

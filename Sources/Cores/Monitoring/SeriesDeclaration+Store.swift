@@ -1,3 +1,5 @@
+import Metrics
+
 /// The store, the cell and the process.
 extension SeriesDeclaration {
     static let storeSeries: [SeriesDeclaration] = [

@@ -1,5 +1,5 @@
 /// The kind of a change in the log of a cell. Each change begins with two bytes: ``version`` and the kind.
-public enum ChangeKind: UInt8, Sendable {
+public enum ChangeKind: UInt8, CaseIterable, Sendable {
     /// A segment of the journal begins.
     case segment = 1
     /// Frames of the journal.

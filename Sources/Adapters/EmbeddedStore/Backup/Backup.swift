@@ -56,7 +56,7 @@ public struct Backup: Sendable {
     }
 
     /// Removes the backup.
-    public func remove() { FileCopier.remove(path) }
+    public func remove() { DirectoryEntry.removeTree(path) }
 
     func compare(_ found: BackupManifest.File, with expected: BackupManifest.File) throws(StoreError) {
         guard found != expected else { return }
@@ -88,15 +88,15 @@ public struct Backup: Sendable {
         let lock = try DirectoryLock(directory)
         defer { lock.unlock() }
         let names = Set(manifest.files.map { String($0.path.prefix { $0 != "/" }) }).union(["journal", "rocksdb"])
-        let present = try JournalDirectory.entries(directory).filter(names.contains).sorted()
+        let present = try DirectoryEntry.names(in: directory).filter(names.contains).sorted()
         guard present.isEmpty else {
             let what = "\(directory) already has \(present.joined(separator: ", "))"
             throw StoreError(.failed, what + ". Restore to an empty directory, or move these away")
         }
         try copier.requireRoom(for: manifest.byteCount, in: directory)
         let incoming = "\(directory)/\(Self.incoming)"
-        FileCopier.remove(incoming)
-        defer { FileCopier.remove(incoming) }
+        DirectoryEntry.removeTree(incoming)
+        defer { DirectoryEntry.removeTree(incoming) }
         guard mkdir(incoming, 0o700) == 0 else { throw fileError(errno, "cannot create \(incoming)") }
         for file in manifest.files { try compare(try copier.copy(file.path, from: path, to: incoming), with: file) }
         try copier.synchroniseNames(of: manifest.files, in: incoming)
@@ -125,7 +125,7 @@ public struct Backup: Sendable {
                 throw fileError(errno, "cannot rename \(incoming)/\(name)")
             }
         }
-        unlink(StoreIntegrity.path(in: directory))
+        unlink(DataDirectory.corruptionRecord(in: directory))
         let code = copier.files.synchroniseDirectory(directory)
         guard code == 0 else { throw fileError(code, "cannot synchronise \(directory)") }
     }

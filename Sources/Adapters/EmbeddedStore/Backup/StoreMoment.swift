@@ -56,7 +56,7 @@ struct StoreMoment: Sendable {
             integrity.add(finding)
             throw StoreError(.corrupt, "\(finding.file): \(finding.detail)")
         }
-        for name in try JournalDirectory.entries(rocks) {
+        for name in try DirectoryEntry.names(in: rocks) {
             do throws(StoreError) { try copier.verifyChecksums("\(rocks)/\(name)") } catch {
                 if error.code == .corrupt { integrity.add(Corruption(file: "rocksdb/" + name, detail: error.message)) }
                 throw error

@@ -10,14 +10,16 @@ final class DataDirectory {
     var floor: String { path + "/changes" }
 
     private let lock: DirectoryLock
-    static let format = "busbar embedded store, format 1\n"
     /// The file with the version of the program that last opened the store.
     static let writerName = "version"
 
+    /// The file that records known corruption.
+    static func corruptionRecord(in directory: String) -> String { directory + "/corruption" }
+
     /// Creates, locks and checks the directory.
     ///
-    /// - Throws: `failed` when another process uses the directory or it cannot be created; `corrupt` when its format is
-    ///   unknown.
+    /// - Throws: `failed` when another process uses the directory, it cannot be created, or a later version wrote it;
+    ///   `corrupt` when its format is unreadable.
     init(_ given: String, files: FileOperations, checksFormat: Bool = true) throws(StoreError) {
         // With a slash at the end, the name to synchronise would be empty.
         let slashes = given.utf8.reversed().prefix { $0 == UInt8(ascii: "/") }.count
@@ -62,6 +64,7 @@ final class DataDirectory {
         let file = Glibc.open(name, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard file >= 0 else { throw fileError(errno, "cannot open \(name)") }
         defer { Glibc.close(file) }
+        let format = StoreFormat.text
         let found = DirectoryLock.text(of: file) ?? ""
         if found.isEmpty {
             let count = format.utf8.count
@@ -71,7 +74,12 @@ final class DataDirectory {
             guard code == 0 else { throw fileError(code, "cannot keep \(name)") }
         } else if Array(found.utf8) != Array(format.utf8) {
             let shown = found.prefix(80).filter { !$0.isNewline }
-            throw StoreError(.corrupt, "\(path) holds \"\(shown)\", which this version cannot read")
+            let text = "\(path) holds \"\(shown)\", which this version cannot read"
+            guard StoreFormat.number(in: found) ?? 0 > StoreFormat.current else { throw StoreError(.corrupt, text) }
+            throw StoreError(
+                .failed,
+                "\(text). Run the later version that wrote it, or restore a backup from before the upgrade"
+            )
         }
     }
 }

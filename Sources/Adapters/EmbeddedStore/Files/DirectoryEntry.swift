@@ -28,3 +28,19 @@ public struct DirectoryEntry: Sendable {
         }
     }
 }
+
+extension DirectoryEntry {
+    /// The names in a directory, in no order.
+    static func names(in directory: String) throws(StoreError) -> [String] {
+        var names: [String] = []
+        try DirectoryEntry.each(in: directory) { names.append($0.name) }
+        return names
+    }
+
+    /// Removes a file, or a directory with everything in it. Links are removed and not followed.
+    static func removeTree(_ path: String) {
+        guard unlink(path) != 0, errno == EISDIR || errno == EPERM else { return }
+        for name in (try? DirectoryEntry.names(in: path)) ?? [] { removeTree("\(path)/\(name)") }
+        rmdir(path)
+    }
+}

@@ -9,7 +9,7 @@ import StorePorts
 /// them ignore them. Written by the opening thread, and then by one other thread.
 final class SequenceFile: Sendable {
     private let descriptor: Int32
-    private let path: String
+    let path: String
     private let files: FileOperations
     private let offset: Int
     /// The value found when the file was opened.
@@ -141,26 +141,6 @@ final class SequenceFile: Sendable {
             writer.put(Checksum.crc32c(UnsafeRawBufferPointer(start: start, count: writer.position - start)))
         }
         return bytes.withUnsafeBytes { files.write(descriptor, $0, offset + Int(turn & 1) * Self.slotBytes) }
-    }
-
-    /// Records it through the log of a cell if there is one. `note` runs when the record is written,
-    /// and before the change counts as written.
-    func reserve(
-        below limit: UInt64,
-        turn: UInt64,
-        through changes: CommittedChanges?,
-        _ note: () -> Void = {}
-    ) throws(StoreError) {
-        guard let changes else {
-            let code = reserve(below: limit, turn: turn)
-            guard code == 0 else { throw fileError(code, "cannot reserve sequences") }
-            return note()
-        }
-        try changes.commit([StoreChange.encode(sequencesBelow: limit)]) { () throws(StoreError) in
-            let code = reserve(below: limit, turn: turn)
-            guard code == 0 else { throw fileError(code, "cannot write \(path)") }
-            note()
-        }
     }
 
     /// Puts what was written on disk: zero, or an error number.

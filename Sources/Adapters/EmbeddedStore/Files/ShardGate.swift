@@ -26,7 +26,7 @@ final class ShardGate: Sendable {
     }
 
     /// Sets the store that receives the results. Called once, before anything is posted.
-    func attach(_ store: EmbeddedStore) {
+    func attach(_ store: any ShardGateReceiver) {
         self.store.value = store
     }
 
@@ -87,5 +87,24 @@ final class ShardGate: Sendable {
 /// Unchecked because the value is written once before other threads exist, and read only in closures that the executor runs
 /// on the shard.
 private final class ShardReference: @unchecked Sendable {
-    weak var value: EmbeddedStore?
+    weak var value: (any ShardGateReceiver)?
+}
+
+/// The outcome of some appends, in the order of the calls.
+struct JournalOutcome: Sendable {
+    /// How many appends it completes.
+    var frames: Int
+    /// The segment that holds them.
+    var segment: UInt64
+    /// The offset of the first append's frame in the segment.
+    var offset: Int
+    /// Why they failed, or nil.
+    var error: StoreError?
+    /// Whether they failed because the journal is at its limit. Moving deliveries out of the journal makes room.
+    var isCrowded = false
+}
+
+/// Collects the mail of a ``ShardGate`` on the shard.
+protocol ShardGateReceiver: AnyObject {
+    func drain()
 }

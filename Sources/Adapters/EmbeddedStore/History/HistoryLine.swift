@@ -55,7 +55,7 @@ struct HistoryLine {
 
     /// The numbers of the files, in order.
     private func numbers() -> [Int] {
-        let names = (try? JournalDirectory.entries(settings.directory)) ?? []
+        let names = (try? DirectoryEntry.names(in: settings.directory)) ?? []
         return names.filter { $0.hasPrefix(prefix) }.compactMap { Int($0.dropFirst(prefix.count)) }.sorted()
     }
 

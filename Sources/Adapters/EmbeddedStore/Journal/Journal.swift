@@ -1,19 +1,5 @@
 import StorePorts
 
-/// The outcome of some appends, in the order of the calls.
-struct JournalOutcome: Sendable {
-    /// How many appends it completes.
-    var frames: Int
-    /// The segment that holds them.
-    var segment: UInt64
-    /// The offset of the first append's frame in the segment.
-    var offset: Int
-    /// Why they failed, or nil.
-    var error: StoreError?
-    /// Whether they failed because the journal is at its limit. Moving deliveries out of the journal makes room.
-    var isCrowded = false
-}
-
 /// The intake journal as the shard and the RocksDB thread see it.
 ///
 /// Sendable: everything that changes is in ``shared``, guarded by its monitor, which is never held during a disk operation.

@@ -14,7 +14,7 @@ enum JournalDirectory {
     /// The segment files of a directory, by index. Removes files whose creation was interrupted.
     static func list(_ directory: String) throws(StoreError) -> [(index: Int, path: String)] {
         var found: [(index: Int, path: String)] = []
-        for name in try entries(directory) {
+        for name in try DirectoryEntry.names(in: directory) {
             if name.hasSuffix(".new") {
                 unlink("\(directory)/\(name)")
             } else if name.hasSuffix(".segment"), let index = Int(name.dropLast(8)) {
@@ -24,10 +24,4 @@ enum JournalDirectory {
         return found.sorted { $0.index < $1.index }
     }
 
-    /// The names in a directory, in no order.
-    static func entries(_ directory: String) throws(StoreError) -> [String] {
-        var names: [String] = []
-        try DirectoryEntry.each(in: directory) { names.append($0.name) }
-        return names
-    }
 }

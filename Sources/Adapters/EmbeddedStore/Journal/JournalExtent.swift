@@ -60,7 +60,7 @@ struct JournalExtent: Sendable, Equatable {
     ) throws(StoreError) -> [UInt64: (file: JournalFile, header: SegmentHeader)] {
         guard access(directory, F_OK) == 0 else { return [:] }
         var segments: [UInt64: (file: JournalFile, header: SegmentHeader)] = [:]
-        for name in try JournalDirectory.entries(directory) where name.hasSuffix(".segment") {
+        for name in try DirectoryEntry.names(in: directory) where name.hasSuffix(".segment") {
             let path = "\(directory)/\(name)"
             do throws(StoreError) {
                 let file = try JournalFile.open(path: path, isReadOnly: true)

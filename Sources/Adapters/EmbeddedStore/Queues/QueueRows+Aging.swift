@@ -9,8 +9,6 @@ extension RocksEngine {
     static let removalsPerPiece = 250
     /// The number of removed messages after which the first positions of a queue move.
     private static let removedPerPass: UInt64 = 4_096
-    /// The most deliveries that one operation removes from a retry queue. They are cheaper, because neighbours go together.
-    static let deliveriesPerPiece = 8_192
 
     /// Removes old messages and old deduplications, at most ``removalsPerPiece`` of each.
     ///

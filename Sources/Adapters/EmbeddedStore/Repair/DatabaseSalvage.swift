@@ -24,7 +24,7 @@ struct DatabaseSalvage {
     }
 
     mutating func run(_ report: inout RepairReport) throws(StoreError) -> RocksDatabase {
-        defer { FileCopier.remove(sourcePath) }
+        defer { DirectoryEntry.removeTree(sourcePath) }
         let unlisted = try recoverSource(&report)
         try Self.clone(sourcePath, to: resultPath)
         let source = try Self.open(sourcePath, isSalvage: true)
@@ -119,7 +119,7 @@ struct DatabaseSalvage {
         _ report: inout RepairReport
     ) throws(StoreError) -> [UInt64] {
         var unlisted: [UInt64] = []
-        for number in try JournalDirectory.entries(sourcePath).compactMap({ TableFile.number(of: $0) }).sorted() {
+        for number in try DirectoryEntry.names(in: sourcePath).compactMap({ TableFile.number(of: $0) }).sorted() {
             guard let finding = try problem(ofTable: number, byteCount: nil) else { continue }
             report.findings.append(finding)
             unlisted.append(number)
@@ -137,7 +137,7 @@ struct DatabaseSalvage {
     }
 
     private mutating func cloneSource() throws(StoreError) {
-        FileCopier.remove(sourcePath)
+        DirectoryEntry.removeTree(sourcePath)
         try Self.clone(rocks, to: sourcePath)
         try ManifestRepair(rocks: sourcePath).restoreCurrent()
         for log in RocksLog.all(in: sourcePath) {
@@ -178,7 +178,7 @@ struct DatabaseSalvage {
     static func clone(_ source: String, to target: String) throws(StoreError) {
         try FileCopier.makeDirectory(target)
         guard access(source, F_OK) == 0 else { return }
-        for name in try JournalDirectory.entries(source) {
+        for name in try DirectoryEntry.names(in: source) {
             if TableFile.number(of: name) != nil {
                 guard link("\(source)/\(name)", "\(target)/\(name)") == 0 else {
                     throw fileError(errno, "cannot link \(source)/\(name)")

@@ -8,7 +8,7 @@ struct ManifestRepair {
 
     /// Points an unreadable `CURRENT` to the MANIFEST, if there is only one.
     func restoreCurrent() throws(StoreError) {
-        let names = try JournalDirectory.entries(rocks).filter { $0.hasPrefix("MANIFEST-") }
+        let names = try DirectoryEntry.names(in: rocks).filter { $0.hasPrefix("MANIFEST-") }
         guard RocksLogCheck.currentManifest(in: rocks) == nil, names.count == 1 else { return }
         try SmallFile.write(Array("\(names[0])\n".utf8), to: rocks + "/CURRENT")
     }
@@ -57,8 +57,8 @@ struct ManifestRepair {
 
     /// Adds a table without rows for each family. RocksDB learns the families from the tables, and drops the log records of others.
     private func seedFamilies(scratch: String) throws(StoreError) {
-        defer { FileCopier.remove(scratch) }
-        let names = try JournalDirectory.entries(rocks)
+        defer { DirectoryEntry.removeTree(scratch) }
+        let names = try DirectoryEntry.names(in: rocks)
         let seed = try RocksDatabase.open(
             path: scratch,
             memtableBytes: 1 << 20,

@@ -36,13 +36,13 @@ public final class StoreRepair {
         directory = try DataDirectory(path, files: files, checksFormat: false)
         installation = CheckpointInstallation(of: directory.path, files: files)
         try RocksFloor.requireRoom(for: path, rocks: directory.rocks, files: files)
-        FileCopier.remove(staging)
+        DirectoryEntry.removeTree(staging)
         try FileCopier.makeDirectory(staging)
         try prepare(catalog, now)
     }
 
     deinit {
-        FileCopier.remove(staging)
+        DirectoryEntry.removeTree(staging)
     }
 
     private func prepare(_ catalog: any RepairCatalog, _ now: Timestamp) throws(StoreError) {
@@ -54,7 +54,7 @@ public final class StoreRepair {
         if !earlier.isEmpty {
             report.findings.append(Corruption(file: "journal", detail: "the node found corruption at an earlier start"))
         }
-        if SmallFile.text(at: directory.path + "/format") != DataDirectory.format { noteUnreadable("format") }
+        if SmallFile.text(at: directory.path + "/format") != StoreFormat.text { noteUnreadable("format") }
         if SequenceFile.read(directory.floor) == nil { noteUnreadable("changes") }
         let sequence = SequenceFile.read(directory.sequences)?.value
         if sequence == nil { noteUnreadable("sequence") }
@@ -82,7 +82,7 @@ public final class StoreRepair {
             to: staging,
             files
         )
-        try SmallFile.write(Array(DataDirectory.format.utf8), to: staging + "/format")
+        try SmallFile.write(Array(StoreFormat.text.utf8), to: staging + "/format")
     }
 
     private func noteUnreadable(_ name: String) {
@@ -106,7 +106,7 @@ public final class StoreRepair {
     /// - Returns: the new directory that has the former files of RocksDB and the report; nil if the store was intact.
     public func install() throws(StoreError) -> String? {
         guard !report.findings.isEmpty else {
-            unlink(StoreIntegrity.path(in: directory.path))
+            unlink(DataDirectory.corruptionRecord(in: directory.path))
             return nil
         }
         var status = stat()

@@ -76,3 +76,13 @@ extension Timestamp {
         self.init(milliseconds: Int64(bitPattern: ordered ^ (1 << 63)))
     }
 }
+
+extension MessageKey {
+    /// No message has a higher key.
+    static let last = MessageKey(major: .max, minor: .max)
+
+    /// The next key.
+    var successor: MessageKey {
+        minor == .max ? MessageKey(major: major &+ 1, minor: 0) : MessageKey(major: major, minor: minor + 1)
+    }
+}

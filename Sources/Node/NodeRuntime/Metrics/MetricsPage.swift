@@ -1,4 +1,5 @@
 import EventModel
+import Metrics
 import Monitoring
 import Queues
 import Router

@@ -75,7 +75,7 @@ public final class StoreIntegrity: Sendable {
 
     /// Reads the findings of a data directory, and reports each of them again.
     public init(directory: String, report: @escaping @Sendable (Event) -> Void = { _ in }) {
-        path = Self.path(in: directory)
+        path = DataDirectory.corruptionRecord(in: directory)
         self.report = report
         let findings = (SmallFile.text(at: path) ?? "").split(separator: "\n").map { line in
             Corruption(file: String(line.prefix { $0 != "\t" }), detail: String(line.drop { $0 != "\t" }.dropFirst()))
@@ -83,8 +83,6 @@ public final class StoreIntegrity: Sendable {
         shared.withLock { $0.status.findings = findings }
         for finding in findings { report(.found(finding)) }
     }
-
-    static func path(in directory: String) -> String { directory + "/corruption" }
 
     /// The current state.
     public var status: Status { shared.withLock { $0.status } }

@@ -156,3 +156,9 @@ enum GroupKeys {
         ]
     }
 }
+
+/// One deduplication of one queue.
+struct QueuedDeduplication: Hashable {
+    var queue: UInt64
+    var digest: WordPair
+}

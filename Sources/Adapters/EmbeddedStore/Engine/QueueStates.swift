@@ -280,13 +280,3 @@ extension QueueStates.QueueState {
         line.unread = next
     }
 }
-
-extension MessageKey {
-    /// No message has a higher key.
-    static let last = MessageKey(major: .max, minor: .max)
-
-    /// The next key.
-    var successor: MessageKey {
-        minor == .max ? MessageKey(major: major &+ 1, minor: 0) : MessageKey(major: major, minor: minor + 1)
-    }
-}

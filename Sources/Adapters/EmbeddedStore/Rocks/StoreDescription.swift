@@ -31,10 +31,10 @@ public struct StoreDescription: Sendable, Equatable {
     public let unknownTables: [String]
 
     /// Whether this version can open the store.
-    public var canBeOpened: Bool { formatText == DataDirectory.format && unknownTables.isEmpty }
+    public var canBeOpened: Bool { formatText == StoreFormat.text && unknownTables.isEmpty }
 
     /// Whether a later version wrote the store. Any other store that cannot be opened is corrupt.
-    public var isFromLaterVersion: Bool { format ?? 0 > 1 || !unknownTables.isEmpty }
+    public var isFromLaterVersion: Bool { format ?? 0 > StoreFormat.current || !unknownTables.isEmpty }
 
     /// Reads the files.
     ///
@@ -46,8 +46,7 @@ public struct StoreDescription: Sendable, Equatable {
             throw StoreError(.failed, "\(directory) has no store")
         }
         formatText = text
-        let beginning = "busbar embedded store, format "
-        format = text.hasPrefix(beginning) ? Int(text.dropFirst(beginning.count).prefix { $0 != "\n" }) : nil
+        format = StoreFormat.number(in: text)
         let noted = DataDirectory.text(of: directory + "/" + DataDirectory.writerName)
         writer = noted.map { String($0.prefix { $0 != "\n" }) }
         // A store that was never used has no tables yet.

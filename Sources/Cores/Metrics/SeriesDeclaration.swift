@@ -1,7 +1,7 @@
 /// A series as data: its name, kind, labels, unit and meaning.
 ///
 /// One declaration is all that says what a series is. `/metrics`, the answers of CloudWatch and the check of the documentation
-/// are made from it. The node's own series are in ``declared``, those of CloudWatch in ``Metric/declaration``. `/metrics` has the
+/// are made from it. The node's own series are in the module `Monitoring`, those of CloudWatch in ``Metric/declaration``. `/metrics` has the
 /// latter too, added up over all accounts (``MetricTotals``).
 public struct SeriesDeclaration: Sendable {
     /// How the values of a series behave.
@@ -42,12 +42,4 @@ public struct SeriesDeclaration: Sendable {
         self.meaning = meaning
     }
 
-    /// All series of `/metrics`.
-    public static let declared: [SeriesDeclaration] =
-        eventSeries + tenantSeries + storeSeries + listenerSeries + peerSeries + membershipSeries
-
-    /// The declaration of a series of `/metrics`; nil for an unknown name.
-    public static func named(_ name: String) -> SeriesDeclaration? { byName[name] }
-
-    private static let byName = Dictionary(declared.map { ($0.name, $0) }) { first, _ in first }
 }

@@ -70,7 +70,7 @@ final class StoreBackup: Sendable {
             try place.publish(copier.files)
             return manifest
         } catch {
-            FileCopier.remove(place.partial)
+            DirectoryEntry.removeTree(place.partial)
             throw error
         }
     }
@@ -80,7 +80,7 @@ final class StoreBackup: Sendable {
         var copied = try copyJournal(moment.journal, to: place)
         try moment.verify(journal: place.partial + "/journal", rocks: staging.rocks, copier, integrity)
         try moment.writeNumbers(to: staging.path, copier.files)
-        for name in try JournalDirectory.entries(staging.rocks).sorted() {
+        for name in try DirectoryEntry.names(in: staging.rocks).sorted() {
             copied.append(try copier.copy("rocksdb/\(name)", from: staging.path, to: place.partial))
             // The link may be the last one, and would keep the space of removed rows until the end of a long backup.
             unlink("\(staging.rocks)/\(name)")
@@ -108,7 +108,7 @@ final class StoreBackup: Sendable {
     private func requireRoom(for segments: JournalCopy, at place: BackupPlace) throws(StoreError) {
         var byteCount = segments.segments.reduce(0) { $0 + $1.size }
         var facts = stat()
-        for name in try JournalDirectory.entries(staging.rocks) where stat("\(staging.rocks)/\(name)", &facts) == 0 {
+        for name in try DirectoryEntry.names(in: staging.rocks) where stat("\(staging.rocks)/\(name)", &facts) == 0 {
             byteCount += Int(facts.st_size)
         }
         var own = stat()

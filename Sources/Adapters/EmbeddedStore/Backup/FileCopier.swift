@@ -146,12 +146,6 @@ struct FileCopier: Sendable {
         guard mkdir(path, 0o700) == 0 else { throw fileError(errno, "cannot create \(path)") }
     }
 
-    /// Removes a file, or a directory with everything in it. Links are removed and not followed.
-    static func remove(_ path: String) {
-        guard unlink(path) != 0, errno == EISDIR || errno == EPERM else { return }
-        for name in (try? JournalDirectory.entries(path)) ?? [] { remove("\(path)/\(name)") }
-        rmdir(path)
-    }
 }
 
 /// A file that is closed with the last reference to it.

@@ -3,6 +3,9 @@ import StorePorts
 
 /// Retry queues as rows.
 extension RocksEngine {
+    /// The most deliveries that one operation removes from a retry queue. They are cheaper, because neighbours go together.
+    static let deliveriesPerPiece = 8_192
+
     private static var noBytes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: nil, count: 0) }
     /// Up to this many neighbouring rows are removed one by one, because a range deletion slows down reads that cross it.
     private static let rangeThreshold = 256

@@ -16,7 +16,7 @@ final class StoreCheckpoint: Sendable {
     private let journal: Journal
     private let copier: FileCopier
     private let isCancelled: Monitor<Bool>
-    private var partial: String { path + BackupPlace.suffix }
+    private var partial: String { path + BackupStaging.suffix }
 
     init(at path: String, data: String, _ journal: Journal) {
         self.path = path
@@ -37,15 +37,15 @@ final class StoreCheckpoint: Sendable {
         do throws(StoreError) {
             return Moment(index: index, store: try StoreMoment(engine, journal, checkpoint: partial + "/rocksdb"))
         } catch {
-            FileCopier.remove(partial)
+            DirectoryEntry.removeTree(partial)
             throw error
         }
     }
 
     /// Removes an earlier checkpoint, but nothing else.
     private func clear() throws(StoreError) {
-        FileCopier.remove(partial)
-        if access("\(path)/\(BackupManifest.name)", F_OK) == 0 { FileCopier.remove(path) }
+        DirectoryEntry.removeTree(partial)
+        if access("\(path)/\(BackupManifest.name)", F_OK) == 0 { DirectoryEntry.removeTree(path) }
         guard rmdir(path) == 0 || errno == ENOENT else { throw fileError(errno, "cannot replace \(path)") }
     }
 
@@ -55,7 +55,7 @@ final class StoreCheckpoint: Sendable {
             var files = try copyJournal(moment.journal)
             try moment.verify(journal: partial + "/journal", rocks: partial + "/rocksdb", copier, integrity)
             try moment.writeNumbers(to: partial, copier.files)
-            for name in try JournalDirectory.entries(partial + "/rocksdb").sorted() {
+            for name in try DirectoryEntry.names(in: partial + "/rocksdb").sorted() {
                 files.append(try copier.examine("rocksdb/\(name)", in: partial))
             }
             for name in ["sequence", "changes"] { files.append(try copier.examine(name, in: partial)) }
@@ -64,7 +64,7 @@ final class StoreCheckpoint: Sendable {
             try BackupManifest(origin: origin, time: moment.time, files: files).write(to: partial, copier.files)
             guard rename(partial, path) == 0 else { throw fileError(errno, "cannot rename \(partial)") }
         } catch {
-            FileCopier.remove(partial)
+            DirectoryEntry.removeTree(partial)
             throw error
         }
     }

@@ -1,12 +1,6 @@
 import SansIO
 import StorePorts
 
-/// One deduplication of one queue.
-struct QueuedDeduplication: Hashable {
-    var queue: UInt64
-    var digest: WordPair
-}
-
 /// Groups and deduplications as rows.
 extension RocksEngine {
     /// The format of changes from which on the members of a cell know groups.

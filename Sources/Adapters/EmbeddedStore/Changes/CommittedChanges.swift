@@ -108,3 +108,25 @@ final class CommittedChanges: Sendable {
         return error
     }
 }
+
+extension SequenceFile {
+    /// Records it through the log of a cell if there is one. `note` runs when the record is written,
+    /// and before the change counts as written.
+    func reserve(
+        below limit: UInt64,
+        turn: UInt64,
+        through changes: CommittedChanges?,
+        _ note: () -> Void = {}
+    ) throws(StoreError) {
+        guard let changes else {
+            let code = reserve(below: limit, turn: turn)
+            guard code == 0 else { throw fileError(code, "cannot reserve sequences") }
+            return note()
+        }
+        try changes.commit([StoreChange.encode(sequencesBelow: limit)]) { () throws(StoreError) in
+            let code = reserve(below: limit, turn: turn)
+            guard code == 0 else { throw fileError(code, "cannot write \(path)") }
+            note()
+        }
+    }
+}

@@ -1,0 +1,20 @@
+import StorePorts
+import Testing
+
+@testable import EmbeddedStore
+
+@Suite struct StoreLayoutTests {
+    /// Never edit a row. A new layout gets a new format number and a fixture (docs/upgrades.md).
+    private static let layouts = [
+        1: "journal 1, log 5, changes 1 [1, 2, 3, 4, 5], "
+            + "tables default due parked payload line visible age message content configuration archive"
+    ]
+
+    @Test func aFormatNumberNamesOneLayout() {
+        let layout =
+            "journal \(JournalFormat.version), log \(StoreMark.newestFormat), "
+            + "changes \(StoreChange.version) \(ChangeKind.allCases.map(\.rawValue)), "
+            + "tables \(RowFamily.allCases.map(\.name).joined(separator: " "))"
+        #expect(layout == Self.layouts[StoreFormat.current], "the layout has changed: raise StoreFormat.current")
+    }
+}
