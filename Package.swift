@@ -25,7 +25,8 @@ enum Layer: String {
     case node = "Node"
 }
 
-/// Whole modules at a time take a quarter less processor time than single files.
+/// Tests run the cores for weeks of simulated time, so debug builds optimize them too, but keep their assertions. Whole modules
+/// at a time take a quarter less processor time than single files.
 let optimised = [
     "-O", "-assert-config", "Debug", "-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode",
 ]
@@ -54,9 +55,9 @@ func program(_ dependencies: [Target.Dependency]) -> Target {
     .executableTarget(name: "busbar", dependencies: dependencies, swiftSettings: strict)
 }
 
-/// Code that several test targets share.
+/// Code that several test targets share. As a test target, it stays out of release builds.
 func support(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
-    .target(name: name, dependencies: dependencies, path: "Tests/Support/\(name)", swiftSettings: strict)
+    .testTarget(name: name, dependencies: dependencies, path: "Tests/Support/\(name)", swiftSettings: strict)
 }
 
 func tests(_ name: String, _ dependencies: [Target.Dependency], exclude: [String] = []) -> Target {

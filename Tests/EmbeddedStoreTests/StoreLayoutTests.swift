@@ -13,7 +13,7 @@ import Testing
     @Test func aFormatNumberNamesOneLayout() {
         let layout =
             "journal \(JournalFormat.version), log \(StoreMark.newestFormat), "
-            + "changes \(StoreChange.version) \(ChangeKind.allCases.map(\.rawValue)), "
+            + "changes \(ChangeKind.version) \(ChangeKind.allCases.map(\.rawValue)), "
             + "tables \(RowFamily.allCases.map(\.name).joined(separator: " "))"
         #expect(layout == Self.layouts[StoreFormat.current], "the layout has changed: raise StoreFormat.current")
     }

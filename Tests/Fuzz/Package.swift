@@ -40,7 +40,10 @@ func membershipFuzzer(_ name: String) -> Target {
 
 let package = Package(
     name: "fuzz",
-    dependencies: [.package(url: "https://github.com/apple/swift-nio", from: "2.101.0")],
+    dependencies: [
+        .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
+        .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
+    ],
     targets: [
         .target(name: "FuzzDriver", swiftSettings: fuzzing),
         .target(name: "SansIO", swiftSettings: fuzzing),
@@ -71,7 +74,7 @@ let package = Package(
         transportFuzzer("TLSRecordFuzzer"),
         .target(
             name: "Membership",
-            dependencies: ["EventModel", "SansIO"],
+            dependencies: ["EventModel", "SansIO", .product(name: "HeapModule", package: "swift-collections")],
             swiftSettings: fuzzing + [.unsafeFlags(["-enable-testing"])]
         ),
         .target(

@@ -2,7 +2,7 @@ import Testing
 
 /// The checkers find what they should in small samples, and nothing else.
 @Suite struct CheckerTests {
-    private func file(_ text: String, _ path: String = "Sources/Delivery/A.swift") -> SourceFile {
+    private func file(_ text: String, _ path: String = "Sources/Drivers/Delivery/A.swift") -> SourceFile {
         SourceFile(path: path, text: text)
     }
 
@@ -20,17 +20,21 @@ import Testing
             """
         #expect(
             ImportChecker.check(file(text)) == [
-                Violation(path: "Sources/Delivery/A.swift", line: 3, text: "Delivery must not import Router"),
-                Violation(path: "Sources/Delivery/A.swift", line: 4, text: "Delivery must not import Foundation"),
-                Violation(path: "Sources/Delivery/A.swift", line: 5, text: "Delivery must not import Glibc"),
-                Violation(path: "Sources/Delivery/A.swift", line: 8, text: "Delivery must not import Yams"),
+                Violation(path: "Sources/Drivers/Delivery/A.swift", line: 3, text: "Delivery must not import Router"),
+                Violation(
+                    path: "Sources/Drivers/Delivery/A.swift",
+                    line: 4,
+                    text: "Delivery must not import Foundation"
+                ),
+                Violation(path: "Sources/Drivers/Delivery/A.swift", line: 5, text: "Delivery must not import Glibc"),
+                Violation(path: "Sources/Drivers/Delivery/A.swift", line: 8, text: "Delivery must not import Yams"),
             ]
         )
         #expect(ImportChecker.check(file(text, "Tests/A/A.swift")).isEmpty)
-        #expect(ImportChecker.check(file("", "Sources/Surprise/A.swift")).count == 1)
+        #expect(ImportChecker.check(file("", "Sources/Cores/Surprise/A.swift")).count == 1)
         #expect(
-            ImportChecker.check(folders: ["SansIO", "Surprise"])
-                == [Violation(path: "Sources/Surprise", line: nil, text: "is not in the module table")]
+            ImportChecker.check(folders: ["Cores", "Surprise"])
+                == [Violation(path: "Sources/Surprise", line: nil, text: "is not a layer")]
         )
     }
 
@@ -58,8 +62,8 @@ import Testing
     ])
     func findsNondeterminism(text: String) {
         #expect(!DeterminismChecker.check(file(text)).isEmpty)
-        #expect(!DeterminismChecker.check(file(text, "Sources/EventModel/A.swift")).isEmpty)
-        #expect(DeterminismChecker.check(file(text, "Sources/Transport/A.swift")).isEmpty)
+        #expect(!DeterminismChecker.check(file(text, "Sources/Cores/EventModel/A.swift")).isEmpty)
+        #expect(DeterminismChecker.check(file(text, "Sources/Adapters/Transport/A.swift")).isEmpty)
         #expect(DeterminismChecker.check(file("// " + text.split(separator: "\n").joined(separator: " "))).isEmpty)
     }
 

@@ -12,8 +12,8 @@ enum ImportChecker {
     }
 
     static func check(folders: [String]) -> [Violation] {
-        folders.filter { ModuleTable.rule(of: $0) == nil }
-            .map { Violation(path: "Sources/\($0)", line: nil, text: "is not in the module table") }
+        folders.filter { ModuleRule.Layer(rawValue: $0) == nil }
+            .map { Violation(path: "Sources/\($0)", line: nil, text: "is not a layer") }
     }
 
     static func imports(_ text: SwiftText) -> [(line: Int, module: String)] {
@@ -50,7 +50,7 @@ enum DeterminismChecker {
 
     static func check(_ file: SourceFile) -> [Violation] {
         guard let target = file.target, let rule = ModuleTable.rule(of: target),
-            [.core, .driver, .support].contains(rule.layer)
+            rule.layer.isDeterministic
         else { return [] }
         let text = file.swift
         let code = text.joined

@@ -1,107 +1,92 @@
 /// What a target may import besides the standard library.
 struct ModuleRule {
-    enum Layer: Int {
-        case system
-        case core
-        case driver
-        case adapter
-        case support
-        case executable
+    /// The folders of `Sources`, lowest first.
+    enum Layer: String, CaseIterable {
+        case system = "System"
+        case cores = "Cores"
+        case drivers = "Drivers"
+        case services = "Services"
+        case apis = "APIs"
+        case simulator = "Simulator"
+        case adapters = "Adapters"
+        case node = "Node"
+        case executable = "busbar"
+
+        var isDeterministic: Bool { [.cores, .drivers, .services, .apis, .simulator].contains(self) }
+
+        /// The layers whose modules this one may import. C libraries are allowed by module instead.
+        var imports: [Layer] {
+            switch self {
+            case .system: []
+            case .cores: [.cores]
+            // No service imports another one.
+            case .drivers, .services: [.cores, .drivers]
+            case .apis: [.cores, .drivers, .services, .apis]
+            case .simulator: [.cores, .drivers, .services, .apis, .simulator]
+            case .adapters: [.cores, .adapters]
+            case .node: [.cores, .drivers, .services, .apis, .adapters, .node]
+            case .executable: Layer.node.imports + [.simulator]
+            }
+        }
     }
 
-    var name: String
     var layer: Layer
     var imports: Set<String>
 }
 
+/// A module may import what its layer allows and its line in the manifest depends on, and the libraries listed here.
 enum ModuleTable {
-    static let cores = [
-        "SansIO", "Checksums", "EventModel", "EventPattern", "EventTransform", "Schedules", "AccessPolicy", "SigV4",
-        "RetryControl",
-        "Membership", "PeerProtocol", "Accounting", "Metrics",
-    ]
-    static let drivers = ["Delivery", "Cluster", "Consensus", "Queues", "Scheduler", "Router", "AWSAPI"]
-    static let adapters = ["HTTP2", "TLS", "Transport", "EmbeddedStore", "Compression"]
-    static let networking: Set = ["NIOCore", "NIOPosix", "NIOHTTP1", "NIOConcurrencyHelpers"]
+    private static let system: Set = ["Glibc", "Synchronization"]
+    private static let networking = system.union(["NIOCore", "NIOPosix", "NIOHTTP1", "NIOConcurrencyHelpers"])
+    private static let process = networking.union(["COpenSSL", "Dispatch", "Foundation", "Logging"])
 
-    static let rules: [ModuleRule] = [
-        ModuleRule(name: "CNghttp2", layer: .system, imports: []),
-        ModuleRule(name: "COpenSSL", layer: .system, imports: []),
-        ModuleRule(name: "CAllocator", layer: .system, imports: []),
-        ModuleRule(name: "CStore", layer: .system, imports: []),
-        ModuleRule(name: "CRocksDB", layer: .system, imports: []),
-        ModuleRule(name: "CZlib", layer: .system, imports: []),
-        ModuleRule(name: "CZstd", layer: .system, imports: []),
-        ModuleRule(name: "CRaft", layer: .core, imports: []),
-        ModuleRule(name: "CScan", layer: .core, imports: []),
-        ModuleRule(name: "CChecksum", layer: .core, imports: []),
-        ModuleRule(name: "Checksums", layer: .core, imports: ["CChecksum"]),
-        ModuleRule(name: "SansIO", layer: .core, imports: []),
-        ModuleRule(name: "EventModel", layer: .core, imports: ["SansIO", "CScan"]),
-        ModuleRule(name: "EventPattern", layer: .core, imports: ["EventModel", "SansIO", "CScan", "Synchronization"]),
-        ModuleRule(name: "EventTransform", layer: .core, imports: ["EventModel", "SansIO"]),
-        ModuleRule(name: "Schedules", layer: .core, imports: ["EventModel", "SansIO"]),
-        ModuleRule(name: "AccessPolicy", layer: .core, imports: ["EventModel", "SansIO"]),
-        ModuleRule(name: "SigV4", layer: .core, imports: ["EventModel", "SansIO"]),
-        ModuleRule(name: "RetryControl", layer: .core, imports: ["SansIO"]),
-        ModuleRule(name: "Membership", layer: .core, imports: ["EventModel", "SansIO"]),
-        ModuleRule(name: "PeerProtocol", layer: .core, imports: ["EventModel", "SansIO"]),
-        ModuleRule(name: "Accounting", layer: .core, imports: ["EventModel", "RetryControl", "SansIO"]),
-        ModuleRule(name: "Metrics", layer: .core, imports: ["EventModel", "SansIO"]),
-        ModuleRule(
-            name: "Delivery",
-            layer: .driver,
-            imports: ["Accounting", "RetryControl", "EventTransform", "EventModel", "SansIO"]
-        ),
-        ModuleRule(
-            name: "Cluster",
-            layer: .driver,
-            imports: ["Membership", "PeerProtocol", "RetryControl", "EventModel", "SansIO"]
-        ),
-        ModuleRule(name: "Consensus", layer: .driver, imports: ["CRaft", "Checksums", "SansIO", "Synchronization"]),
-        ModuleRule(name: "Queues", layer: .driver, imports: ["Accounting", "EventModel", "Metrics", "SansIO"]),
-        ModuleRule(name: "Scheduler", layer: .driver, imports: ["Schedules", "EventModel", "SansIO"]),
-        ModuleRule(
-            name: "Router",
-            layer: .driver,
-            imports: Set(cores + ["Delivery", "Cluster", "Queues", "Scheduler"])
-        ),
-        ModuleRule(
-            name: "AWSAPI",
-            layer: .driver,
-            imports: Set(cores + ["Router", "Delivery", "Queues", "Scheduler"])
-        ),
-        ModuleRule(name: "HTTP2", layer: .adapter, imports: ["SansIO", "CNghttp2", "Glibc"]),
-        ModuleRule(
-            name: "TLS",
-            layer: .adapter,
-            imports: ["SansIO", "COpenSSL", "NIOCore", "NIOPosix", "Glibc", "Synchronization"]
-        ),
-        ModuleRule(
-            name: "Transport",
-            layer: .adapter,
-            imports: networking.union(["HTTP2", "TLS", "SansIO", "RetryControl", "Glibc", "Synchronization"])
-        ),
-        ModuleRule(
-            name: "EmbeddedStore",
-            layer: .adapter,
-            imports: ["Checksums", "SansIO", "EventModel", "CStore", "CRocksDB", "CZstd", "Glibc", "Synchronization"]
-        ),
-        ModuleRule(name: "Compression", layer: .adapter, imports: ["SansIO", "CZlib"]),
-        ModuleRule(name: "MemoryPorts", layer: .support, imports: ["SansIO"]),
-        ModuleRule(name: "Simulation", layer: .support, imports: Set(cores + drivers + ["MemoryPorts"])),
-        ModuleRule(
-            name: "busbar",
-            layer: .executable,
-            imports: Set(cores + drivers + adapters + ["CNghttp2", "COpenSSL", "CRocksDB", "Simulation"])
-                .union(networking)
-                .union(["ArgumentParser", "Yams", "Logging", "ServiceLifecycle", "UnixSignals", "Foundation", "Glibc"])
-                .union(["Synchronization", "Dispatch"])
-        ),
+    private static let libraries: [String: Set<String>] = [
+        "Checksums": ["CChecksum"],
+        "EventModel": ["CScan"],
+        "EventPattern": ["CScan", "Synchronization"],
+        "XMLReader": ["CExpat"],
+        "Consensus": ["CRaft", "Synchronization"],
+        "Replication": ["Synchronization"],
+        "HTTP2": ["CNghttp2", "Glibc"],
+        "TLS": system.union(["COpenSSL", "NIOCore", "NIOPosix"]),
+        "Transport": networking,
+        "EmbeddedStore": system.union(["CStore", "CRocksDB", "CZstd"]),
+        "Compression": ["CZlib"],
+        "NodeSettings": process.union(["Yams"]),
+        "FunctionHost": process,
+        "NodeRuntime": process.union(["ServiceLifecycle", "UnixSignals"]),
+        "busbar": process.union(["ArgumentParser", "ServiceLifecycle", "UnixSignals", "Yams"]),
     ]
 
-    /// The rule of a folder in `Sources`; nil when the table has none.
-    static func rule(of target: String) -> ModuleRule? {
-        rules.first { $0.name == target }
+    private static let layers: [String: ModuleRule.Layer] = Repository.sources.reduce(into: [:]) { layers, file in
+        if let target = file.target { layers[target] = .init(rawValue: String(file.path.split(separator: "/")[1])) }
     }
+
+    /// The names in each module's line of the manifest.
+    private static let declared: [String: [String]] = ((try? Repository.modules(inManifest: "Package.swift")) ?? [])
+        .reduce(into: [:]) { declared, line in
+            let names = (line.hasPrefix("program") ? ["busbar"] : []) + line.matches(of: /"(\w+)"/).map { String($0.1) }
+            declared[names[0]] = Array(names.dropFirst())
+        }
+
+    private static let rules = layers.reduce(into: [String: ModuleRule]()) { rules, module in
+        guard declared[module.key] != nil else { return }
+        let allowed = dependencies(of: module.key).filter { name in
+            layers[name].map(module.value.imports.contains) ?? ["DequeModule", "HeapModule"].contains(name)
+        }
+        rules[module.key] = ModuleRule(layer: module.value, imports: allowed.union(libraries[module.key] ?? []))
+    }
+
+    /// The direct and indirect dependencies in the manifest.
+    static func dependencies(of module: String) -> Set<String> {
+        var found: Set<String> = []
+        var pending = declared[module] ?? []
+        while let name = pending.popLast() {
+            if found.insert(name).inserted { pending += declared[name] ?? [] }
+        }
+        return found
+    }
+
+    /// The rule of a module; nil when it is in no layer or not in the manifest.
+    static func rule(of target: String) -> ModuleRule? { rules[target] }
 }

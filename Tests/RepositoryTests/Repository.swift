@@ -18,9 +18,13 @@ struct SourceFile {
     var lines: Int { text.utf8.count { $0 == UInt8(ascii: "\n") } + (text.isEmpty || text.hasSuffix("\n") ? 0 : 1) }
 
     /// For a file in `Sources`: the target whose folder it is in.
-    var target: String? {
-        let parts = path.split(separator: "/")
-        return parts.count > 2 && parts[0] == "Sources" ? String(parts[1]) : nil
+    var target: String? { pathFromTarget.first }
+
+    /// For a file in `Sources`: the components of its path, beginning with its target.
+    var pathFromTarget: [String] {
+        let parts = path.split(separator: "/").map(String.init)
+        guard parts.count > 2, parts[0] == "Sources" else { return [] }
+        return Array(parts.dropFirst(parts[1] == "busbar" ? 1 : 2))
     }
 
     /// Tables and generated files of tests may be as long as they must.
@@ -85,7 +89,7 @@ enum Repository {
     /// The declarations `library(…)` of a manifest, without white space.
     static func modules(inManifest path: String) throws -> [String] {
         let text = try String(contentsOf: root.appending(path: path), encoding: .utf8).filter { !$0.isWhitespace }
-        return text.matches(of: /library\(".*?\]\)/).map { String($0.output) }
+        return text.matches(of: /(?:library\(\.|program\(\[).*?\]\)/).map { String($0.output) }
     }
 
     /// The paths that git tracks; nil when this is no git working tree.

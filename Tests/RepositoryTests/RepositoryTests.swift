@@ -5,7 +5,7 @@ import Testing
 /// Rules of the project that no compiler checks.
 @Suite struct RepositoryTests {
     @Test func findsTheTree() {
-        #expect(Repository.sources.contains { $0.path == "Sources/SansIO/Timestamp.swift" })
+        #expect(Repository.sources.contains { $0.path == "Sources/Cores/SansIO/Timestamp.swift" })
         #expect(Repository.tests.contains { $0.path == "Tests/RepositoryTests/RepositoryTests.swift" })
     }
 

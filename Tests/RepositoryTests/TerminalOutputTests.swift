@@ -1,11 +1,19 @@
 import Testing
 
 @Suite struct TerminalOutputTests {
+    /// Only the executable has the `print` that escapes.
+    @Test func theModulesOfTheNodeDoNotPrint() {
+        let files = Repository.sources.filter { $0.path.hasPrefix("Sources/Node/") }
+        #expect(files.filter { !$0.swift.joined.offsets(ofWord: "print(").isEmpty }.map(\.path) == [])
+    }
+
     /// Everything else uses `print` or `StandardStreams`, which escape control characters.
     @Test func noCommandBypassesEscaping() {
-        let writers = ["TerminalText", "StandardStreams", "Terminal", "LogOutput"].map { "/\($0).swift" }
+        let writers = ["Print", "StandardStreams", "Terminal", "LogOutput"].map { "/\($0).swift" }
         for file in Repository.sources
-        where file.path.hasPrefix("Sources/busbar/") && !writers.contains(where: file.path.hasSuffix) {
+        where ["Sources/busbar/", "Sources/Node/"].contains(where: file.path.hasPrefix)
+            && !writers.contains(where: file.path.hasSuffix)
+        {
             for call in ["Swift.print", "FileHandle.standardOutput", "FileHandle.standardError", "fputs(", "fwrite("] {
                 let isUsed = file.text.contains(call)
                 #expect(!isUsed, "\(file.path) uses \(call)")
