@@ -1,5 +1,6 @@
 import Glibc
 import SansIO
+import StorePorts
 import TestSupport
 import Testing
 

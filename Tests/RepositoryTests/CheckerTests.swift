@@ -39,19 +39,12 @@ import Testing
     }
 
     /// Arrows point inwards: nothing imports a layer outside its own.
-    @Test func tableIsLayered() {
-        for rule in ModuleTable.rules {
-            for name in rule.imports {
-                guard let other = ModuleTable.rule(of: name) else { continue }
-                #expect(other.layer.rawValue <= rule.layer.rawValue, "\(rule.name) imports \(name)")
-                #expect(rule.layer != .core || other.layer == .core, "\(rule.name) imports \(name)")
-                #expect(
-                    rule.layer != .driver || [.core, .driver].contains(other.layer),
-                    "\(rule.name) imports \(name)"
-                )
-            }
+    @Test func layersImportOnlyDownwards() {
+        let layers = ModuleRule.Layer.allCases
+        for (index, layer) in layers.enumerated() {
+            #expect(Set(layer.imports).isSubset(of: layers[...index]))
+            #expect(!layer.isDeterministic || !layer.imports.contains(.adapters))
         }
-        #expect(Set(ModuleTable.rules.map(\.name)).count == ModuleTable.rules.count)
     }
 
     @Test(arguments: [

@@ -1,5 +1,6 @@
 import EventModel
 import Foundation
+import Metrics
 import Monitoring
 import Testing
 

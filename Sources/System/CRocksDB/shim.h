@@ -2,8 +2,8 @@
 #define BUSBAR_CROCKSDB_SHIM_H
 
 /* A system library target has no search paths of its own. See `rocksDB` in Package.swift. */
-#if __has_include("../../.build-tools/rocksdb/include/rocksdb/c.h")
-#include "../../.build-tools/rocksdb/include/rocksdb/c.h"
+#if __has_include("../../../.build-tools/rocksdb/include/rocksdb/c.h")
+#include "../../../.build-tools/rocksdb/include/rocksdb/c.h"
 #else
 #include <rocksdb/c.h>
 #endif

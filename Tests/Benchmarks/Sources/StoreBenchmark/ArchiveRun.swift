@@ -1,6 +1,7 @@
 import EmbeddedStore
 import Glibc
 import SansIO
+import StorePorts
 
 /// What archives cost, and how long it takes to find events in a large one.
 struct ArchiveRun {

@@ -1,5 +1,6 @@
 import EmbeddedStore
 import SansIO
+import StorePorts
 
 /// A dead target with a long retry queue, and a journal full of unresolved events.
 struct BacklogRun {

@@ -1,6 +1,7 @@
 import EmbeddedStore
 import Glibc
 import SansIO
+import StorePorts
 
 /// Queue traffic: ten messages are received and deleted, and ten others are sent for them, by several consumers at a time.
 /// So the queue keeps its length, and every message waits behind all others.

@@ -1,5 +1,6 @@
 import EmbeddedStore
 import SansIO
+import StorePorts
 
 /// The store under load: each writer appends one event with two deliveries, and appends the next when that is durable.
 /// Deliveries are resolved at once, but one in twenty events has one parked, which is finished some thousands later.
