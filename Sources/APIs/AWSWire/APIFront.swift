@@ -237,7 +237,7 @@ public final class APIFront: HTTPRequestHandler {
     /// Refuses a call of an account that is moving.
     package func requireRest(_ account: AccountID, _ service: ServedService) throws(AWSError) {
         guard isPaused(account) else { return }
-        let text = "Account \(account) is moving to another cell. Try again in a moment."
+        let text = "Account \(account) is moving to another cell, or its data is being purged. Try again in a moment."
         throw AWSError(service.model.throttling, text)
     }
 

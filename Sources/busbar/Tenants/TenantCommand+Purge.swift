@@ -35,7 +35,13 @@ extension TenantCommand.Remove {
             let advice = "The node continues the purge by itself; run the command again to confirm its end."
             throw AdminClient.Failure(description: "\(failure.description)\n\(advice)")
         }
-        TenantCommand.say("The data of account \(account) is deleted. Existing backups still contain it.")
+        let wasKnown: Bool =
+            isListed || status["isPending"]?.bool == true || status["resources"]?.object?.members.isEmpty == false
+        TenantCommand.say(
+            wasKnown
+                ? "The data of account \(account) is deleted. Existing backups still contain it."
+                : "This cell had no resources of account \(account). If you expected some, check the number and the cell."
+        )
     }
 
     private func waitForPurge(of account: AccountID, _ client: AdminClient) async throws {

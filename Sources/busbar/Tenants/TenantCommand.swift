@@ -57,6 +57,12 @@ struct TenantCommand: AsyncParsableCommand {
             let account = try TenantCommand.account(account)
             let files = try node.files()
             try node.checkIsActive(files)
+            guard try node.client(files)?.getIfAvailable("/purges/\(account)")?["isPending"]?.bool != true else {
+                throw AdminClient.Failure(
+                    description:
+                        "Account \(account) is being purged. `busbar tenant remove \(account) --purge` waits for the end. Nothing was changed."
+                )
+            }
             guard let endpoint = endpoint ?? TenantAccess.endpoint(of: files.configuration) else {
                 throw ValidationError(
                     "The system chooses the port of the API: --endpoint must say which URL the tenant calls."

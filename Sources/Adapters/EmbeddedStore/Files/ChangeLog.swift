@@ -43,4 +43,3 @@ extension ChangeLog {
     /// Commits changes that refer to no earlier ones.
     public func commit(_ changes: [[UInt8]]) throws(StoreError) -> UInt64 { try commit(changes, referringTo: nil) }
 }
-
