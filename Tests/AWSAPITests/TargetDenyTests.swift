@@ -55,8 +55,10 @@ import Testing
     @Test func everyKindHasARow() {
         // Two tests below cover the first two. The third needs two cells: see `RemoteDenyTests`.
         let others: [any TargetKind.Type] = [ArchiveTarget.self, OperationTarget.self, RemoteBusTarget.self]
-        let covered = rows(DenyScene()).map { $0.kind } + others
-        #expect(Set(covered.map { "\($0)" }) == Set(DenyScene().router.targets.kinds.entries.map { "\($0.kind)" }))
+        let scene = DenyScene()
+        defer { withExtendedLifetime(scene) {} }
+        let covered = rows(scene).map { $0.kind } + others
+        #expect(Set(covered.map { "\($0)" }) == Set(scene.router.targets.kinds.entries.map { "\($0.kind)" }))
     }
 
     @Test(arguments: DenyScene.regions) func aDenyOfTheRoleStopsDeliveries(region: String) throws {

@@ -40,7 +40,7 @@ extension LightNodeTests {
         }
 
         @Test func aPurgeDeletesATenantOnAllMembers() async throws {
-            try await runWithCell("tenant_purge.py", within: 240)
+            try await runWithCell("tenant_purge.py", accounts: "*", within: 240)
         }
 
         @Test func aMistakeIsTakenBackWithABackupAndTheLog() async throws {
@@ -53,8 +53,9 @@ extension LightNodeTests {
     }
 }
 
-private func runWithCell(_ script: String, within seconds: TimeInterval) async throws {
-    let result = try await runWithCluster(script, (1...3).map { "west/west-\($0)=111122223333" }, within: seconds)
+private func runWithCell(_ script: String, accounts: String = "111122223333", within seconds: TimeInterval) async throws
+{
+    let result = try await runWithCluster(script, (1...3).map { "west/west-\($0)=\(accounts)" }, within: seconds)
     expectSuccess(result)
     reportFigures(result)
 }

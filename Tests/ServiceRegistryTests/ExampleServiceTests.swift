@@ -54,7 +54,7 @@ import Testing
             #expect(try ann.send("notes", "DeleteNote", "'Name':'a/b'").body.contains("AccessDenied"))
             #expect(try ann.send("notes", "GetNote", "'Name':'untagged'").body.contains("AccessDenied"))
             try ann.call("notes", "GetNote", "'Name':'a/b'")
-            let model = try #require(root.node.front.services.all.last).model
+            let model = try #require(root.node.front.services["notes"]).model
             #expect(model.operations.allSatisfy { $0.value.audit === model.audit[$0.key] })
         }
     }

@@ -76,7 +76,8 @@ equal(counts(first, sessions[PURGED]), FULL)
 
 part("a purge is audited, and can be repeated")
 tenant(first, "remove", PURGED, "--purge", "--yes")
-check("queues" not in tenant(first, "remove", PURGED, "--purge", "--yes").stderr)
+repeated = tenant(first, "remove", PURGED, "--purge", "--yes").stderr
+check("queues" not in repeated and "had no resources" in repeated, repeated)
 lines = pathlib.Path(first.directory, "data/audit/audit.jsonl").read_text(encoding="utf-8").splitlines()
 purges = [record for record in map(json.loads, lines) if record["eventName"] == "POST /purges"]
 equal([record["requestParameters"] for record in purges], [{"account": PURGED}] * 2)

@@ -1,4 +1,6 @@
 import EmbeddedStore
+import SansIO
+import StorePorts
 import Synchronization
 
 /// The log of a cell that commits every change at once.
@@ -15,7 +17,10 @@ final class ReplicatedLog: Sendable {
                 state.queue?.committed(upTo: UInt64(state.entries.count))
             }
         }
-        state.withLock { $0.queue = queue }
+        // A leader begins with a mark. Without it, the store writes only the first format, which has no archives.
+        let mark = StoreMark(time: .zero, format: StoreMark.newestFormat)
+        state.withLock { $0 = ([mark.entry], queue) }
+        queue.marked(mark, at: 1)
         return queue
     }
 }
