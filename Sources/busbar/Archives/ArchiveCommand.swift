@@ -16,7 +16,9 @@ struct ArchiveCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "export",
             abstract: "Print the events of an archive as JSON Lines, in the order of their minutes.",
-            discussion: "Times are in UTC, written 2030-12-31, 2030-12-31T23:59 or 2030-12-31T23:59:00."
+            discussion: CommandScope.cell.help(
+                "Times are in UTC, written 2030-12-31, 2030-12-31T23:59 or 2030-12-31T23:59:00."
+            )
         )
 
         @Argument(help: "The archive's name, or its ARN.")
@@ -54,9 +56,11 @@ struct ArchiveCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "import",
             abstract: "Add events to an archive from JSON Lines.",
-            discussion: """
+            discussion: CommandScope.cell.help(
+                """
                 The events come into the archive only, and to no bus. Events that are imported twice are in the archive twice.
                 """
+            )
         )
 
         @Argument(help: "The archive's name, or its ARN.")

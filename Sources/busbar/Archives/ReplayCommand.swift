@@ -8,11 +8,13 @@ struct ReplayCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "replay",
         abstract: "Let the events of an archive come to a bus again.",
-        discussion: """
+        discussion: CommandScope.cell.help(
+            """
             The node goes on with the replay when this command is interrupted, and also after a restart. `aws \
             --endpoint-url "$AWS_ENDPOINT_URL" events cancel-replay` cancels it. Times are in UTC, written 2030-12-31, \
             2030-12-31T23:59 or 2030-12-31T23:59:00. The exit status is 0 when the replay is complete.
             """
+        )
     )
 
     @Argument(help: "The archive's name, or its ARN.")

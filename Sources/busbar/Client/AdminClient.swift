@@ -2,6 +2,7 @@ import ArgumentParser
 import EventModel
 import Foundation
 import Glibc
+import NodeRuntime
 import SansIO
 import Transport
 
@@ -21,6 +22,8 @@ struct AdminClient {
     var certificate: (chain: String, key: String)?
     /// Follows the node's message if it asks for credentials.
     var advice: String = ""
+    /// Announced when a member of a cell first responds with success; nil for no announcement.
+    var scope: CommandScope?
     private let url: String
     let isSecure: Bool
     private let authority: String?
@@ -101,7 +104,12 @@ struct AdminClient {
     }
 
     private func send(_ method: String, _ path: String, _ payload: [UInt8]?, _ type: String) throws -> (Int, [UInt8]) {
-        isSecure ? try askSecurely(method, path, payload, type) : try askPlainly(method, path, payload, type)
+        let response =
+            isSecure ? try askSecurely(method, path, payload, type) : try askPlainly(method, path, payload, type)
+        if response.status == 200, let member = response.headers.first(where: { $0.name == MemberHeader.name }) {
+            scope?.announce(member: member.value)
+        }
+        return (response.status, response.body)
     }
 
     private func askSecurely(
@@ -109,7 +117,7 @@ struct AdminClient {
         _ path: String,
         _ payload: [UInt8]?,
         _ type: String
-    ) throws -> (Int, [UInt8]) {
+    ) throws -> HTTPResponse {
         var headers = payload == nil ? [] : [HTTPField("content-type", type)]
         if let token { headers.append(HTTPField("authorization", "Bearer \(token)")) }
         guard
@@ -121,13 +129,12 @@ struct AdminClient {
             )
         else { throw Failure(description: "\(url) is no address for a request") }
         do {
-            let answer = try SecureRequest.send(
+            return try SecureRequest.send(
                 request,
                 authority: authority,
                 certificate: certificate,
                 timeout: .seconds(Self.patience)
             )
-            return (answer.status, answer.body)
         } catch {
             throw Failure(description: "\(url): \(error)")
         }
@@ -138,7 +145,7 @@ struct AdminClient {
         _ path: String,
         _ payload: [UInt8]?,
         _ type: String
-    ) throws -> (Int, [UInt8]) {
+    ) throws -> HTTPResponse {
         var head = "\(method) \(path) HTTP/1.1\r\nhost: \(place)\r\nconnection: close\r\n"
         if let token { head += "authorization: Bearer \(token)\r\n" }
         if let payload { head += "content-type: \(type)\r\ncontent-length: \(payload.count)\r\n" }
@@ -149,7 +156,13 @@ struct AdminClient {
         else {
             throw Failure(description: "\(url) gives no HTTP answer; if the node serves it with TLS, write https://")
         }
-        return (status, [UInt8](answer[end.upperBound...]))
+        let lines = String(decoding: answer[..<end.lowerBound], as: UTF8.self).components(separatedBy: "\r\n")
+        let headers = lines.dropFirst().compactMap { line -> HTTPField? in
+            let parts = line.split(separator: ":", maxSplits: 1)
+            guard parts.count == 2 else { return nil }
+            return HTTPField(parts[0].lowercased(), parts[1].trimmingCharacters(in: .whitespaces))
+        }
+        return HTTPResponse(status: status, headers: headers, body: [UInt8](answer[end.upperBound...]))
     }
 
     private func exchange(_ request: Data) throws -> Data {

@@ -19,7 +19,14 @@ struct AdminOptions: ParsableArguments {
 
     @OptionGroup var credentials: AdminCredentials
 
-    func client() throws -> AdminClient {
+    /// A client that announces the scope of the command; nil for no announcement.
+    func client(_ scope: CommandScope? = .cell) throws -> AdminClient {
+        var client = try findNode()
+        client.scope = scope
+        return client
+    }
+
+    private func findNode() throws -> AdminClient {
         let node = try config.map { try LocalNode(file: $0) }
         if let url = admin ?? node?.url ?? ProcessInfo.processInfo.environment["BUSBAR_ADMIN"] {
             return try credentials.client(url, node: node)

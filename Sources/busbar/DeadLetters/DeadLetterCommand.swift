@@ -22,7 +22,8 @@ struct DeadLetterCommand: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show the dead-letter queues with the reasons and targets of their letters."
+            abstract: "Show the dead-letter queues with the reasons and targets of their letters.",
+            discussion: CommandScope.cell.help()
         )
 
         @Option(help: "Only queues of this account.")
@@ -80,7 +81,8 @@ struct DeadLetterCommand: AsyncParsableCommand {
 
     struct Peek: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show letters with their event and error. They stay in the queue, and consumers still get them."
+            abstract: "Show letters with their event and error. They stay in the queue, and consumers still get them.",
+            discussion: CommandScope.cell.help()
         )
 
         @Argument(help: "The dead-letter queue: its name, or its ARN.")

@@ -7,12 +7,14 @@ extension DeadLetterCommand {
     struct Redrive: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Send letters to their targets again.",
-            discussion: """
+            discussion: CommandScope.cell.help(
+                """
                 Each event goes to the target that could not get it, as the rule has it today: with its present ARN, input, role \
                 and retry policy. Other targets do not get it again. A letter leaves the queue when its delivery is on disk, and \
                 comes back as a new letter if the delivery fails again. When this command is interrupted, the rest stays in the \
                 queue. The exit status is 1 if letters stay that were chosen.
                 """
+            )
         )
 
         @Argument(help: "The dead-letter queue: its name, or its ARN.")

@@ -8,10 +8,12 @@ struct ExplainCommand: AsyncParsableCommand {
         commandName: "explain",
         abstract:
             "Say what became of an event: the rules that it matched or not, its deliveries, and why nothing arrived.",
-        discussion: """
+        discussion: CommandScope.cell.help(
+            """
             The first line has the most probable cause. A running node answers from its history, which has every event for an hour \
             or longer, and what went wrong for 14 days.
             """
+        )
     )
 
     @Argument(help: "The event's id, as PutEvents has answered it.")

@@ -7,11 +7,13 @@ struct MapCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "map",
         abstract: "Draw who can reach which bus, by which statement of its policy, over which link.",
-        discussion: """
+        discussion: CommandScope.cell.help(
+            """
             A running node answers for the buses of its cell: the accounts that a policy lets in, under which conditions, \
             and the rules that lead to other buses. A large map is shown as a table with a line for each bus; --account, --bus \
             and --cell show a part of it in full.
             """
+        )
     )
 
     @Option(help: "Only routes from or to this account, and its buses.")

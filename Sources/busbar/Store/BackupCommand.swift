@@ -22,10 +22,12 @@ struct BackupCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "make",
             abstract: "Copy the data of a running node to a new directory.",
-            discussion: """
+            discussion: CommandScope.cell.help(
+                """
                 The node goes on working. It writes the directory itself, so it must be on the same host and may need the \
                 permission to write there. The directory gets its name when the backup is complete.
                 """
+            )
         )
 
         @Argument(help: "The directory of the backup: it must be empty, or not exist in an existing directory.")

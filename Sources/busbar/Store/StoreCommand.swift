@@ -113,7 +113,7 @@ struct StoreCommand: AsyncParsableCommand {
         @OptionGroup var node: AdminOptions
 
         func run() async throws {
-            let client = try node.client()
+            let client = try node.client(.node)
             let started = try client.post("/store/scrub", [:])
             var view = started
             var findings: [JSONValue] { view["corruption"]?.array ?? [] }

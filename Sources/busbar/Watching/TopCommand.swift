@@ -8,10 +8,12 @@ struct TopCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "top",
         abstract: "Show what a node does now: rates, waiting deliveries, and targets that fail, worst first.",
-        discussion: """
+        discussion: CommandScope.cell.help(
+            """
             Rates are those since the last picture. A target fails if its last attempt failed. `busbar dlq list` shows what was \
             given up. The key q ends the command.
             """
+        )
     )
 
     @Option(help: "Only this account.")
