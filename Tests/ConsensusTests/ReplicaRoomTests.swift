@@ -26,7 +26,6 @@ struct ReplicaRoomTests {
         #expect(net.run { active.isCellFull })
         others[0].replica.isFull = false
         #expect(net.run { !active.isCellFull })
-        #expect(active.heirWithRoom == nil, "the active member has room itself")
     }
 
     @Test func theRoomOfACellIsThatOfMostDisks() {
@@ -41,22 +40,17 @@ struct ReplicaRoomTests {
         #expect(net.run { active.cellRoomBytes == 3_000 })
     }
 
-    @Test func onlyAMemberWithAnIntactStoreTakesOver() {
+    @Test func theLeaderLearnsOfCorruptStores() {
         others[0].replica.isCorrupt = true
-        #expect(net.run { active.isCorrupt(others[0].id) && active.intactHeir?.id == others[1].id })
+        #expect(net.run { active.isCorrupt(others[0].id) })
         #expect(!active.areOthersCorrupt)
         others[1].replica.isCorrupt = true
         #expect(net.run { active.areOthersCorrupt })
-        active.isFull = true
-        #expect(active.intactHeir == nil && active.heirWithRoom == nil)
     }
 
-    @Test func aMemberWithRoomCanTakeOver() {
-        others[0].replica.isFull = true
-        #expect(net.run { active.isFull(others[0].id) })
-        active.isFull = true
-        #expect(active.heirWithRoom?.id == others[1].id)
-        others[1].replica.isFull = true
-        #expect(net.run { active.heirWithRoom == nil })
+    @Test func aSilentMemberIsNoSuccessor() {
+        #expect(net.run { active.successors.count == 2 })
+        others[0].replica.stop()
+        #expect(net.run { active.successors.map(\.id) == [others[1].id] })
     }
 }

@@ -9,11 +9,11 @@ import Testing
         let replica = member.replica
         let queue = RecordingQueue()
         var free: UInt64 = 1000
-        var room = CellRoom(minimum: 800) { free }
+        let room = CellRoom(minimum: 800) { free }
         let steps: [(UInt64, Bool)] = [(1000, false), (899, true), (950, true), (1000, false), (950, false)]
         for (bytes, isFull) in steps {
             free = bytes
-            #expect(room.look(replica, queue) == nil, "no other member can take over")
+            room.look(replica, queue)
             #expect(replica.isFull == isFull && queue.isFull == isFull, "\(bytes) bytes are free")
         }
         #expect(replica.roomBytes == 50 && queue.roomBytes == 50)

@@ -3,12 +3,6 @@ extension Replica {
     /// Whether a member's store is corrupt, as far as this member knows.
     public func isCorrupt(_ member: UInt64) -> Bool { member == id ? isCorrupt : corruptMembers.contains(member) }
 
-    /// On the leader: a reachable voter with an intact store, the most up to date one if there are several.
-    public var intactHeir: CellMember? {
-        members.filter { $0.votes && $0.id != id && !isCorrupt($0.id) && hasAnswered($0.id) }
-            .max { lastIndex(of: $0.id) ?? 0 < lastIndex(of: $1.id) ?? 0 }
-    }
-
     /// On the leader: whether every other voter has reported a corrupt store, so that none can restore what this member lacks.
     public var areOthersCorrupt: Bool { members.allSatisfy { !$0.votes || $0.id == id || isCorrupt($0.id) } }
 }

@@ -8,12 +8,21 @@ extension Replica {
     /// Whether a hand-over has begun that may still succeed.
     public var isHandingOver: Bool { heir != nil || engine?.transferee ?? 0 != 0 }
 
-    /// Makes another member active: the given one, or the one that has most of the log, if possible with an intact store.
-    /// Submitting fails from now on, unless the
+    /// On the leader: the other voters that respond and need no checkpoint, the most up to date first.
+    public var successors: [CellMember] {
+        members.filter {
+            $0.votes && $0.id != id && hasAnswered($0.id) && (lastIndex(of: $0.id) ?? 0) + 1 >= log.firstIndex
+        }
+        .sorted { (lastIndex(of: $0.id) ?? 0) > (lastIndex(of: $1.id) ?? 0) }
+    }
+
+    /// On the leader: whether a member lacks so few entries that it could take over at once.
+    public func isNearlyCurrent(_ member: UInt64) -> Bool { (lastIndex(of: member) ?? 0) + 1000 >= commitIndex }
+
+    /// Makes another member active: the given one, or the one that has most of the log. Submitting fails from now on, unless the
     /// other member does not take over in time.
     public func handOver(to member: UInt64?) throws(Refusal) {
         guard case .active = role, let engine, !isHandingOver else { throw .notActive }
-        let member = member ?? intactHeir?.id
         let others = members.filter { $0.votes && $0.id != id && (member == nil || $0.id == member) }
         let recent = others.filter { member != nil || hasAnswered($0.id) }
         guard let best = recent.max(by: { engine.match(of: $0.id) ?? 0 < engine.match(of: $1.id) ?? 0 }) else {

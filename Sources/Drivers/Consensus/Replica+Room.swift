@@ -15,18 +15,4 @@ extension Replica {
         let bytes = voters.map { $0.id == id ? roomBytes : rooms[$0.id] ?? .max }.sorted(by: >)
         return bytes.isEmpty ? .max : bytes[bytes.count / 2]
     }
-
-    /// On the active member: the member that should take over because this one's disk has too little room; nil if this one has
-    /// room, or if no other one has room and nearly all entries.
-    public var heirWithRoom: CellMember? {
-        guard isFull, case .active = role else { return nil }
-        let heirs = members.filter {
-            $0.votes && $0.id != id && !isFull($0.id) && !isCorrupt($0.id) && hasAnswered($0.id)
-        }
-        let heir = heirs.max { lastIndex(of: $0.id) ?? 0 < lastIndex(of: $1.id) ?? 0 }
-        return heir.flatMap { (lastIndex(of: $0.id) ?? 0) + Self.nearlyAll >= commitIndex ? $0 : nil }
-    }
-
-    /// As many entries may be missing of nearly all.
-    private static var nearlyAll: UInt64 { 1000 }
 }

@@ -1,7 +1,32 @@
 import Consensus
+import SansIO
 
 /// Requests of operators and of other members.
 extension CellDriver {
+    /// Sets why this member is unfit to lead, or clears the cause with nil. It may be called before ``begin(after:)``.
+    ///
+    /// Report a cause in every role. If only a leader noticed it, the members would pass the leadership around.
+    package func report(_ cause: UnfitCause, problem: String?) { fitness.report(cause, problem: problem) }
+
+    /// On the leader: completes when each member has answered a heartbeat that was sent after this call, or counts as missing. The
+    /// status is then up to date.
+    package func probeMembers(completion: @escaping () -> Void) {
+        awaitResponses(since: clock.uptime.milliseconds, completion)
+    }
+
+    private func awaitResponses(since start: Int64, _ completion: @escaping () -> Void) {
+        let waited = Duration.milliseconds(clock.uptime.milliseconds - start)
+        let isPending = fitness.others.contains { member in
+            guard fitness.isPresent(member), let silence = replica?.silence(of: member.id) else { return false }
+            return silence >= waited && silence <= CellStatus.longestSilence
+        }
+        guard isPending else {
+            publishStatus()
+            return completion()
+        }
+        _ = clock.schedule(after: .milliseconds(20)) { [self] in awaitResponses(since: start, completion) }
+    }
+
     /// Adds a node that waits to be added. Completes with nil, or with why it failed.
     package func add(_ member: CellSettings.Member, completion: @escaping (String?) -> Void) {
         guard let replica else { return completion("this member does not take part in the cell yet") }

@@ -31,6 +31,8 @@ package final class CellDriver {
     package let channels: CellChannels
     let invitations: CellInvitations
     let gathering: CellGathering
+    let fitness: CellFitness
+    private let succession: Succession
     private let seed: UInt64
     /// Hears what to do.
     package var onEvent: ((Event) -> Void)?
@@ -43,10 +45,15 @@ package final class CellDriver {
     /// The changes of this member's own store, while it is active.
     private(set) var queue: (any CommitQueuePort)?
     /// Whether the process ends soon: then nothing begins anew.
-    package var isStopping = false
+    package var isStopping: Bool {
+        get { fitness.isStopping }
+        set { fitness.isStopping = newValue }
+    }
     /// Whether the log is open, or there is none.
     var hasLookedForLog = false
-    private var phase = Phase.standby
+    private var phase: Phase = .standby {
+        didSet { if phase != .active { fitness.resign() } }
+    }
     var isStandingBy: Bool { phase == .standby }
     /// Whether the store of this standby waits to be replaced, because it is damaged.
     private(set) var isStoreDamaged = false
@@ -67,7 +74,7 @@ package final class CellDriver {
     /// The changes of this member's own store that are not in the log yet.
     private var submissions: CellSubmissions?
     private var reach = LogReach()
-    private var room: CellRoom
+    private let room: CellRoom
 
     private static let tickInterval = Duration.milliseconds(100)
     private static let ticksPerSecond: UInt64 = 10
@@ -77,7 +84,7 @@ package final class CellDriver {
     /// Creates a member, which does nothing before ``begin(after:)``. The seed determines its election timeouts.
     package init(_ setup: MemberSetup, ports: MemberPorts, seed: UInt64) {
         (self.setup, self.ports, self.seed) = (setup, ports, seed)
-        marks = CellMarks(clock: ports.clock)
+        marks = CellMarks(clock: LeaderClock(ports.clock, board: setup.board))
         room = CellRoom(minimum: setup.minimumFreeBytes) { ports.disk.freeBytes }
         channels = CellChannels(
             setup.greeting,
@@ -88,6 +95,19 @@ package final class CellDriver {
         )
         invitations = CellInvitations(setup, links: ports.links, disk: ports.disk)
         gathering = CellGathering(setup, links: ports.links, clock: ports.clock)
+        fitness = CellFitness(setup, ports: ports, channels: channels)
+        succession = Succession(fitness, clock: ports.clock)
+        channels.onMessage = { [weak self] in self?.receive($0, from: $1) }
+        channels.onConnection = { [weak self] member, isUp in
+            self?.fitness.connectionChanged(to: member, isUp: isUp)
+            self?.publishStatus()
+        }
+    }
+
+    private func receive(_ message: [UInt8], from member: UInt64) {
+        if let report = MemberReport(message) { return fitness.receive(report, from: member) }
+        replica?.receive(message, from: member)
+        updateLease()
     }
 
     /// Begins to take part.
@@ -110,10 +130,7 @@ package final class CellDriver {
             if error.code == .conflict { return leaveConflict(error) }
             restart(error.code == .full ? .full(error.message) : .failed("the log failed: \(error)"))
         }
-        channels.onMessage = { [weak self] message, member in
-            self?.replica?.receive(message, from: member)
-            self?.updateLease()
-        }
+        fitness.replica = replica
         let applier = CellApplier(cellLog, on: ports.standby, clock: clock, persistInterval: setup.persistInterval)
         applier.onPersisted = { [weak self] in self?.persisted(upTo: $0) }
         applier.onMark = { [weak self] in self?.replica?.use(format: $0.format) }
@@ -158,20 +175,12 @@ package final class CellDriver {
 
     private func take(_ role: CellRole) {
         switch (role, phase) {
-        case (.active, .standby) where isStopping: try? replica?.handOver(to: nil)
-        // The next look at the store hands over. If all stores are damaged, the members do not do so without a pause.
-        case (.active, .standby) where !mayServe: break
-        case (.active, .left): try? replica?.handOver(to: nil)
-        case (.active(let term), .standby):
-            phase = .active
-            ports.integrity.acceptsLoss = replica?.areOthersCorrupt ?? false
-            setup.board.update { status in
-                status.takeovers += 1
-                status.activeSince = clock.uptime.milliseconds
-            }
-            onActive?(nil)
-            setup.log.notice("this member takes over", metadata: ["term": "\(term)"])
-            applyAll(term)
+        case (.active, .standby) where isStopping, (.active, .left):
+            try? replica?.handOver(to: succession.candidates.first?.id)
+        case (.active, .standby):
+            succession.elected()
+            examine()
+            serveOrDefer()
         case (.standby(let active), .standby):
             if active != nil { applier?.open() }
             follow(active)
@@ -191,6 +200,37 @@ package final class CellDriver {
         updateLease()
     }
 
+    /// If this member is elected and does not serve yet, takes over, or passes the leadership to a fitter member.
+    private func serveOrDefer() {
+        guard phase == .standby, !isStopping, let replica, case .active(let term) = replica.role, !replica.isHandingOver
+        else { return }
+        guard canServe, !succession.defers else {
+            if let heir = succession.fitter, (try? replica.handOver(to: heir.id)) != nil { logHandOver(to: heir) }
+            return
+        }
+        phase = .active
+        ports.integrity.acceptsLoss = replica.areOthersCorrupt
+        setup.board.update { status in
+            status.takeovers += 1
+            status.activeSince = clock.uptime.milliseconds
+        }
+        fitness.lead(term: term, epoch: seed)
+        onActive?(nil)
+        setup.log.notice("this member takes over", metadata: ["term": "\(term)"])
+        applyAll(term)
+    }
+
+    private func logHandOver(to heir: CellMember) {
+        let problems = (fitness.problems(of: setup.own.id) ?? []).map(\.text).joined(separator: "; ")
+        setup.log.warning("a fitter member takes over", metadata: ["member": heir.name, "problem": problems])
+    }
+
+    private func examine() {
+        replica?.isCorrupt = isStoreCorrupt
+        fitness.examine()
+        succession.observe()
+    }
+
     private func follow(_ active: CellMember?) {
         if let active {
             setup.board.update { $0.changesOfActive += 1 }
@@ -208,8 +248,16 @@ package final class CellDriver {
             "applying what is committed",
             metadata: ["from": "\(applier.appliedIndex)", "to": "\(replica.commitIndex)"]
         )
+        let penalty = fitness.penalty
         applier.finish(with: .prepareTakeover) { [weak self] applied in
-            self?.onEvent?(.takeOver(term: term, applied: applied))
+            guard let self else { return }
+            // The last entries may have revealed a problem.
+            guard fitness.penalty > penalty, !isStopping, let heir = succession.fitter else {
+                onEvent?(.takeOver(term: term, applied: applied))
+                return
+            }
+            logHandOver(to: heir)
+            handOver(to: heir.id) { [weak self] _ in self?.restart(.handedOver) }
         }
     }
 
@@ -225,15 +273,15 @@ package final class CellDriver {
         // This member may have won an election meanwhile.
         phase = .standby
         ports.standby.close { _ in }
+        examine()
         replaceStore()
     }
 
-    /// Whether this member serves if it is elected. A corrupt table only fails some reads, which is better than an outage. A corrupt
+    /// Whether this member can serve as a last resort. A corrupt table only fails some reads, which is better than an outage. A corrupt
     /// journal loses events for good, so the cell waits for any member that may have them.
-    private var mayServe: Bool {
+    private var canServe: Bool {
         guard !isStoreDamaged, let replica else { return false }
-        guard isStoreCorrupt else { return true }
-        return ports.integrity.hasCorruptJournal ? replica.areOthersCorrupt : replica.intactHeir == nil
+        return !isStoreCorrupt || !ports.integrity.hasCorruptJournal || replica.areOthersCorrupt
     }
 
     /// Hands over and asks for a checkpoint if the store is corrupt. Called about once in a second.
@@ -243,24 +291,17 @@ package final class CellDriver {
     /// be active.
     private func replaceStore() {
         guard let replica, let cellLog else { return }
-        replica.isCorrupt = isStoreCorrupt
         ports.integrity.acceptsLoss = phase == .active && replica.areOthersCorrupt
         switch (replica.role, phase) {
-        case (.active, .standby) where mayServe: if !replica.isHandingOver { take(replica.role) }
-        case (.active, .standby): try? replica.handOver(to: nil)
-        case (.active, .active) where isStoreCorrupt:
-            guard let heir = replica.intactHeir, beginHandOver(to: heir.name) == nil else { return }
-            setup.log.warning(
-                "the store is corrupt, so another member takes over",
-                metadata: ["member": "\(heir.name)"]
-            )
+        // Even without a fitter member. If all stores are damaged, the members thus take turns only once in a second.
+        case (.active, .standby) where !canServe: try? replica.handOver(to: succession.fitter?.id)
         case (.standby(let active?), .standby) where isStoreCorrupt:
             onEvent?(.fetch(from: active, notBefore: min(cellLog.firstIndex, cellLog.base.index)))
         default: break
         }
     }
 
-    /// Begins to hand over to a member, or to the one that is most up to date. Returns why that is not possible.
+    /// Begins to hand over to a member, or to the fittest. Returns why that is not possible.
     package func beginHandOver(to name: String?) -> String? {
         guard phase == .active, queue != nil, let replica else { return "this member is not active" }
         let others = replica.members.filter { $0.id != setup.own.id && $0.votes }
@@ -287,7 +328,7 @@ package final class CellDriver {
             completion(hasWorked)
         }
         do {
-            try replica.handOver(to: member)
+            try replica.handOver(to: member ?? succession.candidates.first?.id)
             // The other member may be active a moment later.
             updateLease()
         } catch {
@@ -411,10 +452,8 @@ package final class CellDriver {
         setup.board.leaseEnd = phase == .active || phase == .leaving ? replica?.leaseEnd ?? .min : .min
     }
 
-    private func tick() {
-        timer = clock.schedule(after: Self.tickInterval) { [weak self] in self?.tick() }
+    func publishStatus() {
         guard let replica else { return }
-        updateLease()
         setup.board.update(
             replica,
             own: setup.own.id,
@@ -423,22 +462,31 @@ package final class CellDriver {
             appliedIndex: queue?.appliedIndex ?? applier?.appliedIndex ?? 0,
             logSince: reach.since,
             obstacle: isStandingBy && isStoreCorrupt
-                ? "its store is damaged and waits for a copy of the active node's" : nil
+                ? "its store is damaged and waits for a copy of the active node's" : nil,
+            describe: fitness.describe
         )
+    }
+
+    private func tick() {
+        timer = clock.schedule(after: Self.tickInterval) { [weak self] in self?.tick() }
+        guard let replica else { return }
+        examine()
+        serveOrDefer()
+        updateLease()
+        publishStatus()
         ticks += 1
         guard ticks % Self.ticksPerSecond == 1 else { return }
         channels.connect(to: replica.members.filter { $0.id != setup.own.id })
         if let cellLog { reach.look(at: cellLog) }
-        let heir = room.look(replica, queue)
+        room.look(replica, queue)
+        fitness.exchange()
         let persistBytes = persistBytes(replica)
         applier?.persistBytes = persistBytes
         replaceStore()
         if phase == .active {
             invitations.goOn(replica)
             persistence?.look(after: persistBytes)
-            if let heir, beginHandOver(to: heir.name) == nil {
-                setup.log.warning("the disk is full, and another member has room", metadata: ["member": "\(heir.name)"])
-            }
+            if let heir = succession.due, beginHandOver(to: heir.name) == nil { logHandOver(to: heir) }
         }
     }
 }

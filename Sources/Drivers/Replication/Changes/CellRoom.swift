@@ -7,11 +7,6 @@ import Consensus
 struct CellRoom {
     private let minimum: UInt64
     private let freeBytes: () -> UInt64?
-    /// How many times in a row another member could have taken over.
-    private var chances = 0
-
-    /// The disk may have room again soon. Clients repeat for a few seconds what is refused.
-    private static let patience = 3
 
     /// - Parameters:
     ///   - minimum: the bytes that must be free.
@@ -21,9 +16,7 @@ struct CellRoom {
     }
 
     /// Looks at the disk. Called about once in a second.
-    ///
-    /// - Returns: the member that must take over because this one's disk stays full; nil if none must.
-    mutating func look(_ replica: Replica, _ queue: (any CommitQueuePort)?) -> CellMember? {
+    func look(_ replica: Replica, _ queue: (any CommitQueuePort)?) {
         // A little earlier than the store refuses new data, so that another member can take over before. It takes more room to end
         // this, because a disk at the limit must not be full and not full in turn.
         let needed = minimum + minimum / (replica.isFull ? 4 : 8)
@@ -32,10 +25,5 @@ struct CellRoom {
         replica.roomBytes = Int(clamping: free - min(free, needed))
         queue?.isFull = replica.isCellFull
         queue?.roomBytes = UInt64(clamping: replica.cellRoomBytes)
-        let heir = replica.heirWithRoom
-        chances = heir == nil ? 0 : chances + 1
-        guard chances >= Self.patience else { return nil }
-        chances = 0
-        return heir
     }
 }

@@ -4,6 +4,16 @@ import Synchronization
 
 /// What the event loop of the cell lets the other threads of a member know.
 package final class CellBoard: Sendable {
+    /// What a ``LeaderClock`` adds to the machine's uptime.
+    struct Time: Sendable {
+        /// The cell clock at uptime zero; nil until this member takes over.
+        var origin: Uptime?
+        /// The wall-clock time on which the members agree, at uptime zero, in milliseconds.
+        var wallOffset: Int64?
+        var isWallWrong: Bool = false
+    }
+
+    private let clocks: Mutex<Time> = Mutex(Time())
     private let lease = Atomic<Int64>(.min)
     private let state: Mutex<CellStatus>
 
@@ -17,6 +27,17 @@ package final class CellBoard: Sendable {
 
     package var status: CellStatus { state.withLock { $0 } }
 
+    /// Only the event loop of the cell changes it.
+    var time: Time {
+        get { clocks.withLock { $0 } }
+        set { clocks.withLock { $0 = newValue } }
+    }
+
+    /// Why this member may refuse deliveries that a fit one would make.
+    package var deliveryProblem: UnfitCause? {
+        state.withLock { $0.problems.first { $0.cause.affectsDeliveries }?.cause }
+    }
+
     package func hasMember(_ name: String) -> Bool { state.withLock { $0.members.contains { $0.member.name == name } } }
 
     func update(_ change: (inout CellStatus) -> Void) { state.withLock { change(&$0) } }
@@ -29,7 +50,8 @@ package final class CellBoard: Sendable {
         lastIndex: UInt64,
         appliedIndex: UInt64,
         logSince: Timestamp?,
-        obstacle: String?
+        obstacle: String?,
+        describe: (inout CellStatus.MemberStatus) -> Void
     ) {
         let role = replica.role
         let members = replica.members.map { member in
@@ -41,7 +63,7 @@ package final class CellBoard: Sendable {
             let silence = replica.silence(of: member.id)
             // A new active member knows nothing of those that have not answered yet.
             let known = silence == nil ? nil : replica.lastIndex(of: member.id)
-            return CellStatus.MemberStatus(
+            var status = CellStatus.MemberStatus(
                 member: member,
                 isActive: isActive,
                 lastIndex: member.id == own ? lastIndex : known,
@@ -50,6 +72,8 @@ package final class CellBoard: Sendable {
                 isFull: replica.isFull(member.id),
                 isCorrupt: replica.isCorrupt(member.id)
             )
+            describe(&status)
+            return status
         }
         update { status in
             status.role = role

@@ -3,7 +3,7 @@ import Consensus
 /// What the state of the members means for the cell. Only the active member knows enough to tell.
 extension CellStatus {
     /// After this time without a sign, a member counts as missing. The active member hears of the others ten times in a second.
-    private static let longestSilence = Duration.seconds(3)
+    static let longestSilence: Duration = .seconds(1)
     /// A member that lacks more entries than these could not take over at once.
     private static let farBehind: UInt64 = 10_000
 
@@ -34,8 +34,21 @@ extension CellStatus {
         guard let last = member.lastIndex, let missing = missingEntries(of: member) else {
             return "has not answered yet"
         }
+        guard member.isPresent else { return "has stopped or is disconnected" }
         if last < commitIndex, last + 1 < firstIndex { return "needs a checkpoint" }
         return missing > Self.farBehind ? "is \(missing) entries behind" : lack
+    }
+
+    /// Why the leadership cannot be handed to a member, in words that follow its name; nil if it can.
+    package func objection(to member: MemberStatus) -> String? {
+        trouble(of: member) ?? member.problems?.first.map { "is unfit to lead: \($0.text)" }
+    }
+
+    /// The end of the summary if members are unfit.
+    private var reservation: String {
+        let names = members.filter { $0.problems?.isEmpty == false }.map(\.member.name)
+        guard !names.isEmpty else { return "" }
+        return ", but \(names.joined(separator: ", ")) \(names.count == 1 ? "is" : "are") unfit to lead"
     }
 
     /// How many of the members that vote may fail now without stopping the cell; nil if this member cannot tell. Negative if too many
@@ -86,8 +99,8 @@ extension CellStatus {
         guard let spareMembers else { return "\(active) is active, and knows how the others are." }
         let troubles = troubles(of: members).joined(separator: ", and ")
         switch spareMembers {
-        case 1: return "The cell goes on when any one node fails."
-        case 2...: return "The cell goes on when any \(spareMembers) nodes fail."
+        case 1: return "The cell goes on when any one node fails\(reservation)."
+        case 2...: return "The cell goes on when any \(spareMembers) nodes fail\(reservation)."
         case 0 where troubles.isEmpty:
             let count = members.count { $0.member.votes }
             return "The cell stops when a node fails: it has \(count), and needs three to lose one."

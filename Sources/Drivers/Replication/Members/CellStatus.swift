@@ -16,6 +16,12 @@ package struct CellStatus: Sendable {
         package var isFull = false
         /// Whether its store is corrupt.
         package var isCorrupt: Bool = false
+        /// Whether it is connected to the asked member, and not shutting down.
+        package var isPresent: Bool = true
+        /// Why it is unfit to lead; nil if it is unreachable, or its version does not tell.
+        package var problems: [MemberProblem]?
+        /// How far its wall clock is ahead of the time on which the members agree.
+        package var clockLead: Duration?
     }
 
     /// The name of the asked member.
@@ -23,6 +29,8 @@ package struct CellStatus: Sendable {
     package var role: CellRole
     /// Why the member takes no part yet, such as that it waits for others, or why it cannot become active; nil otherwise.
     package var obstacle: String?
+    /// Why the asked member is unfit to lead, the worst first.
+    package var problems: [MemberProblem] = []
     package var members: [MemberStatus] = []
     package var commitIndex: UInt64 = 0
     /// The last entry that the store of this member contains.

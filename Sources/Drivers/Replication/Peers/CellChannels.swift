@@ -10,6 +10,8 @@ package final class CellChannels {
 
     /// Hears of each message, with the id of the member that sent it.
     var onMessage: ((_ message: [UInt8], _ member: UInt64) -> Void)?
+    /// Hears that the channel which this member dials was opened or lost.
+    var onConnection: ((_ member: UInt64, _ isUp: Bool) -> Void)?
 
     /// A channel that this member dials.
     private final class Line {
@@ -69,10 +71,15 @@ package final class CellChannels {
         dial(line)
     }
 
+    func isConnected(to member: CellMember) -> Bool { lines[member.name]?.id == member.id }
+
+    /// Sends a message on the channel that a member has dialled.
+    func respond(_ message: [UInt8], to member: UInt64) { callers[member]?.send(message) }
+
     /// Sends a message if there is a channel that has room for it.
     func send(_ message: [UInt8], to member: CellMember, isReply: Bool) {
         if isReply {
-            callers[member.id]?.send(message)
+            respond(message, to: member.id)
         } else if let line = lines[member.name] {
             guard line.id == member.id, let channel = line.channel,
                 channel.unsentBytes + message.count <= Self.maximumUnsentBytes
@@ -110,6 +117,7 @@ package final class CellChannels {
             } else if let greeting = CellGreeting(message), greeting.name == line.member.name {
                 line.id = greeting.id
                 self?.log.info("connected with a member", metadata: ["member": "\(greeting.name)"])
+                self?.onConnection?(greeting.id, true)
             } else {
                 channel?.close()
             }
@@ -122,8 +130,10 @@ package final class CellChannels {
             let reason = error?.description ?? "it closed the channel"
             log.warning("lost a member", metadata: ["member": "\(line.member.name)", "reason": "\(reason)"])
         }
+        let id = line.id
         line.channel = nil
         line.id = nil
+        if let id, !line.isOver { onConnection?(id, false) }
         _ = clock.schedule(after: Self.pause) { [weak self] in self?.dial(line) }
     }
 

@@ -14,6 +14,8 @@ package protocol MemberDiskPort: AnyObject {
     func synchroniser(of log: CellLog) -> (@escaping (LogError?) -> Void) -> Void
     /// Nil if the file cannot be written; it is then removed.
     func openCommitRecord() -> (any CommitRecordPort)?
+    /// The file of the ``ClockAnchor``; nil if it cannot be written.
+    func openClockRecord() -> (any CommitRecordPort)?
     func writeInvited(_ names: [String]) throws
     /// Records where a checkpoint ends, before it replaces the store.
     func writeCheckpointIndex(_ index: UInt64) throws
@@ -23,7 +25,7 @@ package protocol MemberDiskPort: AnyObject {
     func putAside() throws
 }
 
-/// The file of a ``CommitRecord``. It is never fsynced.
+/// The file of a ``CommitRecord`` or a ``ClockAnchor``. It is never fsynced.
 package protocol CommitRecordPort: AnyObject {
     /// The first bytes; nil if there are fewer.
     func read(count: Int) -> [UInt8]?

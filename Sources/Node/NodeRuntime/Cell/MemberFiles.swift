@@ -23,6 +23,8 @@ final class MemberFiles: MemberDiskPort {
 
     func openCommitRecord() -> (any CommitRecordPort)? { CommitRecordFile(path: directory.commitRecord) }
 
+    func openClockRecord() -> (any CommitRecordPort)? { CommitRecordFile(path: directory.path + "/clock") }
+
     func writeInvited(_ names: [String]) throws { try directory.writeInvited(names) }
 
     func writeCheckpointIndex(_ index: UInt64) throws { try directory.writeCheckpointIndex(index) }

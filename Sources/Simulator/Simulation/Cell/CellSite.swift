@@ -18,6 +18,7 @@ final class CellSite: IntegrityPort {
     let hasCorruptJournal: Bool = false
     var acceptsLoss: Bool = false
     var commitRecord: [UInt8]?
+    var clockRecord: [UInt8]?
     var invitedNames: [String] = []
     var restarts: RestartHistory = RestartHistory()
     /// True once another machine has taken its place.
@@ -86,7 +87,7 @@ final class CellSite: IntegrityPort {
     /// Removes the log and the member's id, and leaves the store.
     func loseLog() {
         files = SimulatedLogFiles(seed: machine.generator.next())
-        (commitRecord, invitedNames) = (nil, [])
+        (commitRecord, clockRecord, invitedNames) = (nil, nil, [])
         isDamaged = false
         id = machine.generator.next() | 1
     }

@@ -3,7 +3,25 @@ import MemoryPorts
 import Replication
 
 /// The files of a simulated member other than its store, as one process sees them.
-final class MemberDisk: MemberDiskPort, CommitRecordPort {
+final class MemberDisk: MemberDiskPort {
+    private final class RecordFile: CommitRecordPort {
+        private let disk: MemberDisk
+        private let content: ReferenceWritableKeyPath<CellSite, [UInt8]?>
+
+        init(_ content: ReferenceWritableKeyPath<CellSite, [UInt8]?>, on disk: MemberDisk) {
+            (self.content, self.disk) = (content, disk)
+        }
+
+        func read(count: Int) -> [UInt8]? { disk.site[keyPath: content] }
+
+        func write(_ bytes: [UInt8]) -> Bool {
+            if !disk.isFaulty { disk.site[keyPath: content] = bytes }
+            return !disk.isFaulty
+        }
+
+        func remove() { disk.site[keyPath: content] = nil }
+    }
+
     /// The log, once the driver has opened it.
     private(set) var log: CellLog?
     private let site: CellSite
@@ -46,16 +64,9 @@ final class MemberDisk: MemberDiskPort, CommitRecordPort {
         site.loseLog()
     }
 
-    func openCommitRecord() -> (any CommitRecordPort)? { self }
+    func openCommitRecord() -> (any CommitRecordPort)? { RecordFile(\.commitRecord, on: self) }
 
-    func read(count: Int) -> [UInt8]? { site.commitRecord }
-
-    func write(_ bytes: [UInt8]) -> Bool {
-        if !isFaulty { site.commitRecord = bytes }
-        return !isFaulty
-    }
-
-    func remove() { site.commitRecord = nil }
+    func openClockRecord() -> (any CommitRecordPort)? { RecordFile(\.clockRecord, on: self) }
 
     private func checkWrite() throws(LogError) {
         if isFaulty { throw LogError(.failed, "the disk fails") }

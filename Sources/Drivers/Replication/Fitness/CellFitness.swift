@@ -1,0 +1,168 @@
+import Consensus
+import SansIO
+import StorePorts
+
+/// Exchanges ``MemberReport``s, and knows the problems and clocks of all members. Belongs to the event loop of the cell.
+///
+/// A report is the first message on each channel, and is answered before the member takes part in Raft. So a new leader has the
+/// reports of all members that voted for it, and never waits for one.
+final class CellFitness {
+    var replica: Replica?
+    var isStopping: Bool = false {
+        didSet { broadcast() }
+    }
+
+    private let setup: MemberSetup
+    private let clock: any ClockPort
+    private let channels: CellChannels
+    private let cellClock: CellClock
+    private var walls: WallClocks
+    /// The problems that the rest of the process has reported.
+    private var reported: [UnfitCause: String] = [:]
+    private var problems: [MemberProblem] = []
+    private var reports: [UInt64: MemberReport] = [:]
+
+    init(_ setup: MemberSetup, ports: MemberPorts, channels: CellChannels) {
+        (self.setup, clock, self.channels) = (setup, ports.clock, channels)
+        cellClock = CellClock(clock: ports.clock, file: ports.disk.openClockRecord())
+        walls = WallClocks(clock: ports.clock)
+    }
+
+    /// This member's penalty; zero if it is fit.
+    var penalty: UInt32 { problems.reduce(0) { $0 | $1.cause.weight } }
+
+    var others: [CellMember] { replica?.members.filter { $0.id != setup.own.id } ?? [] }
+
+    private var otherVoters: [UInt64] { others.filter(\.votes).map(\.id) }
+
+    func penalty(of member: UInt64) -> UInt32 {
+        storageProblems(of: member).reduce(reports[member]?.penalty ?? 0) { $0 | $1.cause.weight }
+    }
+
+    /// Nil if nothing is known, because the member is unreachable or sends no reports.
+    func problems(of member: UInt64) -> [MemberProblem]? {
+        if member == setup.own.id { return problems }
+        let found = storageProblems(of: member)
+        return reports[member]?.problems ?? (found.isEmpty ? nil : found)
+    }
+
+    /// Members of all versions tell the leader of these in their Raft responses.
+    private func storageProblems(of member: UInt64) -> [MemberProblem] {
+        guard let replica else { return [] }
+        return (replica.isCorrupt(member) ? [.corruptStore] : []) + (replica.isFull(member) ? [.fullDisk] : [])
+    }
+
+    /// Whether another member is connected and not shutting down.
+    func isPresent(_ member: CellMember) -> Bool {
+        channels.isConnected(to: member) && reports[member.id]?.isStopping != true
+    }
+
+    func describe(_ status: inout CellStatus.MemberStatus) {
+        let (id, isOwn) = (status.member.id, status.member.id == setup.own.id)
+        status.problems = problems(of: id)
+        status.isPresent = isOwn || isPresent(status.member)
+        status.clockLead = (isOwn ? walls.ownLead : walls.lead(of: id)).map { .milliseconds($0) }
+    }
+
+    func report(_ cause: UnfitCause, problem: String?) {
+        guard reported[cause] != problem else { return }
+        reported[cause] = problem
+        examine()
+    }
+
+    /// Determines this member's problems, and tells the others if they have changed.
+    func examine() {
+        let voters = otherVoters
+        walls.compare(with: voters, expected: cellClock.best(with: voters)?.wall)
+        cellClock.refresh(agreedWall: walls.agreed)
+        var time = setup.board.time
+        (time.wallOffset, time.isWallWrong) = (walls.agreedOffset, walls.problem != nil)
+        setup.board.time = time
+        var texts = reported
+        for problem in storageProblems(of: setup.own.id) { texts[problem.cause] = problem.text }
+        if let problem = walls.problem { texts[.clock] = problem }
+        if voters.count(where: { reports[$0]?.format ?? 0 > StoreMark.newestFormat }) > (voters.count + 1) / 2 {
+            texts[.version] = "most members have a later version"
+        }
+        guard !texts.isEmpty || !problems.isEmpty else { return }
+        change(
+            to: UnfitCause.allCases.compactMap { cause in texts[cause].map { MemberProblem(cause: cause, text: $0) } }
+        )
+    }
+
+    private func change(to found: [MemberProblem]) {
+        guard found != problems else { return }
+        for problem in found where penalty & problem.cause.weight == 0 {
+            setup.log.warning(
+                "this member is unfit to lead",
+                metadata: ["cause": problem.cause.rawValue, "problem": problem.text, "remedy": problem.cause.remedy]
+            )
+        }
+        if found.isEmpty { setup.log.notice("this member is fit to lead again") }
+        problems = found
+        setup.board.update { $0.problems = found }
+        broadcast()
+    }
+
+    /// Called about once in a second.
+    func exchange() {
+        let members = others.map(\.id)
+        reports = reports.filter { members.contains($0.key) }
+        walls.keep(members)
+        cellClock.keep(members)
+        cellClock.save()
+        broadcast()
+    }
+
+    /// Takes over the cell clock. The others get it before any change that depends on it, because channels keep the order.
+    func lead(term: UInt64, epoch: UInt64) {
+        examine()
+        let anchor = cellClock.lead(term: term, with: otherVoters, wall: walls.agreed, epoch: epoch)
+        let start = anchor.reading.time - anchor.uptime.milliseconds
+        setup.board.time.origin = Uptime(boot: anchor.reading.epoch, milliseconds: start)
+        broadcast()
+    }
+
+    func resign() { cellClock.resign() }
+
+    func connectionChanged(to member: UInt64, isUp: Bool) {
+        // The member may return with a version that sends no reports.
+        guard isUp else { return reports[member] = nil }
+        if let other = others.first(where: { $0.id == member }) { channels.send(own.bytes, to: other, isReply: false) }
+    }
+
+    func receive(_ report: MemberReport, from member: UInt64) {
+        if !report.isResponse {
+            var response = own
+            (response.isResponse, response.askedAt) = (true, report.askedAt)
+            channels.respond(response.bytes, to: member)
+        }
+        guard let sender = others.first(where: { $0.id == member }) else { return }
+        if channels.isConnected(to: sender) { reports[member] = report }
+        let delay = report.isResponse ? max(0, clock.uptime.milliseconds - report.askedAt) : nil
+        if let delay { walls.note(report.wall, delay: delay, of: member) }
+        cellClock.note(report.reading, of: member)
+        guard report.isLeading, let reading = report.reading,
+            reading.term >= cellClock.reading?.term ?? 0 || replica?.role == .standby(active: sender)
+        else { return }
+        cellClock.follow(reading, delay: delay)
+    }
+
+    private var own: MemberReport {
+        MemberReport(
+            isLeading: cellClock.isLeading,
+            isStopping: isStopping,
+            askedAt: clock.uptime.milliseconds,
+            wall: clock.wall.milliseconds,
+            format: StoreMark.newestFormat,
+            penalty: penalty,
+            problems: problems,
+            reading: cellClock.reading
+        )
+    }
+
+    private func broadcast() {
+        let bytes = own.bytes
+        for member in others where channels.isConnected(to: member) { channels.send(bytes, to: member, isReply: false) }
+    }
+}
