@@ -35,6 +35,7 @@ final class FunctionNode {
         limits.connectionsPerHost = workers + 2
         limits.maximumResponseBytes = Self.maximumAnswerBytes
         limits.maximumPendingBytes = 256 << 20
+        limits.proxy = settings.proxy.forConfiguredServers
         let tls = try TLSContext.forClient(of: [settings.endpoint], authority: settings.authority)
         client = HTTPSClient(eventLoop: eventLoop, tls: tls, settings: limits, seed: .random(in: 0...UInt64.max))
         clock = EventLoopClock(eventLoop: eventLoop)

@@ -35,6 +35,7 @@ package struct AWSSettings: Sendable {
     package var endpoint: String
     /// PEM file of the authorities to trust; nil for the system's.
     package var authority: String?
+    package var proxy: ProxySettings = ProxySettings()
 
     /// - Parameters:
     ///   - choice: what the command line says.

@@ -91,6 +91,7 @@ package enum ConfigurationFile {
         readNode(reader, environment, into: &configuration)
         configuration.cluster = ClusterReader.cluster(reader, configuration)
         CellReader.check(reader, configuration)
+        configuration.proxy = ProxyReader.read(reader.nested("proxy"), environment)
         if let limits = reader.nested("limits") { read(limits, into: &configuration) }
         configuration.functions = reader.list("functions").compactMap { FunctionURLReader.function($0) }
         configuration.accountQuotas = QuotaReader.read(reader.nested("quotas"))

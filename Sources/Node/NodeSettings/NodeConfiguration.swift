@@ -141,6 +141,7 @@ package struct NodeConfiguration: Sendable {
     package var audit = Audit()
     /// Where the spans of traces go; nil to make none.
     package var traces: Traces?
+    package var proxy: ProxySettings = ProxySettings()
     package var logLevel = Logger.Level.info
     package var logFormat = LogFormat.text
     /// The time for requests in flight when the node stops.

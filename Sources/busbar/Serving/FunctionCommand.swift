@@ -41,6 +41,10 @@ struct FunctionCommand: AsyncParsableCommand {
         var profile: String?
         @Option(help: "For an https URL: the PEM file of the authority to trust, instead of the system's.")
         var ca: String?
+        @Option(help: "The URL of an HTTP proxy through which to reach the node.")
+        var proxy: String?
+        @Flag(help: "Reach the node as HTTPS_PROXY, HTTP_PROXY and NO_PROXY say.")
+        var proxyFromEnvironment: Bool = false
         @Argument(parsing: .postTerminator, help: "The program and its arguments, behind --.")
         var command: [String] = []
 
@@ -53,6 +57,9 @@ struct FunctionCommand: AsyncParsableCommand {
             }
             guard (1...900).contains(timeout) else { throw ValidationError("--timeout takes 1 to 900 seconds.") }
             guard (1...100).contains(concurrency) else { throw ValidationError("--concurrency takes 1 to 100 copies.") }
+            guard proxy == nil || !proxyFromEnvironment else {
+                throw ValidationError("Use only one of --proxy and --proxy-from-environment.")
+            }
             guard !command.isEmpty else {
                 throw ValidationError("Name the program behind --, for example: -- python3 -m awslambdaric app.handler")
             }
@@ -61,7 +68,9 @@ struct FunctionCommand: AsyncParsableCommand {
         func run() async throws {
             let variables = ProcessInfo.processInfo.environment
             let choice = AWSSettings.Choice(profile: profile, region: region, endpoint: endpoint, authority: ca)
-            let settings = try AWSSettings(choice, environment: variables)
+            var settings = try AWSSettings(choice, environment: variables)
+            if let proxy { settings.proxy = try ProxySettings(url: proxy, source: "--proxy") }
+            if proxyFromEnvironment { settings.proxy = try ProxySettings(environment: variables) }
             let job = FunctionJob(
                 name: name,
                 command: command,

@@ -15,7 +15,21 @@ extension ClientConnection {
 
     private func dial() {
         guard phase == .connecting else { return }
-        var bootstrap = ClientBootstrap(group: shard.eventLoop)
+        let server = target.endpoint
+        guard let dial = ProxyDial(to: server, for: target, shard: shard) else { return dialDirectly(server) }
+        proxyDial = dial
+        dial.start { [self] outcome in
+            proxyDial = nil
+            switch outcome {
+            case .tunnel(let channel): take(channel)
+            case .direct: dialDirectly(server)
+            case .failed(let failure): close(failure)
+            }
+        }
+    }
+
+    private func dialDirectly(_ server: NodeEndpoint) {
+        var bootstrap = shard.bootstrap
         if let isAllowed = shard.isAllowed {
             let resolver = HostResolver(eventLoop: shard.eventLoop, account: target.account ?? 0)
             bootstrap = bootstrap.resolver(resolver).channelInitializer { channel in
@@ -24,18 +38,7 @@ extension ClientConnection {
                 }
             }
         }
-        let connected =
-            bootstrap
-            .connectTimeout(.milliseconds(shard.connectTimeout.milliseconds))
-            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-            // One read of at most 64 KB in each turn, so that no connection occupies the loop for long.
-            .channelOption(.maxMessagesPerRead, value: 1)
-            .channelOption(
-                .recvAllocator,
-                value: AdaptiveRecvByteBufferAllocator(minimum: 2048, initial: 16 << 10, maximum: 64 << 10)
-            )
-            .channelOption(.writeBufferWaterMark, value: .init(low: 64 << 10, high: 256 << 10))
-            .connect(host: target.endpoint.host, port: Int(target.endpoint.port))
+        let connected = bootstrap.connect(host: server.host, port: Int(server.port))
         connected.assumeIsolated().whenComplete { [self] result in
             switch result {
             case .success(let channel): take(channel)
@@ -107,6 +110,7 @@ extension ClientConnection {
         guard phase != .closed else { return }
         let error = failure ?? lost("\(target.endpoint) closed the connection")
         phase = .closed
+        proxyDial.take()?.cancel()
         session = nil
         http1 = nil
         let lostStreams = takeStreams()
@@ -121,7 +125,8 @@ extension ClientConnection {
         switch phase {
         case .connecting, .handshake, .settling:
             if now - min(now, startedAt) > settings.connectTimeout.clampedNanoseconds {
-                let text = "\(target.endpoint) did not finish connecting within \(settings.connectTimeout)"
+                let route = proxyDial == nil ? "" : " through the proxy"
+                let text = "\(target.endpoint) did not finish connecting\(route) within \(settings.connectTimeout)"
                 close(ClientFailure(.connectTimedOut, text))
             }
         case .open, .leaving:

@@ -51,6 +51,8 @@ final class ClientConnection: ChannelInboundHandler, StreamCarrier {
     let shard: ClientShard
     let target: ClientTarget
     var phase = Phase.connecting
+    /// Set while a tunnel through a proxy is being opened.
+    var proxyDial: ProxyDial?
     var context: ChannelHandlerContext?
     private var writer: SocketWriter?
     var tls: TLSSession?

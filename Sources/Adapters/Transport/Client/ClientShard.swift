@@ -1,5 +1,6 @@
 import HTTP2
 import NIOCore
+import NIOPosix
 import SansIO
 import TLS
 
@@ -42,6 +43,23 @@ final class ClientShard {
     deinit {
         readScratch.deallocate()
         writeScratch.deallocate()
+    }
+
+    /// Nil if all connections are direct.
+    var proxy: ProxySelector?
+
+    /// A new bootstrap with the socket options of every connection.
+    var bootstrap: ClientBootstrap {
+        ClientBootstrap(group: eventLoop)
+            .connectTimeout(.milliseconds(connectTimeout.milliseconds))
+            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
+            // One read of at most 64 KB in each turn, so that no connection occupies the loop for long.
+            .channelOption(.maxMessagesPerRead, value: 1)
+            .channelOption(
+                .recvAllocator,
+                value: AdaptiveRecvByteBufferAllocator(minimum: 2048, initial: 16 << 10, maximum: 64 << 10)
+            )
+            .channelOption(.writeBufferWaterMark, value: .init(low: 64 << 10, high: 256 << 10))
     }
 
     /// The connections that send in the loop's next turn.

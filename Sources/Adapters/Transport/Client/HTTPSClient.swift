@@ -41,6 +41,7 @@ public final class HTTPSClient: HTTPClientPort {
             seed: seed,
             isAllowed: settings.isAllowed
         )
+        pools.shard.proxy = settings.proxy
     }
 
     /// Sends one request.

@@ -19,6 +19,8 @@ public struct HTTPSClientSettings: Sendable {
     public var maximumResponseBytes: Int = 1 << 20
     /// How long connecting and the handshake may take together.
     public var connectTimeout: Duration = .seconds(10)
+    /// Selects the egress proxy; nil if all connections are direct.
+    public var proxy: ProxySelector?
     /// A connection without requests closes after this long.
     public var idleTimeout: Duration = .seconds(30)
     /// How often deadlines are checked, and therefore how late a timeout can be noticed.

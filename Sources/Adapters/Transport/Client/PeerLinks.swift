@@ -27,13 +27,16 @@ public final class PeerLinks: PeerLinkPort {
     ///   - tls: the node's own certificate and the roots of its peers.
     ///   - settings: limits and deadlines; ``PeerLinkSettings/problems()`` must be empty.
     ///   - seed: of the jitter.
+    ///   - proxy: selects the egress proxy; nil if all connections are direct.
     public init(
         eventLoop: any EventLoop,
         tls: TLSContext,
         settings: PeerLinkSettings = PeerLinkSettings(),
-        seed: UInt64
+        seed: UInt64,
+        proxy: ProxySelector? = nil
     ) {
         pools = ConnectionPools(eventLoop: eventLoop, tls: tls, settings: settings, seed: seed)
+        pools.shard.proxy = proxy
     }
 
     /// Makes one request with POST, and completes with the whole answer on a later turn.

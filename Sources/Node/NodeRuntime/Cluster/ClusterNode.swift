@@ -51,6 +51,7 @@ final class ClusterNode {
     /// - Throws: the error of the TLS stack about the certificates.
     init(
         _ configuration: NodeConfiguration.Cluster,
+        proxy: ProxySettings,
         certificates: CertificateStore,
         router: EventRouter,
         eventLoop: any EventLoop,
@@ -74,7 +75,9 @@ final class ClusterNode {
             minimumVersion: .tls13,
             applicationProtocols: .http2
         )
-        links = PeerLinks(eventLoop: eventLoop, tls: tls, seed: random.next())
+        // Core cells dial each other and gossip over UDP, so they need direct routes anyway.
+        let selector = configuration.role == .edge ? proxy.forConfiguredServers : nil
+        links = PeerLinks(eventLoop: eventLoop, tls: tls, seed: random.next(), proxy: selector)
         cells = StaticDirectory(configuration.routes)
         configuredCells = configuration.cells
         forwarder = PeerForwarder(

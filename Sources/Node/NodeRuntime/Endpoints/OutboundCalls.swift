@@ -34,9 +34,12 @@ final class OutboundCalls {
         }
         var random = SystemRandomNumberGenerator()
         var made: [DetachedHTTPClient] = []
-        func client(_ isAllowed: @escaping @Sendable (String) -> Bool) -> DetachedHTTPClient {
+        func client(_ proxy: @escaping ProxySelector, _ isAllowed: @escaping @Sendable (String) -> Bool)
+            -> DetachedHTTPClient
+        {
             var settings = Self.settings
             settings.isAllowed = isAllowed
+            settings.proxy = proxy
             let seed = random.next()
             let client = DetachedHTTPClient(shard: shard, on: eventLoop, tls: tls, settings: settings, seed: seed)
             made.append(client)
@@ -44,9 +47,9 @@ final class OutboundCalls {
         }
         let guards = AddressGuard(allowed: configuration.endpoints.allowedNetworks)
         router.clients = TargetClients(
-            guarded: client { guards.allows($0) },
-            plain: client { guards.isAllowedNetwork($0) },
-            configured: client { _ in true }
+            guarded: client(configuration.proxy.forAccounts) { guards.allows($0) },
+            plain: client(configuration.proxy.forAccounts) { guards.isAllowedNetwork($0) },
+            configured: client(configuration.proxy.forConfiguredServers) { _ in true }
         )
         open = made
     }

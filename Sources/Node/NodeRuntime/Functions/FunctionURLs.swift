@@ -1,5 +1,6 @@
 import Functions
 import NIOCore
+import NodeSettings
 import Router
 import TLS
 import Transport
@@ -13,14 +14,22 @@ final class FunctionURLs {
     ///
     /// - Parameters:
     ///   - functions: the functions.
+    ///   - proxy: the egress proxy.
     ///   - router: gives their events.
     ///   - shard: the loop of the router.
     ///   - eventLoop: the loop of the connections.
     /// - Throws: a `TLSError` if the system has no authorities to trust.
-    init?(_ functions: [FunctionURL], router: EventRouter, shard: any EventLoop, on eventLoop: any EventLoop) throws {
+    init?(
+        _ functions: [FunctionURL],
+        proxy: ProxySettings,
+        router: EventRouter,
+        shard: any EventLoop,
+        on eventLoop: any EventLoop
+    ) throws {
         guard !functions.isEmpty else { return nil }
         var settings = HTTPSClientSettings()
         settings.connectionsPerHost = functions.reduce(0) { $0 + $1.concurrency }
+        settings.proxy = proxy.forConfiguredServers
         settings.maximumResponseBytes = 8 << 20
         settings.maximumPendingBytes = 256 << 20
         let tls = try TLSContext.forClient(of: functions.map(\.url))

@@ -148,6 +148,7 @@ final class NodeCore {
         guard let cluster = configuration.cluster, let certificates else { return nil }
         return try ClusterNode(
             cluster,
+            proxy: configuration.proxy,
             certificates: certificates,
             router: router,
             eventLoop: eventLoop,
@@ -189,6 +190,7 @@ final class NodeCore {
                 do {
                     functions = try FunctionURLs(
                         configuration.functions,
+                        proxy: configuration.proxy,
                         router: router,
                         shard: promise.futureResult.eventLoop,
                         on: calls.eventLoop
