@@ -48,7 +48,7 @@ import Testing
         bench.connect(Self.parameters, .oauth)
         #expect(state(bench)?.state == .authorized && state(bench)?.authorized != nil)
         let request = try #require(bench.requests.first)
-        let form = "grant_type=client_credentials&client_id=me&client_secret=s3cret&scope=a+b"
+        let form = "grant_type=client_credentials&scope=a+b"
         #expect(String(decoding: request.body, as: UTF8.self) == form)
         bench.putRule()
         for _ in 0..<2 { bench.scene.put("shop") }
@@ -136,7 +136,8 @@ import Testing
             #expect(state(bench)?.state == .authorizing && state(bench)?.stateReason != nil, "\(answer.status)")
             bench.scene.shard.advance(by: .seconds(3_600))
             #expect(state(bench)?.state == .authorizing)
-            #expect(bench.requests.count < 25, "\(bench.requests.count) requests in an hour")
+            // Each attempt tries two methods.
+            #expect(bench.requests.count < 2 * 25, "\(bench.requests.count) requests in an hour")
             isWrong = false
             bench.scene.shard.advance(by: .seconds(600))
             #expect(state(bench)?.state == .authorized && state(bench)?.stateReason == nil)
@@ -172,16 +173,16 @@ import Testing
         change.description = "the client is known now"
         bench.endpoints.updateConnection(EndpointScene.connection, change) { _ in }
         bench.scene.shard.run()
-        #expect(state(bench)?.state == .deauthorized && bench.requests.count == 2)
+        #expect(state(bench)?.state == .deauthorized && bench.requests.count == 4)
         isRefused = false
         bench.scene.shard.advance(by: .seconds(300))
-        #expect(state(bench)?.state == .authorized && bench.requests.count == 3)
+        #expect(state(bench)?.state == .authorized && bench.requests.count == 5)
         // Without credentials there is nothing to try.
         bench.endpoints.deauthorizeConnection(EndpointScene.connection) { _ in }
         bench.scene.shard.advance(by: .seconds(10_000))
         bench.endpoints.updateConnection(EndpointScene.connection, change) { _ in }
         bench.scene.shard.advance(by: .seconds(10_000))
-        #expect(state(bench)?.state == .deauthorized && bench.requests.count == 3)
+        #expect(state(bench)?.state == .deauthorized && bench.requests.count == 5)
     }
 
     @Test func secretsLeaveTheMemoryWithTheirConnection() {
@@ -244,7 +245,66 @@ import Testing
         change.parameters = EndpointScene.json(#"{"OAuthParameters":{"ClientParameters":{"ClientID":"you"}}}"#)
         bench.endpoints.updateConnection(EndpointScene.connection, change) { _ in }
         bench.scene.shard.run()
-        let body = String(decoding: bench.requests.last?.body ?? [], as: UTF8.self)
-        #expect(body.contains("client_id=you&client_secret=s3cret"))
+        #expect(bench.requests.last?.headers.contains(Self.basic("you:s3cret")) == true)
+    }
+
+    private static func basic(_ pair: String) -> HTTPField {
+        HTTPField("authorization", "Basic \(Base64.encode(Array(pair.utf8)))")
+    }
+
+    /// Every method that a request uses.
+    private static func methods(_ request: HTTPClientRequest) -> [ClientAuthentication] {
+        let form = String(decoding: request.body, as: UTF8.self)
+        var found: [ClientAuthentication] = form.contains("client_id=me&client_secret=a%2Bb") ? [.parameters] : []
+        if request.headers.contains(basic("me:a%2Bb")) { found.append(.basic) }
+        if request.headers.contains(basic("me:a+b")) { found.append(.unencodedBasic) }
+        return found
+    }
+
+    @Test(arguments: [ClientAuthentication.basic, .parameters, .unencodedBasic], [200, 400, 401, 403, 500])
+    func theMethodOfAServerIsFoundAndRemembered(method: ClientAuthentication, refusal: Int) {
+        let servers = Servers()
+        let bench = EndpointScene { request in
+            let isTaken = request.host != "auth.example.com" || Self.methods(request) == [method]
+            return isTaken ? servers.reply(request) : .response(HTTPResponse(status: refusal))
+        }
+        bench.connect(Self.parameters.replacing("s3cret", with: "a+b"), .oauth)
+        #expect(state(bench)?.state == .authorized)
+        #expect(bench.requests.first.map(Self.methods) == [.basic])
+        let before = bench.requests.count
+        bench.putRule()
+        bench.scene.shard.advance(by: .seconds(3_600))
+        bench.scene.put("shop")
+        #expect(used(bench) == ["Bearer t2"] && bench.requests.count == before + 2)
+    }
+
+    @Test(arguments: [
+        ("invalid_client", "invalid_request", "invalid_client"),
+        ("invalid_request", "invalid_client", "invalid_client"),
+        ("invalid_client", "invalid_scope", "invalid_scope"), ("invalid_scope", "invalid_client", "invalid_scope"),
+    ])
+    func theMostSpecificRefusalIsReported(toBasic: String, toForm: String, reported: String) {
+        let field = Self.basic("me:s3cret")
+        let bench = EndpointScene { request in
+            let error = request.headers.contains(field) ? toBasic : toForm
+            return ServiceScene.answer(400, #"{"error":"\#(error)","got":"\#(field.value)"}"#)
+        }
+        bench.connect(Self.parameters, .oauth)
+        #expect(state(bench)?.state == (reported == "invalid_client" ? .deauthorized : .authorizing))
+        #expect(state(bench)?.stateReason?.contains(#""\#(reported)","got":"Basic ***""#) == true)
+    }
+
+    @Test func anOverloadedServerGetsNoSecondMethod() {
+        let bench = EndpointScene { _ in .response(HTTPResponse(status: 429)) }
+        bench.connect(Self.parameters, .oauth)
+        #expect(bench.requests.count == 1)
+    }
+
+    @Test func aSecretAmongTheParametersIsTheOnlyMethod() throws {
+        let bench = EndpointScene(script: Servers().reply)
+        bench.connect(Self.parameters.replacing("scope", with: "client_secret"), .oauth)
+        let request = try #require(bench.requests.first)
+        #expect(request.body == Array("grant_type=client_credentials&client_id=me&client_secret=a+b".utf8))
+        #expect(!request.headers.contains { $0.name == "authorization" })
     }
 }

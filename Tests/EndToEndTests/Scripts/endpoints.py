@@ -49,7 +49,8 @@ class Endpoint(BaseHTTPRequestHandler):
         self.send(200)
 
     def answer_token(self, body):
-        check(SECRET.encode() in body and b"grant_type=client_credentials" in body, body)
+        check(base64.b64decode(self.headers["authorization"].removeprefix("Basic ")).endswith(f":{SECRET}".encode()))
+        check(SECRET.encode() not in body and b"grant_type=client_credentials" in body, body)
         tokens.append(f"token-{len(tokens) + 1}")
         answer = {"access_token": tokens[-1], "token_type": "Bearer", "expires_in": 3600}
         self.send(200, json.dumps(answer).encode(), content_type="application/json")

@@ -24,6 +24,12 @@ struct ConnectionCredentials: CustomStringConvertible {
         var headers: [Parameter]
         var query: [Parameter]
         var body: [Parameter]
+
+        /// The credentials for HTTP Basic, before Base64.
+        var pair: String { "\(id):\(secret)" }
+        var encodedPair: String {
+            [id, secret].map { String(decoding: URLEncoding.encodeForm($0), as: UTF8.self) }.joined(separator: ":")
+        }
     }
 
     let authorization: Authorization
@@ -79,6 +85,7 @@ struct ConnectionCredentials: CustomStringConvertible {
                 )
             )
         }
+        if case .client(let client) = authorization { secrets += [client.pair, client.encodedPair] }
         let invocation = parameters[ConnectionParameters.invocation]?.object
         headers = read("HeaderParameters", of: invocation)
         query = read("QueryStringParameters", of: invocation)

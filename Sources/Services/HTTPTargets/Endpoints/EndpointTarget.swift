@@ -98,7 +98,7 @@ final class EndpointTarget: HTTPTarget {
         }
         guard let credentials = endpoints.credentials(of: found.key) else {
             let text = "The node's sealing key does not open the secrets of the connection \(name)"
-            return .failure(unusable("\(text); UpdateConnection with new ones authorizes it again."))
+            return .failure(.misconfigured("\(text); UpdateConnection with new ones authorizes it again."))
         }
         return .success(Way(key, destination, found, credentials))
     }

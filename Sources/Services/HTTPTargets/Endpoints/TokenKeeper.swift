@@ -19,6 +19,8 @@ final class TokenKeeper {
 
     private unowned let endpoints: Endpoints
     private(set) var tokens: [ResourceKey: Token] = [:]
+    /// The method that got the last token of a connection, with the sealed secret of that time.
+    private var accepted: [ResourceKey: (secret: String?, method: ClientAuthentication)] = [:]
     /// Who waits for the token of a connection, by its ARN: a new connection of the same name gets no token of the old one.
     private var waiting: [String: [Completion]] = [:]
     /// The next attempts to authorize connections without a token.
@@ -68,6 +70,7 @@ final class TokenKeeper {
         let isHosted = context.catalog.state.accounts.contains(key.account)
         let connection = isHosted ? endpoints.connection(key) : nil
         if connection?.sealed != tokens[key]?.secret || connection?.state == .deauthorized { tokens[key] = nil }
+        if connection?.sealed != accepted[key]?.secret { accepted[key] = nil }
         if connection?.sealed == nil, let timer = retries.removeValue(forKey: key) { context.clock.cancel(timer) }
     }
 
@@ -121,21 +124,67 @@ final class TokenKeeper {
         return current.uuid == connection.uuid && current.sealed == connection.sealed && current.sealed != nil
     }
 
+    /// Tries the methods of client authentication in turn, beginning with the one that worked last.
     private func fetch(_ key: ResourceKey, _ connection: Connection, completion: @escaping Completion) {
+        let missing = DeliveryFailure.permanent("NO_PERMISSIONS", "The connection has no credentials.")
         // A call that has waited may belong to a deleted connection, whose name another one has now.
-        guard endpoints.connection(key)?.uuid == connection.uuid, let credentials = endpoints.credentials(of: key),
-            case .client(let client) = credentials.authorization
-        else { return completion(.failure(.permanent("NO_PERMISSIONS", "The connection has no credentials."))) }
-        guard let clients = endpoints.http.clients else { return completion(.failure(.noClient)) }
-        guard var request = Self.request(client) else {
+        guard let current = endpoints.connection(key), current.uuid == connection.uuid, current.sealed != nil else {
+            return completion(.failure(missing))
+        }
+        guard let credentials = endpoints.credentials(of: key) else {
+            return completion(
+                .failure(.misconfigured("The node's sealing key does not open the connection's secrets."))
+            )
+        }
+        guard case .client(let client) = credentials.authorization else { return completion(.failure(missing)) }
+        let known = accepted[key]?.method
+        let methods = client.authentications.filter { $0 == known } + client.authentications.filter { $0 != known }
+        func attempt(_ index: Int, after earlier: Refused?) {
+            send(client.request(methods[index]), key, connection, credentials.secrets) { [self] result in
+                switch result {
+                case .success(let token):
+                    if isCurrent(key, connection) {
+                        tokens[key] = token
+                        accepted[key] = (connection.sealed, methods[index])
+                    }
+                    completion(.success(token.field))
+                case .failure(let refused):
+                    var reported = refused
+                    if let earlier, known != nil || earlier.kind >= refused.kind { reported = earlier }
+                    guard index + 1 < methods.count, refused.kind != .unavailable, isCurrent(key, connection) else {
+                        return completion(.failure(reported.failure))
+                    }
+                    attempt(index + 1, after: reported)
+                }
+            }
+        }
+        attempt(0, after: nil)
+    }
+
+    private struct Refused: Error {
+        var kind: TokenRefusal
+        var failure: DeliveryFailure
+    }
+
+    private func send(
+        _ request: HTTPClientRequest?,
+        _ key: ResourceKey,
+        _ connection: Connection,
+        _ secrets: SecretTexts,
+        completion: @escaping (Result<Token, Refused>) -> Void
+    ) {
+        let refuse = { (kind: TokenRefusal, failure: DeliveryFailure) in
+            completion(.failure(Refused(kind: kind, failure: failure)))
+        }
+        guard let clients = endpoints.http.clients else { return refuse(.unavailable, .noClient) }
+        guard var request else {
             let text = "The AuthorizationEndpoint of the connection is no valid URL."
-            return completion(.failure(.permanent("INVALID_PARAMETER", text)))
+            return refuse(.unavailable, .permanent("INVALID_PARAMETER", text))
         }
         // Each connection fetches one token at a time, so each request can be a caller.
         request.caller = endpoints.http.newCaller(of: key.account)
-        let authority = request.authority
         var call = TargetCall(request)
-        call.secrets = credentials.secrets
+        call.secrets = secrets
         clients.client(for: call).send(
             request,
             timeout: Self.timeout,
@@ -143,30 +192,17 @@ final class TokenKeeper {
         ) { [self] result in
             switch AnswerRules.outcome(of: result, to: call, now: context.clock.wall) {
             case .failed(var failure):
-                failure.isRetryable = !Self.refusesClient(result)
+                let kind = TokenRefusal(result)
+                failure.isRetryable = kind != .invalidClient
                 failure.message = "No token: \(failure.message)"
-                completion(.failure(failure))
+                refuse(kind, failure)
             case .settled, .delivered, .discarded:
                 guard case .success(let response) = result, let token = read(response, for: connection) else {
-                    let text = "No token: \(authority) answered without an access_token."
-                    let failure = DeliveryFailure(code: "NO_PERMISSIONS", message: text, isRetryable: true)
-                    return completion(.failure(failure))
+                    let text = "No token: \(call.request.authority) answered without an access_token."
+                    return refuse(.other, DeliveryFailure(code: "NO_PERMISSIONS", message: text, isRetryable: true))
                 }
-                if isCurrent(key, connection) { tokens[key] = token }
-                completion(.success(token.field))
+                completion(.success(token))
             }
-        }
-    }
-
-    /// Whether the server refuses the client itself, so that the same credentials get the same answer (RFC 6749 §5.2). Whatever
-    /// else goes wrong may pass: servers have bad moments, and proxies in front of them have answers of their own.
-    private static func refusesClient(_ result: Result<HTTPResponse, HTTPClientFailure>) -> Bool {
-        switch result {
-        case .failure(let failure): return failure.status == 401
-        case .success(let response):
-            guard response.status == 400 else { return response.status == 401 }
-            let error = (try? JSONValue(parsing: response.body))?.object?["error"]?.string
-            return error == "invalid_client" || error == "unauthorized_client"
         }
     }
 
@@ -186,30 +222,5 @@ final class TokenKeeper {
             field: HTTPField("authorization", "\(scheme) \(token)"),
             renewal: life.map { context.clock.now + .milliseconds(Int64(max($0 - Self.reserve, $0 / 2) * 1_000)) }
         )
-    }
-
-    /// The request of the client credentials grant (RFC 6749 §4.4): a form, or JSON if a header parameter says so.
-    private static func request(_ client: ConnectionCredentials.OAuthClient) -> HTTPClientRequest? {
-        var pairs = [("client_id", client.id), ("client_secret", client.secret)]
-        for parameter in client.body { pairs.append((parameter.key, parameter.value)) }
-        let isComplete = (client.body + client.query).contains { $0.key == "grant_type" }
-        if !isComplete { pairs.insert(("grant_type", "client_credentials"), at: 0) }
-        let form = pairs.map { (key: $0.0, value: $0.1) }
-        var headers = client.headers.map { HTTPField.written($0.key, $0.value) }
-        headers.removeAll { ConnectionParameters.httpFields.contains($0.name) }
-        var query = client.query.map { (key: $0.key, value: $0.value) }
-        var body: [UInt8] = []
-        let type = headers.first { $0.name == "content-type" }?.value.lowercased()
-        if client.method == "GET" {
-            query += form
-        } else if type?.contains("json") == true {
-            body = JSONValue.object(JSONObject(form.map { .init(key: $0.key, value: .string($0.value)) })).bytes
-        } else {
-            body = Array(URLEncoding.pairs(form, isForm: true).utf8)
-            if type == nil { headers.append(HTTPField("content-type", "application/x-www-form-urlencoded")) }
-        }
-        if !headers.contains(where: { $0.name == "accept" }) { headers.append(HTTPField("accept", "application/json")) }
-        let url = URLEncoding.adding(query, to: client.endpoint)
-        return HTTPClientRequest(method: client.method, url: url, headers: headers, body: body)
     }
 }
