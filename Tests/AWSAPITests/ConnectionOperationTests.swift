@@ -23,6 +23,22 @@ import Testing
 
     init() { scene.router.sealer = Sealer() }
 
+    @Test func aNewOAuthConnectionIsDescribedAsByAWS() throws {
+        let oauth = #"""
+            {"Name": "crm", "AuthorizationType": "OAUTH_CLIENT_CREDENTIALS", "AuthParameters": {"OAuthParameters": {
+                "ClientParameters": {"ClientID": "shop", "ClientSecret": "pw"},
+                "AuthorizationEndpoint": "https://auth.example.com/token", "HttpMethod": "POST"}}}
+            """#
+        #expect(scene.events("CreateConnection", oauth).body["LastAuthorizedTime"] == nil)
+        let described = scene.events("DescribeConnection", #"{"Name":"crm"}"#).body
+        #expect(described["ConnectionState"] == "AUTHORIZING" && described["LastAuthorizedTime"] != nil)
+        let form = #/:secret:events!connection/crm/([0-9a-f-]{36})-\w{6}$/#
+        let uuid = try #require(described["SecretArn"]?.string?.firstMatch(of: form)?.1)
+        #expect(described["ConnectionArn"]?.string?.hasSuffix(uuid) == false)
+        #expect(scene.events("UpdateConnection", oauth).status == 200)
+        #expect(scene.events("DescribeConnection", #"{"Name":"crm"}"#).body["SecretArn"] == described["SecretArn"])
+    }
+
     @Test func secretsNeverComeBack() {
         let created = scene.events("CreateConnection", basic)
         #expect(created.body["ConnectionState"] == "AUTHORIZED")

@@ -122,7 +122,8 @@ extension Connection {
         output.put("ConnectionState", state ?? self.state.rawValue)
         output.put("CreationTime", created.jsonSeconds)
         output.put("LastModifiedTime", modified.jsonSeconds)
-        if withAuthorized { output.put("LastAuthorizedTime", authorized?.jsonSeconds) }
+        // AWS shows the time even before the first token (spec: control §11.1).
+        if withAuthorized { output.put("LastAuthorizedTime", (authorized ?? created).jsonSeconds) }
         return output
     }
 
@@ -141,6 +142,7 @@ extension Connection {
         output.put("Description", description)
         output.put("KmsKeyIdentifier", keyIdentifier)
         output.put("AuthParameters", JSONValue.object(shown))
+        let uuid = secretUUID ?? uuid
         let secret = "events!connection/\(key.name)/\(uuid)-\(uuid.prefix(6))"
         let partition = ARN.partition(of: key.region)
         output.put("SecretArn", "arn:\(partition):secretsmanager:\(key.region):\(key.account):secret:\(secret)")

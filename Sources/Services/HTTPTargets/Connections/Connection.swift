@@ -55,6 +55,8 @@ public struct Connection: Sendable, Equatable {
     public var shown: JSONObject
     /// `AuthParameters` with the secrets, sealed; nil after DeauthorizeConnection.
     var sealed: String?
+    /// The UUID in `SecretArn`. Connections of earlier releases have none, and use ``uuid``.
+    package var secretUUID: String?
 }
 
 extension Connection: ResourceRecord {
@@ -77,6 +79,7 @@ extension Connection: ResourceRecord {
         object["stateReason"] = stateReason.map(JSONValue.string)
         object["kmsKeyIdentifier"] = keyIdentifier.map(JSONValue.string)
         object["secret"] = sealed.map(JSONValue.string)
+        object["secretUuid"] = secretUUID.map(JSONValue.string)
         return object
     }
 
@@ -98,7 +101,8 @@ extension Connection: ResourceRecord {
             stateReason: object["stateReason"]?.string,
             keyIdentifier: object["kmsKeyIdentifier"]?.string,
             shown: shown,
-            sealed: object["secret"]?.string
+            sealed: object["secret"]?.string,
+            secretUUID: object["secretUuid"]?.string
         )
     }
 }

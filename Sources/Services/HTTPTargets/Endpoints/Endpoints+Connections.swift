@@ -12,6 +12,7 @@ extension Endpoints {
         completion: @escaping (Result<Connection, CatalogError>) -> Void
     ) {
         let uuid = EventID.make(using: &context.generator)
+        let secretUUID = EventID.make(using: &context.generator)
         perform(key, completion: completion) { [self] current, now throws(CatalogError) in
             guard current == nil else { throw .exists("Connection \(key.name) already exists.") }
             guard let authorization = change.authorization, let parameters = change.parameters else {
@@ -23,7 +24,8 @@ extension Endpoints {
                 modified: now,
                 authorization: authorization,
                 state: .authorizing,
-                shown: JSONObject()
+                shown: JSONObject(),
+                secretUUID: secretUUID
             )
             return try changed(connection, with: change, former: JSONObject(), parameters, key, now: now)
         }
