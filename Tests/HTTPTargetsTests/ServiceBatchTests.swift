@@ -59,7 +59,8 @@ import Testing
                 "InputPath": "$.detail", "RoleArn": role,
                 "KinesisParameters": .object(["PartitionKeyPath": "$.detail.n"]),
             ],
-            body: #"{"StreamName":"clicks","Records":[{"Data":"\#(records[0])","PartitionKey":"1"},"#
+            body: #"{"StreamName":"clicks","StreamARN":"arn:aws:kinesis:us-east-1:111122223333:stream/clicks","#
+                + #""Records":[{"Data":"\#(records[0])","PartitionKey":"1"},"#
                 + #"{"Data":"\#(records[1])","PartitionKey":"2"}]}"#,
             answer: #"{"FailedRecordCount":1,"Records":[{"SequenceNumber":"1","ShardId":"s"},"#
                 + #"{"ErrorCode":"ProvisionedThroughputExceededException","ErrorMessage":"slow"}]}"#

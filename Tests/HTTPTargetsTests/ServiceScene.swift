@@ -11,6 +11,8 @@ import SansIO
 final class ServiceScene {
     /// Marks requests instead of signing them.
     final class Signer: ServiceSigner {
+        var hasKey = true
+        var renewsKey = false
         var secrets: [String] { ["s3cret/key", "t0ken"] }
 
         func sign(_ request: inout HTTPClientRequest, service: String, region: String, at time: Timestamp) {
@@ -19,6 +21,7 @@ final class ServiceScene {
     }
 
     let scene = RouterScene()
+    let signer = Signer()
     let client: ScriptedHTTPClient
     var requests: [HTTPClientRequest] { client.sent.map(\.request) }
 
@@ -40,7 +43,7 @@ final class ServiceScene {
                 regions: regions,
                 url: "https://{service}.{region}.example.com/",
                 users: users,
-                signer: Signer()
+                signer: signer
             )
         ])
     }

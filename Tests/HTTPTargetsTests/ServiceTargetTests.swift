@@ -74,14 +74,16 @@ import Testing
             "stream/clicks",
             ["RoleArn": role, "KinesisParameters": .object(["PartitionKeyPath": "$.detail.shop"])],
             headers: Example.json("1.1", "Kinesis_20131202.PutRecord"),
-            body: #"{"StreamName":"clicks","Data":"\#(record)","PartitionKey":"\"east\""}"#
+            body: #"{"StreamName":"clicks","StreamARN":"arn:aws:kinesis:us-east-1:111122223333:stream/clicks","#
+                + #""Data":"\#(record)","PartitionKey":"\"east\""}"#
         ),
         Example(
             "kinesis",
             "stream/plain",
             ["RoleArn": role],
             headers: Example.json("1.1", "Kinesis_20131202.PutRecord"),
-            body: #"{"StreamName":"plain","Data":"\#(record)","PartitionKey":"ID_ID"}"#
+            body: #"{"StreamName":"plain","StreamARN":"arn:aws:kinesis:us-east-1:111122223333:stream/plain","#
+                + #""Data":"\#(record)","PartitionKey":"ID_ID"}"#
         ),
         Example(
             "firehose",
@@ -114,7 +116,8 @@ import Testing
         Example(
             "lambda",
             "function:Ship:live",
-            path: "/2015-03-31/functions/Ship/invocations?Qualifier=live",
+            path: "/2015-03-31/functions/arn%3Aaws%3Alambda%3Aus-east-1%3A111122223333%3Afunction%3AShip"
+                + "/invocations?Qualifier=live",
             headers: [HTTPField("x-amz-invocation-type", "Event"), HTTPField("content-type", "application/json")],
             body: #"{"n":1}"#
         ),
@@ -187,6 +190,15 @@ import Testing
         .json(403, #"{"__type":"InvalidSignatureException","message":"Signature expired: 1 is now earlier than 2"}"#),
         .json(500, #"{"__type":"InternalFailure"}"#),
         .json(503, "no page"),
+        .json(408, "no page"),
+        .json(408, "{}", header: "EFSMountTimeoutException"),
+        .json(409, "{}", header: "SnapStartNotReadyException"),
+        .json(400, "{}", header: "RequestTimeout"),
+        .json(400, "{}", header: "RequestTimeoutException"),
+        .json(400, "{}", header: "PriorRequestNotComplete"),
+        .json(400, "{}", header: "TransactionInProgressException"),
+        .json(400, "{}", header: "BandwidthLimitExceeded"),
+        .json(400, "{}", header: "InternalFailureException"),
         .json(
             400,
             #"{"__type":"com.amazonaws.sqs#QueueDoesNotExist","message":"No queue."}"#,
@@ -218,6 +230,42 @@ import Testing
         let letters = bench.deadLetters()
         #expect(letters == (refusal.isRetried ? [] : [refusal.letter]))
         #expect(bench.scene.book(bench.scene.bus()).waiting == (refusal.isRetried ? 1 : 0))
+    }
+
+    @Test(arguments: [("InvalidClientTokenId", true), ("UnrecognizedClientException", true), ("AccessDenied", false)])
+    func aRefusedKeyFromAFileIsRetried(code: String, isRetried: Bool) {
+        let bench = ServiceScene { _ in ServiceScene.answer(403, #"{"__type":"\#(code)"}"#) }
+        bench.signer.renewsKey = true
+        bench.putRule(ServiceScene.arn("sns", "orders"))
+        bench.scene.put("shop")
+        #expect(bench.scene.book(bench.scene.bus()).waiting == (isRetried ? 1 : 0))
+    }
+
+    @Test(arguments: [true, false]) func aMissingKeyOrEntryUsesUpNoAttempt(lacksKey: Bool) {
+        let bench = ServiceScene()
+        bench.putRule(ServiceScene.arn("sns", "orders"), ["RetryPolicy": .object(["MaximumRetryAttempts": 0])])
+        if lacksKey { bench.signer.hasKey = false } else { bench.use([]) }
+        bench.scene.put("shop")
+        bench.scene.shard.advance(by: .seconds(60))
+        #expect(bench.requests.isEmpty)
+        bench.signer.hasKey = true
+        bench.use(["sns"])
+        bench.scene.shard.advance(by: .seconds(60))
+        #expect(bench.scene.book(bench.scene.bus()).delivered == 1)
+    }
+
+    @Test(arguments: [("", "default"), ("$.source", "shop")])
+    func aFIFOTopicGetsAGroupAndTheSameDeduplicationIDInARetry(parameter: String, group: String) {
+        var replies = [ServiceScene.answer(500, "")]
+        let bench = ServiceScene { _ in replies.popLast() ?? ServiceScene.ok }
+        let members: JSONObject = ["Input": "1", "SqsParameters": .object(["MessageGroupId": .string(parameter)])]
+        bench.putRule(ServiceScene.arn("sns", "orders.fifo"), members)
+        bench.scene.put("shop")
+        bench.scene.shard.advance(by: .seconds(60))
+        bench.scene.put("shop")
+        let bodies = bench.requests.map { String(decoding: $0.body, as: UTF8.self) }
+        #expect(bodies.allSatisfy { $0.contains("&MessageGroupId=\(group)&MessageDeduplicationId=") })
+        #expect(bodies.count == 3 && bodies[0] == bodies[1] && bodies[1] != bodies[2])
     }
 
     @Test func aServiceIsNotCalledBeforeTheEndOfItsRetryAfter() {

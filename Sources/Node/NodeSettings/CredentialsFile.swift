@@ -1,21 +1,12 @@
+import Dispatch
 import Foundation
-import NIOPosix
-import SansIO
 import Synchronization
 
 /// An access key in a file of AWS's tools, such as `~/.aws/credentials`. The file is read again from time to time, because
 /// temporary credentials expire, and whoever renews them replaces the whole file.
 package final class CredentialsFile: Sendable {
-    private struct State {
-        var credentials: NodeConfiguration.Service.Credentials
-        var lookedAt: Timestamp
-    }
-
-    /// How old the content may be that requests are signed with, apart from the first request after a pause.
-    static let lookInterval = Duration.seconds(10)
-
     private let place: NodeConfiguration.Service.CredentialsPlace
-    private let state: Mutex<State>
+    private let state: Mutex<NodeConfiguration.Service.Credentials>
     /// Held while the file is read, so that an earlier look never replaces what a later one has found.
     private let looking = Mutex(())
 
@@ -25,25 +16,27 @@ package final class CredentialsFile: Sendable {
         _ credentials: NodeConfiguration.Service.Credentials
     ) {
         self.place = place
-        state = Mutex(State(credentials: credentials, lookedAt: .zero))
+        state = Mutex(credentials)
+        poll()
     }
 
-    /// What the last look found. If that was long ago, another thread looks again, because a disk may hang.
-    package func credentials(at time: Timestamp) -> NodeConfiguration.Service.Credentials {
-        let (credentials, isOld) = state.withLock { state in
-            let isOld = time < state.lookedAt || time - state.lookedAt >= Self.lookInterval
-            if isOld { state.lookedAt = time }
-            return (state.credentials, isOld)
+    /// The last complete access key in the file.
+    package var credentials: NodeConfiguration.Service.Credentials { state.withLock { $0 } }
+
+    /// Reads the file every second, also without requests, so that the first one after a pause has the current key. This happens on
+    /// another thread, because a disk may hang.
+    private func poll() {
+        DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(1)) { [weak self] in
+            self?.look()
+            self?.poll()
         }
-        if isOld { NIOThreadPool.singleton.submit { _ in self.look() } }
-        return credentials
     }
 
     /// Reads the file. If there is no complete access key in it, the former one stays.
     func look() {
         looking.withLock { _ in
             guard let found = try? place.read().get() else { return }
-            state.withLock { $0.credentials = found }
+            state.withLock { $0 = found }
         }
     }
 }

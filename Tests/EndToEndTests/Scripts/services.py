@@ -97,6 +97,7 @@ key = iam.create_access_key(UserName="busbar")["AccessKey"]
 direct, behind_topic, behind_bus = (sqs.create_queue(QueueName=n)["QueueUrl"] for n in ("direct", "topic", "bus"))
 topic = aws("sns").create_topic(Name="orders")["TopicArn"]
 aws("sns").subscribe(TopicArn=topic, Protocol="sqs", Endpoint=arn("sqs", "topic"))
+fifo_topic = aws("sns").create_topic(Name="orders.fifo", Attributes={"FifoTopic": "true"})["TopicArn"]
 events = aws("events")
 events.put_rule(Name="all", EventPattern='{"source":["shop"]}')
 events.put_targets(Rule="all", Targets=[{"Id": "q", "Arn": arn("sqs", "bus")}])
@@ -127,6 +128,7 @@ dead = harness.make_queue(own_queues, A, "dead")
 mine = f"arn:aws:iam::{A}:role/busbar"
 targets = {
     "topic": {"Arn": topic},
+    "fifo": {"Arn": fifo_topic},
     "queue": {"Arn": arn("sqs", "direct")},
     "workflow": {"Arn": machine, "RoleArn": mine},
     "stream": {"Arn": arn("kinesis", "stream/clicks"), "RoleArn": mine},
@@ -173,7 +175,7 @@ part("events that come together share calls")
 before = calls()
 batch = put(own_events, *(entry(n) for n in range(10, 20)))
 until("every service has them", lambda: delivered() == 11 * len(targets), 30)
-# A workflow and a function need a call for each event, the other six services one for all.
+# A workflow and a function need a call for each event, the other targets one for all.
 check(calls() - before < 40, f"{calls() - before} calls")
 
 
@@ -213,4 +215,22 @@ for _ in targets:
     equal(said["ERROR_CODE"], "NO_PERMISSIONS", said)
     check("Error Code: SignatureDoesNotMatch" in said["ERROR_MESSAGE"], said)
     check("another-secret" not in json.dumps(said), said)
+
+part("a credentials file that is replaced too late costs no event")
+
+
+def write_credentials(key_id, secret):
+    with open(KEY + ".new", "w") as file:
+        file.write(f"[default]\naws_access_key_id = {key_id}\naws_secret_access_key = {secret}\n")
+    os.replace(KEY + ".new", KEY)
+
+
+write_credentials("AKIAREVOKED", "revoked")
+node.services[0]["key"] = {"credentialsFile": KEY}
+equal(node.ask_to_reload()[0], 0)
+before, done = calls(), delivered()
+put(own_events, entry(3, source="large"))
+until("the old key is refused", lambda: calls() > before)
+write_credentials(*mine_at_aws)
+until("the new key signs", lambda: delivered() == done + 1, 60)
 node.stop()

@@ -24,12 +24,15 @@ final class RequestSigner: ServiceSigner {
         file = credentials.place.map { CredentialsFile($0, credentials) }
     }
 
+    var hasKey: Bool { !(file?.credentials ?? credentials).id.isEmpty }
+    var renewsKey: Bool { file != nil }
+
     var secrets: [String] {
         [credentials, former].compactMap { $0 }.flatMap { [$0.secret, $0.sessionToken].compactMap { $0 } }
     }
 
     func sign(_ request: inout HTTPClientRequest, service: String, region: String, at time: Timestamp) {
-        if let latest = file?.credentials(at: time), latest != credentials {
+        if let latest = file?.credentials, latest != credentials {
             (former, credentials) = (credentials, latest)
             signers = [:]
         }

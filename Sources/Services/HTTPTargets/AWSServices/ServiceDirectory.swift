@@ -5,9 +5,20 @@ import SansIO
 public protocol ServiceSigner: AnyObject {
     /// What may appear in no text: the secret access key and the session token.
     var secrets: [String] { get }
+    /// False while this node lacks the access key.
+    var hasKey: Bool { get }
+    /// Whether the access key can change without a reload.
+    var renewsKey: Bool { get }
 
     /// Adds the header fields of Signature Version 4.
     func sign(_ request: inout HTTPClientRequest, service: String, region: String, at time: Timestamp)
+}
+
+extension ServiceSigner {
+    /// True.
+    public var hasKey: Bool { true }
+    /// False.
+    public var renewsKey: Bool { false }
 }
 
 /// An endpoint where services of an account are, as the configuration names it.

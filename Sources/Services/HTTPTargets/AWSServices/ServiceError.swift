@@ -43,6 +43,7 @@ struct ServiceError: Equatable {
         case limited
         case conflict
         case broken
+        case timedOut
         /// Valid credentials will come: those of the configuration have expired, or a clock is wrong.
         case expired
         case denied
@@ -57,6 +58,7 @@ struct ServiceError: Equatable {
             case .limited: ("RESOURCE_LIMIT_EXCEEDED", true)
             case .conflict: ("RESOURCE_MODIFICATION_COLLISION", true)
             case .broken: ("SDK_CLIENT_ERROR", true)
+            case .timedOut: ("TIMEOUT", true)
             case .expired: ("NO_PERMISSIONS", true)
             case .denied: ("NO_PERMISSIONS", false)
             case .missing: ("NO_RESOURCE", false)
@@ -66,10 +68,13 @@ struct ServiceError: Equatable {
         }
     }
 
-    func kind(status: Int) -> Kind {
+    /// With `renewsKey`, a key that the service does not know may be about to be replaced, or too new.
+    func kind(status: Int, renewsKey: Bool = false) -> Kind {
         // AWS has no code of its own for a signature of another time.
         if message.hasPrefix("Signature expired") || message.hasPrefix("Signature not yet current") { return .expired }
+        if Self.keyRefusals.contains(code) { return renewsKey ? .expired : .denied }
         if let kind = Self.kinds[code] { return kind }
+        if status == 408 { return .timedOut }
         if status == 429 || code.contains("Throttl") { return .throttled }
         if status >= 500 || isServiceFault { return .broken }
         if status == 404 || code.contains("NotFound") || code.contains("DoesNotExist") { return .missing }
@@ -78,9 +83,18 @@ struct ServiceError: Equatable {
         return .other
     }
 
+    private static let keyRefusals: Set<String> = [
+        "InvalidClientTokenId", "InvalidAccessKeyId", "InvalidSignatureException", "SignatureDoesNotMatch",
+        "UnrecognizedClientException", "InvalidToken",
+    ]
+
+    /// Includes what AWS's SDKs retry (spec: patterns §5.3).
     private static let kinds: [String: Kind] = [
         "TooManyRequestsException": .throttled, "ProvisionedThroughputExceededException": .throttled,
-        "RequestLimitExceeded": .throttled, "SlowDown": .throttled,
+        "RequestLimitExceeded": .throttled, "SlowDown": .throttled, "BandwidthLimitExceeded": .throttled,
+        "PriorRequestNotComplete": .throttled, "TransactionInProgressException": .throttled,
+        "RequestTimeout": .timedOut, "RequestTimeoutException": .timedOut,
+        "SnapStartNotReadyException": .conflict, "InternalFailureException": .broken,
         "ExecutionLimitExceeded": .limited, "LimitExceededException": .limited, "OverLimit": .limited,
         "ResourceConflictException": .conflict, "ConcurrentModificationException": .conflict,
         "OperationAbortedException": .conflict, "ResourceInUseException": .conflict,
@@ -88,9 +102,7 @@ struct ServiceError: Equatable {
         "ServiceUnavailable": .broken, "ServiceUnavailableException": .broken,
         "ExpiredToken": .expired, "ExpiredTokenException": .expired, "RequestExpired": .expired,
         "RequestTimeTooSkewed": .expired,
-        "AuthorizationError": .denied, "InvalidClientTokenId": .denied, "InvalidAccessKeyId": .denied,
-        "InvalidSignatureException": .denied, "SignatureDoesNotMatch": .denied, "UnrecognizedClientException": .denied,
-        "IncompleteSignature": .denied, "MissingAuthenticationToken": .denied,
+        "AuthorizationError": .denied, "IncompleteSignature": .denied, "MissingAuthenticationToken": .denied,
         "MissingAuthenticationTokenException": .denied, "NotAuthorizedForSourceException": .denied,
         "NotAuthorizedForDetailTypeException": .denied, "OptInRequired": .denied, "InvalidSecurity": .denied,
         "KMSAccessDenied": .denied, "KMSAccessDeniedException": .denied, "KMSDisabled": .denied,
@@ -102,9 +114,14 @@ struct ServiceError: Equatable {
 
 extension TargetService {
     /// Decides about an answer by the rules of the service; nil if the answer has no error that can be read.
-    func judge(_ response: HTTPResponse, secrets: SecretTexts, now: Timestamp) -> DeliveryOutcome? {
-        guard !(200..<300).contains(response.status), let error = ServiceError(response) else { return nil }
-        return outcome(of: error, in: response, secrets: secrets, now: now)
+    func judge(_ response: HTTPResponse, secrets: SecretTexts, now: Timestamp, renewsKey: Bool = false)
+        -> DeliveryOutcome?
+    {
+        guard !(200..<300).contains(response.status) else { return nil }
+        // A load balancer in front of the service gives no code.
+        let timeout = response.status == 408 ? ServiceError(code: "RequestTimeout", message: "") : nil
+        guard let error = ServiceError(response) ?? timeout else { return nil }
+        return outcome(of: error, in: response, secrets: secrets, now: now, renewsKey: renewsKey)
     }
 
     /// What an answer with status 200 tells about each of `count` entries, and nil for an entry about which it does not tell; nil
@@ -132,10 +149,11 @@ extension TargetService {
         of error: ServiceError,
         in response: HTTPResponse,
         secrets: SecretTexts,
-        now: Timestamp
+        now: Timestamp,
+        renewsKey: Bool = false
     ) -> DeliveryOutcome {
         if repeats.contains(error.code) { return .delivered }
-        let (code, isRetried) = error.kind(status: response.status).meaning
+        let (code, isRetried) = error.kind(status: response.status, renewsKey: renewsKey).meaning
         let said = AnswerRules.words(of: Array(error.message.utf8), secrets)
         let own = AnswerRules.words(of: Array(error.code.utf8), secrets)
         // The form of AWS's own client, as in dead letters of EventBridge (spec: patterns §5.5).

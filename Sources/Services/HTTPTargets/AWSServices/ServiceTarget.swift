@@ -58,10 +58,11 @@ final class ServiceTarget: HTTPTarget {
         let arn = resolved.address
         let gap = services.directory.gap(for: arn, usedBy: target.account)
         guard gap == nil, let endpoint = services.directory.endpoint(for: arn) else {
-            // The operator can correct the configuration before the event is too old.
-            let text = gap ?? "The configuration has changed."
+            return .failure(.misconfigured(gap ?? "The configuration has changed."))
+        }
+        guard endpoint.signer.hasKey else {
             return .failure(
-                DeliveryFailure(code: "NO_PERMISSIONS", message: text, isRetryable: true, retryWithin: .seconds(60))
+                .misconfigured("This node lacks the access key for \(arn.service) of account \(arn.account).")
             )
         }
         // Without a role, only the service's own policies decide.
@@ -153,7 +154,8 @@ final class ServiceTarget: HTTPTarget {
     }
 
     private func judge(_ response: HTTPResponse, by way: Way) -> DeliveryOutcome? {
-        way.service.judge(response, secrets: way.secrets, now: host.clock.wall)
+        let renewsKey = way.requests.endpoint.signer.renewsKey
+        return way.service.judge(response, secrets: way.secrets, now: host.clock.wall, renewsKey: renewsKey)
     }
 
     /// Sends a call to a log group, and creates the log stream if it is missing.
@@ -195,7 +197,7 @@ final class ServiceTarget: HTTPTarget {
 
 extension DeliveryFailure {
     fileprivate static func invalidURL(_ url: String) -> DeliveryFailure {
-        .permanent("INVALID_PARAMETER", "\(url) in `services` of the configuration is no URL.")
+        .misconfigured("\(url) in `services` of the configuration is no URL.", code: "INVALID_PARAMETER")
     }
 }
 

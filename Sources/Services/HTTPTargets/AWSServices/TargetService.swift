@@ -62,7 +62,12 @@ struct TargetService: Sendable {
             maximumBytes: 256 << 10
         )
     ) { event in
-        .success(.members(["Message": .string(event.text)], of: ["TopicArn": .string(event.arn.description)]))
+        var members: JSONObject = ["Message": .string(event.text)]
+        if event.name.hasSuffix(".fifo") {
+            members["MessageGroupId"] = .string(event.messageGroup ?? "default")
+            members["MessageDeduplicationId"] = .string(event.uniqueName)
+        }
+        return .success(.members(members, of: ["TopicArn": .string(event.arn.description)]))
     }
 
     private static let queues = TargetService(
@@ -100,7 +105,8 @@ struct TargetService: Sendable {
         wire: .json(prefix: "AWSStepFunctions", version: "1.0"),
         operation: "StartExecution",
         needsRole: true,
-        // The name of the execution belongs to the delivery, so an earlier attempt has started it.
+        // The name of the execution belongs to the delivery, so an earlier attempt has started it. Express workflows do not
+        // compare names, and run again.
         repeats: ["ExecutionAlreadyExists"]
     ) { event in
         .success(
@@ -133,7 +139,8 @@ struct TargetService: Sendable {
                     "Data": .string(Base64.encode(Array(event.payload.body))),
                     "PartitionKey": .string(event.partitionKey ?? event.uniqueName),
                 ],
-                of: ["StreamName": .string(event.name)]
+                // The name alone would mean a stream of the access key's account. Older emulators know only the name.
+                of: ["StreamName": .string(event.name), "StreamARN": .string(event.arn.description)]
             )
         )
     }
@@ -214,12 +221,13 @@ struct TargetService: Sendable {
         operation: "Invoke",
         isServedHere: true
     ) { event in
-        // Behind the name can be a version or an alias. The name is encoded, so that it leads to no other operation.
-        let parts = event.name.split(separator: ":", maxSplits: 1).map { part in
-            String(decoding: URLEncoding.encode(String(part)), as: UTF8.self)
-        }
-        var path = "/2015-03-31/functions/\(parts.first ?? "")/invocations"
-        if parts.count == 2 { path += "?Qualifier=\(parts[1])" }
+        // The name alone would mean a function of the access key's account. A version or an alias can follow it.
+        let parts = event.name.split(separator: ":", maxSplits: 1).map(String.init)
+        var function = event.arn
+        function.resource = "function:\(parts.first ?? "")"
+        let encoded = { (text: String) in String(decoding: URLEncoding.encode(text), as: UTF8.self) }
+        var path = "/2015-03-31/functions/\(encoded(function.description))/invocations"
+        if parts.count == 2 { path += "?Qualifier=\(encoded(parts[1]))" }
         var headers = [HTTPField("x-amz-invocation-type", "Event")]
         let trace = event.payload.traceHeader
         // The sender of the event chooses the text, and a header takes only some.
