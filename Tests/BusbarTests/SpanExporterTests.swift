@@ -73,4 +73,15 @@ import Testing
         shard.advance(by: .seconds(2))
         #expect(exporter.counters == .init(sent: 1, lost: 2))
     }
+
+    @Test(arguments: [(429, "120", 120), (503, "120", 120), (503, "86400", 600), (429, "-1", 1), (429, "soon", 1)])
+    func retryAfterDelaysTheNextRequest(status: Int, value: String, seconds: Int) throws {
+        var responses = [HTTPResponse(status: status, headers: [HTTPField("retry-after", value)])]
+        let (exporter, client) = try exporter { _ in .response(responses.popLast() ?? HTTPResponse(status: 200)) }
+        exporter.take(try span())
+        shard.advance(by: .seconds(seconds) + .milliseconds(500))
+        #expect(client.sent.count == 1)
+        shard.advance(by: .seconds(1))
+        #expect(exporter.counters == .init(sent: 1, lost: 0))
+    }
 }

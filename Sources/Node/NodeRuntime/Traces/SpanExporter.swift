@@ -33,6 +33,7 @@ final class SpanExporter {
     private static let timeout = Duration.seconds(10)
     private static let shortestPause = Duration.seconds(1)
     private static let longestPause = Duration.seconds(60)
+    private static let longestRetryAfter: Duration = .seconds(600)
     private static let warningTime = Duration.seconds(600)
     /// The answers after which OTLP wants the same request again.
     private static let passingStatuses: Set = [429, 502, 503, 504]
@@ -94,7 +95,10 @@ final class SpanExporter {
             if rejected > 0 { lose(rejected, "the collector has rejected them") }
         case .success(let response) where !Self.passingStatuses.contains(response.status):
             lose(count, "the collector answered with status \(response.status)")
-        case .success(let response): return keep(spans, "the collector answered with status \(response.status)")
+        case .success(let response):
+            var requested = Duration.zero
+            if case .wait(let delay)? = RetryAfter.read(response, now: clock.wall) { requested = delay }
+            return keep(spans, "the collector answered with status \(response.status)", atLeast: requested)
         case .failure(let failure): return keep(spans, failure.description)
         }
         pause = Self.shortestPause
@@ -103,12 +107,12 @@ final class SpanExporter {
     }
 
     /// Keeps spans for another attempt, as far as there is room.
-    private func keep(_ spans: [Span], _ reason: String) {
+    private func keep(_ spans: [Span], _ reason: String, atLeast requested: Duration = .zero) {
         let kept = spans.prefix(max(0, Self.maximumWaiting - waiting.count))
         waiting.insert(contentsOf: kept, at: 0)
         if kept.count < spans.count { counters.lost += UInt64(spans.count - kept.count) }
         warn(reason)
-        sendLater(after: pause)
+        sendLater(after: max(pause, min(requested, Self.longestRetryAfter)))
         pause = min(pause * 2, Self.longestPause)
     }
 
