@@ -1,4 +1,5 @@
 import Foundation
+import SansIO
 import TestSupport
 import Testing
 
@@ -78,5 +79,33 @@ import Testing
         ]
         let failure = #expect(throws: AWSSettings.Missing.self) { try AWSSettings(.init(), environment: variables) }
         #expect(failure?.description == "\(file) cannot be read: line 1 is UTF-16; save the file as UTF-8")
+    }
+
+    @Test(arguments: [
+        ("key = SECRET", "line 1 comes before"), ("[a]\nSECRET", "line 2 is neither"),
+        ("[a]\n\n[b", "line 3 is neither"),
+        ("[a]\n[a]", "line 2 repeats a section"), ("[a]\nk = SECRET\nK: 2", "line 3 repeats a key"),
+        ("[a]\naws_access_key_id = SECRET", "Partial credentials"), ("[a]\nrole_arn = r", "has role_arn"),
+    ])
+    func aMistakeInAFileIsNamedWithoutItsContent(text: String, complaint: String) {
+        let failure = #expect(throws: AWSSettings.Missing.self) {
+            try AWSSettings(.init(profile: "a"), environment: ["HOME": "/h"]) {
+                $0 == "/h/.aws/credentials" ? text : nil
+            }
+        }
+        #expect(failure?.description.contains(complaint) == true && failure?.description.contains("SECRET") == false)
+    }
+
+    @Test func whateverFollowsASectionHeaderLeavesTheEarlierSectionAlone() {
+        var random = SeededGenerator(seed: 1)
+        let pieces = ["[", "]", "\n", "\n", " ", "#", ";", "=", ":", "k", "dev", "profile ", "\"", "\\", "é", "\nk=2"]
+        var parsed = 0
+        for _ in 0..<3_000 {
+            let rest = (0..<8).compactMap { _ in pieces.randomElement(using: &random) }.joined()
+            guard let file = try? ProfileFile("[dev]\nk=1\n[prod]\(rest)") else { continue }
+            parsed += 1
+            #expect(file.section("dev") == ["k": "1"] && file.profile("other") == nil, "\(rest)")
+        }
+        #expect(parsed > 500)
     }
 }

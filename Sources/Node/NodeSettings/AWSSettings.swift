@@ -50,37 +50,38 @@ package struct AWSSettings: Sendable {
         read: (String) throws -> String? = AWSSettings.text
     ) throws {
         let variable = { (name: String) in (environment[name]?.asSecret).flatMap { $0.isEmpty ? nil : $0 } }
-        let home = variable("HOME") ?? ""
-        let config = Self.sections(try read(variable("AWS_CONFIG_FILE") ?? "\(home)/.aws/config"))
-        let credentials = Self.sections(
-            try read(variable("AWS_SHARED_CREDENTIALS_FILE") ?? "\(home)/.aws/credentials")
-        )
+        func file(_ name: String, or standard: String) throws -> ProfileFile {
+            let path = Self.expanded(variable(name) ?? standard, environment)
+            let text = try read(path) ?? ""
+            do { return try ProfileFile(text) } catch { throw Missing(description: "\(path) cannot be read: \(error)") }
+        }
+        let config = try file("AWS_CONFIG_FILE", or: "~/.aws/config")
+        let credentials = try file("AWS_SHARED_CREDENTIALS_FILE", or: "~/.aws/credentials")
         let name = choice.profile ?? variable("AWS_PROFILE") ?? variable("AWS_DEFAULT_PROFILE") ?? "default"
         let isNamed = name != "default" || choice.profile != nil
-        let general = config[name == "default" ? "default" : "profile \(name)"]
-        if isNamed, general == nil, credentials[name] == nil {
+        let sections = [credentials.section(name), config.profile(name)].compactMap { $0 }
+        if isNamed, sections.isEmpty {
             throw Missing(description: "The config profile (\(name)) could not be found")
         }
-        // Keys stand in either file; those of the credentials file count first.
-        let values = (general ?? [:]).merging(credentials[name] ?? [:]) { $1 }
+        let values = (sections.last ?? [:]).merging(sections.first ?? [:]) { $1 }
 
         // A profile on the command line goes before the variables, as with the `aws` command.
-        let isFromVariables = choice.profile == nil && variable("AWS_ACCESS_KEY_ID") != nil
-        let id = isFromVariables ? variable("AWS_ACCESS_KEY_ID") : values["aws_access_key_id"]
-        let secret = isFromVariables ? variable("AWS_SECRET_ACCESS_KEY") : values["aws_secret_access_key"]
-        guard let id, let secret else {
-            let ways = "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or name a --profile"
-            throw Missing(description: "Unable to locate credentials: \(ways)")
+        if choice.profile == nil, let id = variable("AWS_ACCESS_KEY_ID") {
+            guard let secret = variable("AWS_SECRET_ACCESS_KEY") else { throw Self.noCredentials }
+            (accessKeyID, self.secret) = (id, secret)
+            sessionToken = variable("AWS_SECURITY_TOKEN") ?? variable("AWS_SESSION_TOKEN")
+        } else {
+            let key = try Self.key(of: name, credentials.section(name) ?? [:], config.profile(name) ?? [:])
+            (accessKeyID, secret, sessionToken) = (key.id, key.secret, key.sessionToken)
         }
-        accessKeyID = id
-        self.secret = secret
-        sessionToken = isFromVariables ? variable("AWS_SESSION_TOKEN") : values["aws_session_token"]
         let region = choice.region ?? variable("AWS_REGION") ?? variable("AWS_DEFAULT_REGION") ?? values["region"]
         guard let region else { throw Missing(description: "You must specify a region: name one with --region") }
         self.region = region
+        let ofService = values["services"].flatMap { config.endpoint(of: service.lowercased(), inServices: $0) }
+        let ofProfile = ofService ?? values["endpoint_url"]
         let endpoint =
             choice.endpoint ?? variable("AWS_ENDPOINT_URL_\(service)") ?? variable("AWS_ENDPOINT_URL")
-            ?? values["endpoint_url"]
+            ?? ofProfile
         guard let endpoint else {
             let way = "name its API listener with --endpoint, for example http://127.0.0.1:8080"
             throw Missing(description: "no node is known: \(way)")
@@ -98,23 +99,35 @@ package struct AWSSettings: Sendable {
         }
     }
 
-    /// The sections of a file with their values. Nested values, which are indented, are left out.
-    static func sections(_ text: String?) -> [String: [String: String]] {
-        var sections: [String: [String: String]] = [:]
-        var name: String?
-        for line in (text ?? "").split(whereSeparator: \.isNewline) {
-            guard let first = line.first, !"#; \t".contains(first) else { continue }
-            let trimmed = line.trimmingCharacters(in: .whitespaces)
-            if trimmed.hasPrefix("["), trimmed.hasSuffix("]") {
-                let words = trimmed.dropFirst().dropLast().split(separator: " ")
-                name = words.joined(separator: " ")
-                if let name, sections[name] == nil { sections[name] = [:] }
-            } else if let name, let equals = trimmed.firstIndex(of: "=") {
-                let key = trimmed[..<equals].trimmingCharacters(in: .whitespaces)
-                let value = trimmed[trimmed.index(after: equals)...].trimmingCharacters(in: .whitespaces)
-                sections[name]?[key] = value
-            }
+    private static let noCredentials: Missing = Missing(
+        description:
+            "Unable to locate credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or name a --profile"
+    )
+
+    /// The access key of a profile. All its parts come from one file.
+    private static func key(of profile: String, _ credentials: ProfileFile.Values, _ config: ProfileFile.Values) throws
+        -> ProfileFile.AccessKey
+    {
+        let id = "aws_access_key_id"
+        // With these, botocore would sign as somebody else than the profile's own key.
+        let sources = ["role_arn", "sso_role_name"] + (credentials[id] == nil ? ["credential_process"] : [])
+        if let source = sources.first(where: { credentials[$0] != nil || config[$0] != nil }) {
+            let advice = "use a profile with an access key"
+            throw Missing(description: "The profile (\(profile)) has \(source), which is not supported: \(advice)")
         }
-        return sections
+        guard let values = [credentials, config].first(where: { $0[id] != nil }) else { throw noCredentials }
+        guard let key = ProfileFile.AccessKey(values) else {
+            let advice = "it needs \(id) and aws_secret_access_key in the same file, with no indented line after them"
+            throw Missing(description: "Partial credentials found in the profile (\(profile)): \(advice)")
+        }
+        return key
+    }
+
+    /// Replaces `$NAME`, `${NAME}` and a leading `~/`.
+    private static func expanded(_ path: String, _ environment: [String: String]) -> String {
+        let path = path.replacing(#/\$(?:(\w+)|\{([^}]*)\})/#) { match in
+            environment[String(match.1 ?? match.2 ?? "")] ?? String(match.0)
+        }
+        return path.hasPrefix("~/") ? (environment["HOME"] ?? NSHomeDirectory()) + path.dropFirst() : path
     }
 }

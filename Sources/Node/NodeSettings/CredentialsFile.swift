@@ -53,20 +53,17 @@ extension NodeConfiguration.Service {
         }
 
         func read() -> Result<Credentials, Missing> {
-            let text: String
+            let profiles: ProfileFile
             do {
-                text = try TextFile.read(file)
+                profiles = try ProfileFile(try TextFile.read(file))
             } catch {
                 return .failure(Missing(text: "names a file that cannot be read: \(file.unreadable("\(error)"))"))
             }
-            guard let values = AWSSettings.sections(text)[profile], let id = values["aws_access_key_id"],
-                let secret = values["aws_secret_access_key"], !id.isEmpty, !secret.isEmpty
-            else {
+            guard let key = ProfileFile.AccessKey(profiles.section(profile)) else {
                 let needed = "aws_access_key_id and aws_secret_access_key"
                 return .failure(Missing(text: "needs \(needed) in the section [\(profile)] of \(file)"))
             }
-            let token = values["aws_session_token"].flatMap { $0.isEmpty ? nil : $0 }
-            return .success(Credentials(id: id, secret: secret, sessionToken: token, place: self))
+            return .success(Credentials(id: key.id, secret: key.secret, sessionToken: key.sessionToken, place: self))
         }
     }
 }

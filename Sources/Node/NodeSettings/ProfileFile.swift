@@ -1,0 +1,100 @@
+import Foundation
+
+/// `~/.aws/config` or `~/.aws/credentials`, parsed as botocore does (spec: control §17.8). A line that is not understood is an
+/// error: skipping it could put one profile's key into another.
+struct ProfileFile {
+    typealias Values = [String: String]
+
+    struct AccessKey {
+        var id: String
+        var secret: String
+        var sessionToken: String?
+
+        /// Nil unless the section has both parts, each on one line.
+        init?(_ values: Values?) {
+            id = values?["aws_access_key_id"] ?? ""
+            secret = values?["aws_secret_access_key"] ?? ""
+            let token = values?["aws_security_token"] ?? values?["aws_session_token"] ?? ""
+            sessionToken = token.isEmpty ? nil : token
+            guard !id.isEmpty, !secret.isEmpty, !(id + secret + token).contains("\n") else { return nil }
+        }
+    }
+
+    /// All sections inherit the values of this one.
+    private static let defaults: String = "DEFAULT"
+
+    private var sections: [String: Values] = [:]
+    private var order: [String] = []
+
+    /// Parses a text whose lines end with line feeds. An error never quotes it.
+    init(_ text: String) throws(TextFile.Failure) {
+        var last: (key: String, indent: Int)?
+        for (index, raw) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
+            let failure = { (problem: String) in TextFile.Failure(description: "line \(index + 1) \(problem)") }
+            let line = Self.trimmed(raw)
+            guard let first = line.first, first != "#", first != ";" else { continue }
+            let indent = raw.prefix(while: \.isWhitespace).count
+            if let section = order.last, let last, indent > last.indent {
+                sections[section]?[last.key]?.append("\n\(line)")
+            } else if first == "[", let end = line.dropFirst(2).lastIndex(of: "]") {
+                let name = String(line[..<end].dropFirst())
+                guard sections[name] == nil || name == Self.defaults else { throw failure("repeats a section") }
+                sections[name] = sections[name] ?? [:]
+                order.append(name)
+                last = nil
+            } else {
+                guard let section = order.last else { throw failure("comes before the first [section]") }
+                guard let mark = line.firstIndex(where: { $0 == "=" || $0 == ":" }), mark != line.startIndex else {
+                    throw failure("is neither a [section] nor key = value")
+                }
+                let key = Self.trimmed(line[..<mark]).lowercased()
+                guard sections[section]?[key] == nil else { throw failure("repeats a key of its section") }
+                sections[section]?[key] = Self.trimmed(line[mark...].dropFirst())
+                last = (key, indent)
+            }
+        }
+    }
+
+    /// The section with exactly this name, which is how the credentials file names a profile.
+    func section(_ name: String) -> Values? {
+        name == Self.defaults ? nil : sections[name]?.merging(sections[Self.defaults] ?? [:]) { own, _ in own }
+    }
+
+    /// A profile of the config file.
+    func profile(_ name: String) -> Values? {
+        order.last { Self.words($0) == ["profile", name] || (name == "default" && $0 == name) }.flatMap(section)
+    }
+
+    /// The `endpoint_url` that is nested under a service in the section `[services NAME]`.
+    func endpoint(of service: String, inServices name: String) -> String? {
+        let nested = order.last { Self.words($0) == ["services", name] }.flatMap(section)?[service] ?? ""
+        let pairs = nested.split(separator: "\n").map { $0.split(separator: "=", maxSplits: 1).map(Self.trimmed) }
+        return pairs.last { $0.count == 2 && $0[0] == "endpoint_url" }?[1]
+    }
+
+    private static func trimmed(_ text: Substring) -> String { text.trimmingCharacters(in: .whitespacesAndNewlines) }
+
+    /// Splits the name of a section as a shell does; empty if a quote is not closed.
+    private static func words(_ text: String) -> [String] {
+        var words: [String] = []
+        var word = ""
+        var quote: Character?
+        var rest = text[...]
+        while let character = rest.popFirst() {
+            if character == quote {
+                quote = nil
+            } else if quote == nil, character == "\"" || character == "'" {
+                quote = character
+            } else if quote == nil, character.isWhitespace {
+                words.append(word)
+                word = ""
+            } else if character == "\\", let next = rest.first, quote == nil || (quote == "\"" && "\"\\".contains(next))
+            {
+                word.append(rest.removeFirst())
+            } else {
+                word.append(character)
+            }
+        }
+        return quote == nil ? (words + [word]).filter { !$0.isEmpty } : []
+    }
+}
