@@ -76,6 +76,10 @@ package final class FunctionCrew: Sendable {
     private static let limits: HTTPServerConfiguration = {
         var limits = HTTPServerConfiguration()
         limits.maximumHeaderBytes = 2 << 20
+        limits.mergedTrailers = RuntimeFailure.trailers
+        limits.maximumChunkOverheadBytes = 2 << 20
+        // A runtime may post the response while the handler produces it.
+        limits.bodyTimeout = .seconds(900)
         // The most that a function of AWS may return.
         limits.maximumBodyBytes = 6_291_556
         limits.maximumConnections = 100

@@ -12,6 +12,8 @@ package struct FunctionJob: Sendable {
     /// The variables of the program, without the address of its Runtime API.
     package var environment: [String: String]
     package var timeout: Duration
+    /// How long the program may take until it asks for its first event.
+    var initTimeout: Duration
     package var handler: String?
     /// Tells something to the person who runs the command.
     var say: @Sendable (String) -> Void
@@ -21,6 +23,7 @@ package struct FunctionJob: Sendable {
         command: [String],
         environment: [String: String],
         timeout: Duration,
+        initTimeout: Duration,
         handler: String? = nil,
         say: @escaping @Sendable (String) -> Void
     ) {
@@ -28,6 +31,7 @@ package struct FunctionJob: Sendable {
         self.command = command
         self.environment = environment
         self.timeout = timeout
+        self.initTimeout = initTimeout
         self.handler = handler
         self.say = say
     }
@@ -75,7 +79,12 @@ final class FunctionWorker: HTTPRequestHandler {
     private var failures = 0
     /// How often the program ended before it asked for an event.
     private var falseStarts = 0
+    /// Runs while the program neither waits for an event nor handles one.
+    private var watchdog: TimerToken?
+    /// Doubles whenever it is exceeded, so that a program that is only slow starts in the end.
+    private var initTimeout: Duration
 
+    private static let longestInitTimeout: Duration = .seconds(3_600)
     private static let wait = 20
     /// How long the node takes any outcome after the deadline.
     private static let grace = Duration.seconds(5)
@@ -91,6 +100,7 @@ final class FunctionWorker: HTTPRequestHandler {
         onEnd: @escaping (String?) -> Void
     ) {
         self.job = job
+        initTimeout = job.initTimeout
         self.node = node
         self.name = name
         self.eventLoop = eventLoop
@@ -137,12 +147,27 @@ extension FunctionWorker {
                 eventLoop.execute { bound.value.ended(end) }
             }
             hasStarted = true
+            resetWatchdog()
         } catch {
             guard hasStarted else { return giveUp("\(error)") }
             // The program may be about to be replaced, or the host may be short of memory.
             falseStarts += 1
             job.say("\(error)")
             _ = clock.schedule(after: Self.pause(after: falseStarts)) { [self] in launch() }
+        }
+    }
+
+    /// Kills the program unless it asks for an event in time. Call it when the program, its request or its event has changed.
+    private func resetWatchdog() {
+        watchdog.take().map(clock.cancel)
+        guard program != nil, asking == nil, task == nil, !isStopping else { return }
+        let limit = hasAsked ? job.timeout : initTimeout
+        watchdog = clock.schedule(after: limit) { [self] in
+            watchdog = nil
+            let step = hasAsked ? "ask for the next event" : "initialize"
+            job.say("the program did not \(step) within \(limit.components.seconds) s and is killed")
+            if !hasAsked { initTimeout = min(limit * 2, Self.longestInitTimeout) }
+            program?.signal(SIGKILL)
         }
     }
 
@@ -194,6 +219,7 @@ extension FunctionWorker {
         asking = nil
         if let exchange { node.cancel(exchange) }
         exchange = nil
+        resetWatchdog()
     }
 
     /// Asks the node for an event, if the program wants one.
@@ -272,6 +298,7 @@ extension FunctionWorker {
                 job.say("the outcome of request \(task.id) is lost: \(failure)")
             }
             self.task = nil
+            resetWatchdog()
             done()
             if isStopping { leave() } else { ask() }
         }
@@ -305,6 +332,7 @@ extension FunctionWorker {
         // A program that asks anew has given up its earlier request.
         let former = asking
         asking = reply
+        resetWatchdog()
         if let former { withdraw(former) }
         let end = { [self, weak reply] in
             guard let reply, asking === reply else { return }
@@ -329,6 +357,9 @@ extension FunctionWorker {
             let text = "Response payload size exceeded maximum allowed payload size (\(limit) bytes)."
             fail("Function.ResponseSizeTooLarge", text)
             return refuse(413, "RequestEntityTooLarge", text, reply)
+        }
+        if !isError || request.body.isEmpty, let error = RuntimeFailure.document(in: request) {
+            return report(["Error": .string(error)]) { [self] in accept(reply) }
         }
         // What nobody waits for need not travel.
         let text = isError || task.wantsAnswer ? String(decoding: request.body, as: UTF8.self) : ""

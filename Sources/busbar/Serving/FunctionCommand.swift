@@ -31,6 +31,8 @@ struct FunctionCommand: AsyncParsableCommand {
         var handler: String?
         @Option(help: "How many seconds the program may take for an event, from 1 to 900.")
         var timeout = 60
+        @Option(help: "How many seconds the program may take to initialize, from 1 to 3600. (default: --timeout + 10)")
+        var initTimeout: Int?
         @Option(help: "How many copies of the program run. Each handles one event at a time.")
         var concurrency = 1
         @Option(help: "The URL of the node's API listener.")
@@ -56,6 +58,9 @@ struct FunctionCommand: AsyncParsableCommand {
                 throw ValidationError("--name takes 1 to 64 letters, digits, '-' and '_'.")
             }
             guard (1...900).contains(timeout) else { throw ValidationError("--timeout takes 1 to 900 seconds.") }
+            if let initTimeout, !(1...3_600).contains(initTimeout) {
+                throw ValidationError("--init-timeout takes 1 to 3600 seconds.")
+            }
             guard (1...100).contains(concurrency) else { throw ValidationError("--concurrency takes 1 to 100 copies.") }
             guard proxy == nil || !proxyFromEnvironment else {
                 throw ValidationError("Use only one of --proxy and --proxy-from-environment.")
@@ -76,6 +81,7 @@ struct FunctionCommand: AsyncParsableCommand {
                 command: command,
                 environment: environment(variables, region: settings.region),
                 timeout: .seconds(timeout),
+                initTimeout: .seconds(initTimeout ?? timeout + 10),
                 handler: handler
             ) { [name] line in
                 // A terminal or a pipe that is gone must not end the worker.

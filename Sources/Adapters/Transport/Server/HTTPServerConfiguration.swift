@@ -24,6 +24,8 @@ public struct HTTPServerConfiguration: Sendable, Hashable {
     public var maximumChunkOverheadBytes: Int = 128 << 10
     /// Chunks of fewer than 64 bytes in one HTTP/1.1 body.
     public var maximumSmallChunks: Int = 16_384
+    /// The trailers of HTTP/1.1 requests that handlers get as header fields, by name in lower case. Others are dropped.
+    public var mergedTrailers: Set<String> = []
     /// Requests of one HTTP/2 connection that handlers may hold. At this number nothing more is read from the connection.
     public var maximumRequestsInFlight: Int = 512
     /// Requests of one HTTP/1.1 connection that may wait behind the present one. Further ones are ignored, and the connection

@@ -84,7 +84,12 @@ final class HTTP1Handler: ChannelInboundHandler {
         switch (unwrapInboundIn(data), stage) {
         case (.head(let head), .betweenRequests): headReceived(head)
         case (.body(let bytes), .body): bodyReceived(bytes)
-        case (.end, .body):
+        case (.end(let trailers), .body):
+            if let trailers {
+                let fields = trailers.map { HTTPField.written($0.name, $0.value) }
+                    .filter { configuration.mergedTrailers.contains($0.name) }
+                partial?.request.headers += fields
+            }
             stage = .betweenRequests
             waitFor(.request)
             if let finished = partial.take() { enqueue(finished) }
