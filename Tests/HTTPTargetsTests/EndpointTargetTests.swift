@@ -261,7 +261,7 @@ import Testing
         )
         bench.scene.put("shop", detail: #"{"id":"a/b","n":7}"#)
         let request = try #require(bench.requests.first)
-        #expect(request.target == "/shops/north/orders/a%2Fb?v=1&n=7&q=a%20b")
+        #expect(request.target == "/shops/north/orders/a%2Fb?v=1&n=7&none=&q=a%20b")
         #expect(request.headers.filter { $0.name == "x-key" }.map(\.value) == ["mine"])
         #expect(header("x-type", of: request) == "T" && header("host", of: request) == nil)
         let body = try #require(try JSONValue(parsing: request.body).object)

@@ -1,6 +1,7 @@
 import AWSWire
 import Accounting
 import EventModel
+import HTTPTargets
 import SansIO
 import SigV4
 
@@ -54,7 +55,7 @@ extension APIFront {
                 usage.endCall()
                 return answer(.success(["FailedEntryCount": 0, "Entries": .array([])]), to: rest)
             }
-            let call = APICall(
+            var call = APICall(
                 caller: caller.named(in: region),
                 region: region,
                 requestID: exchange.requestID,
@@ -67,6 +68,7 @@ extension APIFront {
                 referer: request.header("referer") ?? "",
                 traceHeader: request.traceHeader
             )
+            call.cloudAttributes = brought.events.map(\.keptAttributes)
             let called = NamedOperation(name: "PutEvents", operation: operation)
             rest.audited = trail.map { _ in AuditedCall(called, call) }
             let pass = goFirst(usage)

@@ -51,12 +51,7 @@ package struct CloudEventCall {
             switch member.key {
             case "data": event.data = member.value.isNull ? nil : member.value.bytes
             case "data_base64": event.data = JSONValue.object(["data_base64": member.value]).bytes
-            default:
-                if let text = member.value.string {
-                    event.attributes.append((member.key, text))
-                } else if !member.value.isNull {
-                    event.attributes.append((member.key, member.value.text))
-                }
+            default: event.append(member.key, member.value)
             }
         }
         return try checked(event)

@@ -84,6 +84,7 @@ extension EventService {
         if endpoint != nil {
             throw AWSError(.unsupported, "Busbar has no global endpoints: leave EndpointId out.")
         }
+        for (index, kept) in zip(entries.indices, call.cloudAttributes) { entries[index].cloudAttributes = kept }
         return entries
     }
 
@@ -147,6 +148,7 @@ extension APICall {
         // The router keeps this until the events are on disk. The members would need more memory than the events.
         var call = self
         call.input = JSONObject()
+        call.cloudAttributes = []
         let rest = call
         var putter = EventPutter(
             account: caller.account,

@@ -193,13 +193,14 @@ extension EventRouter {
             origin: ownTime ?? putter.origin,
             resources: entry.resources
         )
-        guard let bytes = try? envelope.bytes(detail: entry.detail, after: head) else {
+        guard var bytes = try? envelope.bytes(detail: entry.detail, after: head) else {
             return .refused(.refused(code: "MalformedDetail", message: "Detail is malformed."))
         }
         guard !entry.source.utf8.starts(with: "aws.".utf8) else {
             let message = "Not authorized for the source."
             return .refused(.refused(code: "NotAuthorizedForSourceException", message: message))
         }
+        if let attributes = entry.cloudAttributes { CloudEventField.append(attributes, to: &bytes) }
         // A longer event would be accepted here, and then refused by every target.
         guard bytes.count - head.count <= Quotas.maximumEventBytes else {
             let message = "The event is longer than \(Quotas.maximumEventBytes) bytes as JSON text."

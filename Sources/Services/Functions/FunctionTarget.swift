@@ -88,7 +88,9 @@ final class FunctionTarget: TargetKind {
 
     private func invocation(_ payload: TargetPayload, of reference: FunctionReference) -> Invocation {
         let id = requestID(of: payload.attempt, contentFrom: payload.head.end)
-        var invocation = Invocation(reference, requestID: id, payload: payload.body)
+        // The payload of Invoke is no envelope, so no field is removed from it.
+        let body = target.revision.isInvocation ? payload.attempt.event[payload.head.end...] : payload.body
+        var invocation = Invocation(reference, requestID: id, payload: body)
         if target.revision.isInvocation { invocation.function.qualifier = payload.head.hops.first }
         invocation.traceHeader = payload.traceHeader
         return invocation

@@ -20,6 +20,8 @@ public struct PutEventsEntry: Sendable, Equatable {
     public var bus: String?
     /// `TraceHeader`
     public var traceHeader: String?
+    /// The id and the extensions of a CloudEvent, as a JSON object.
+    package var cloudAttributes: [UInt8]?
 
     /// Creates an entry.
     public init(

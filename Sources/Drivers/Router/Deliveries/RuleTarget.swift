@@ -72,7 +72,7 @@ package final class RuleTarget {
     /// The payload that the target's input form makes of an envelope.
     func render(_ envelope: ArraySlice<UInt8>, acceptedAt: Timestamp) -> TransformOutcome {
         let context = TransformContext(ruleARN: rule, ruleName: revision.rule, ingestionTime: acceptedAt)
-        return input.render(event: Array(envelope), context: context)
+        return input.render(event: Array(CloudEventField.removed(from: envelope)), context: context)
     }
 }
 

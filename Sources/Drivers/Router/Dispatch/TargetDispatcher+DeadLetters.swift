@@ -138,7 +138,7 @@ extension TargetDispatcher {
         switch target.render(kept.event.envelope[...], acceptedAt: kept.acceptedAt) {
         case .payload(let bytes): return bytes
         case .invalid(let text): return text
-        case .nothing: return kept.event.envelope
+        case .nothing: return Array(CloudEventField.removed(from: kept.event.envelope[...]))
         }
     }
 

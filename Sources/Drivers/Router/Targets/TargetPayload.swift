@@ -13,7 +13,9 @@ package struct TargetPayload {
     package let body: ArraySlice<UInt8>
 
     /// The event itself.
-    package var envelope: ArraySlice<UInt8> { attempt.event[head.end...] }
+    package var envelope: ArraySlice<UInt8> { CloudEventField.removed(from: attempt.event[head.end...]) }
+    /// The id and the extensions, as JSON, if the event came as a CloudEvent.
+    package var cloudAttributes: [UInt8]? { CloudEventField.attributes(in: attempt.event[head.end...]) }
     /// The trace header that came with the event, or empty.
     package var traceHeader: String { head.traceHeader }
 
@@ -72,6 +74,8 @@ extension RuleTarget {
             case .invalid(let text): return .failure(.invalidInput(text))
             case .nothing: return .success(nil)
             }
+        } else {
+            body = CloudEventField.removed(from: body)
         }
         if !head.traceHeader.isEmpty { head.traceHeader = host.traceHeader(head, for: attempt) }
         return .success(TargetPayload(attempt: attempt, head: head, body: body))

@@ -7,6 +7,8 @@ public struct CloudEvent: Equatable, Sendable {
     public var attributes: [(name: String, value: String)]
     /// `data` as JSON text; nil without data.
     public var data: [UInt8]?
+    /// The extensions that are a Boolean or an integer in JSON.
+    private var typed: [String: JSONValue] = [:]
 
     /// Creates an event.
     public init(attributes: [(name: String, value: String)], data: [UInt8]?) {
@@ -16,6 +18,17 @@ public struct CloudEvent: Equatable, Sendable {
 
     /// The value of an attribute.
     public subscript(name: String) -> String? { attributes.first { $0.name == name }?.value }
+
+    /// Adds an attribute of the JSON format, where null means that it is absent.
+    package mutating func append(_ name: String, _ value: JSONValue) {
+        guard !value.isNull else { return }
+        attributes.append((name, value.string ?? value.text))
+        if name != "id", value.bool != nil || Int32(value.text) != nil { typed[name] = value }
+    }
+
+    func json(of attribute: (name: String, value: String)) -> JSONValue {
+        typed[attribute.name] ?? .string(attribute.value)
+    }
 
     /// Compares attributes and data.
     public static func == (left: CloudEvent, right: CloudEvent) -> Bool {
@@ -76,7 +89,7 @@ public struct CloudEvent: Equatable, Sendable {
             output.append(UInt8(ascii: ","))
             JSONValue.string(attribute.name).write(to: &output)
             output.append(UInt8(ascii: ":"))
-            JSONValue.string(attribute.value).write(to: &output)
+            json(of: attribute).write(to: &output)
         }
         if let data { output += Array(",\"data\":".utf8) + data }
         output.append(UInt8(ascii: "}"))
@@ -117,7 +130,8 @@ enum RequestForm: Equatable {
         if type.hasPrefix(CloudEvent.mediaType) {
             self = .structured
         } else if headers.contains(where: { $0.name == "ce-specversion" }) {
-            self = .binary
+            // With all required attributes, the parameters make a CloudEvent of their own (spec: control §11.3).
+            self = Set(headers.map(\.name)).isSuperset(of: ["ce-id", "ce-source", "ce-type"]) ? .plain : .binary
         } else {
             self = .plain
         }

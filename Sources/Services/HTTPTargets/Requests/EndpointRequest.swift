@@ -58,7 +58,10 @@ struct EndpointRequest {
         // Most requests share all header fields. A change of these would copy them.
         let keepsFields = head.form == .plain && payload.traceHeader.isEmpty
         var headers = keepsFields ? [] : request.headers
-        guard let body = body(payload, head.form, &headers) else { return .failure(.unreadable) }
+        let body: ArraySlice<UInt8>
+        do throws(DeliveryFailure) { body = try self.body(payload, head.form, &headers) } catch {
+            return .failure(error)
+        }
         if !keepsFields {
             if head.form != .plain { complete(&headers) }
             payload.addTrace(to: &headers)
@@ -102,24 +105,37 @@ struct EndpointRequest {
         return .success(Head(request: request, form: form))
     }
 
-    /// The body in the form that the header fields choose; nil if the event cannot be read.
+    /// The body in the form that the header fields choose.
     private func body(
         _ payload: TargetPayload,
         _ form: RequestForm,
         _ headers: inout [HTTPField]
-    ) -> ArraySlice<UInt8>? {
+    ) throws(DeliveryFailure) -> ArraySlice<UInt8> {
         guard form != .plain else { return adding(credentials.body, to: payload.body) }
         let envelope = Array(payload.envelope)
         let data = hasInputForm ? Array(payload.body) : nil
-        guard var event = CloudEvent(envelope: envelope, data: data) else { return nil }
+        let input = form == .structured ? data.flatMap { try? JSONValue(parsing: $0) } : nil
+        // The input is a CloudEvent already (spec: control §11.3).
+        if input?.object?["specversion"] != nil { return adding(credentials.body, to: payload.body) }
+        guard var event = CloudEvent(envelope: envelope, data: data) else { throw .unreadable }
+        if let kept = payload.cloudAttributes {
+            event.restore(kept, hasOriginalData: !hasInputForm && credentials.body.isEmpty)
+        }
         event.data = event.data.map { Array(adding(credentials.body, to: $0[...])) }
         guard form == .binary else {
             // Several lines of a template are no JSON value.
-            if let data, (try? JSONValue(parsing: data)) == nil { event.holdText(data) }
+            if let data, input == nil { event.holdText(data) }
             return event.structured[...]
         }
-        headers.removeAll { $0.name.hasPrefix("ce-") }
-        headers += event.headers
+        headers.removeAll { $0.name == "ce-specversion" }
+        let given = Set(headers.map(\.name))
+        let added = event.headers.filter { !given.contains($0.name) }
+        guard added.reduce(0, { $0 + $1.name.utf8.count + $1.value.utf8.count + 32 }) <= HTTPParameters.maximumBytes
+        else {
+            let text = "The attributes of the CloudEvent are too large for HTTP headers; use the structured form."
+            throw .permanent("INVALID_PARAMETER", text)
+        }
+        headers += added
         return (event.data ?? [])[...]
     }
 

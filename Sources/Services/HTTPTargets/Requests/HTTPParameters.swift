@@ -7,7 +7,7 @@ import Router
 /// patterns §4.8).
 struct HTTPParameters {
 
-    /// The parameters of one request. Those whose path selects nothing are left out, or nil in `path`.
+    /// The parameters of one request. Those whose path selects nothing are empty, or nil in `path`.
     struct Resolved {
         var path: [String?] = []
         var query: [(key: String, value: String)] = []
@@ -100,8 +100,8 @@ struct HTTPParameters {
             guard bytes <= Self.maximumBytes else { throw excess }
             switch place {
             case .path: resolved.path.append(value)
-            case .query: if let value { resolved.query.append((key, value)) }
-            case .header: if let value { resolved.headers.append((key, value)) }
+            case .query: resolved.query.append((key, value ?? ""))
+            case .header: resolved.headers.append((key, value ?? ""))
             }
         }
         return resolved
