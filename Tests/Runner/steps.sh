@@ -33,6 +33,10 @@ install_promtool() {
     if is_debian_12; then unpack_packages prometheus prometheus; else unpack_packages prometheus promtool; fi
 }
 
+install_tinyproxy() {
+    [ -x "$tools/tinyproxy/usr/bin/tinyproxy" ] || unpack_packages tinyproxy tinyproxy-bin
+}
+
 # Debian 12's boto3 and aws command speak the query protocol to queues.
 install_old_aws_clients() {
     is_debian_12 || return 0

@@ -93,6 +93,16 @@ enum Tools {
         return candidates.first { FileManager.default.isExecutableFile(atPath: $0) }.map { URL(fileURLWithPath: $0) }
     }
 
+    /// A Python that has the CloudEvents SDK.
+    static var cloudEventsPython: String? { installed("cloudevents/bin/python3") }
+
+    static var tinyproxy: String? { installed("tinyproxy/usr/bin/tinyproxy") }
+
+    private static func installed(_ program: String) -> String? {
+        let path = root.appendingPathComponent(".build-tools/\(program)").path
+        return FileManager.default.isExecutableFile(atPath: path) ? path : nil
+    }
+
     /// The tool that checks rules for Prometheus.
     static var promtool: URL? {
         let installed = root.appendingPathComponent(".build-tools/prometheus/usr/bin/promtool").path
