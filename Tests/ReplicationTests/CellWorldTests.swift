@@ -12,7 +12,7 @@ import Testing
 
     /// `BUSBAR_CELL_WORLDS=10000` runs that many worlds.
     @Test func cellsKeepTheirPromises() {
-        let count = UInt64(TestScale.count(4, long: 100, variable: "BUSBAR_CELL_WORLDS"))
+        let count = UInt64(TestScale.count(4, long: 2000, variable: "BUSBAR_CELL_WORLDS"))
         for seed in 1...max(1, count) {
             let report = run(seed)
             #expect(report.violations == [], "seed \(seed)")
@@ -23,6 +23,9 @@ import Testing
         let first = run(7)
         #expect(first == run(7))
         #expect(first.figures["acknowledged", default: 0] > 100)
+        for figure in ["messages", "revocations", "skewed clocks"] {
+            #expect(first.figures[figure] != nil, "\(figure)")
+        }
     }
 
     @Test func disksThatLoseSynchronisedWritesAreCaught() {

@@ -79,8 +79,9 @@ public final class SteadyClock: ClockPort {
     public func resume(_ mark: Mark, age: Duration) {
         let present = self.mark
         let passed: Duration
-        if present.uptime.boot == mark.uptime.boot, present.uptime.milliseconds >= mark.uptime.milliseconds {
-            passed = .milliseconds(present.uptime.milliseconds - mark.uptime.milliseconds)
+        if present.uptime.boot == mark.uptime.boot {
+            // The clock of a cell may be behind the mark after all its machines have restarted.
+            passed = .milliseconds(max(0, present.uptime.milliseconds - mark.uptime.milliseconds))
         } else {
             passed = present.wall >= mark.wall ? present.wall - mark.wall : age
         }

@@ -7,7 +7,8 @@ import StorePorts
 /// - All members apply the same entries in the same order, and no change twice.
 /// - An acknowledged change is in that order, after all changes that were acknowledged before it was submitted.
 /// - Only one member at a time may answer, and its answers contain everything that was acknowledged before.
-/// - Once there are no faults, one member serves, and all members become equal.
+/// - Ages do not jump, and nothing that was revoked is admitted (``TenantLedger``).
+/// - Once there are no faults, one member serves, none is fitter than it, and all members become equal.
 public final class CellChecker: Checker {
     /// The name in reports.
     public let name = "cell"
@@ -59,6 +60,7 @@ public final class CellChecker: Checker {
         if let place = places[change] { report("change \(change) is at \(place) and at \(index)") }
         if floors[change] == nil { report("\(member) applies change \(change), which nobody has submitted") }
         places[change] = index
+        workload.ledger.applied(change, at: index)
         count("changes")
     }
 
@@ -102,7 +104,8 @@ public final class CellChecker: Checker {
         let before = figures["acknowledged", default: 0]
         workload.probe()
         world.run(for: .seconds(2))
-        var texts = violations(at: world)
+        for site in workload.sites { site.process?.read() }
+        var texts = violations(at: world) + unfitLeaders
         if figures["acknowledged", default: 0] == before { texts.append("no member serves: \(workload.summary)") }
         for site in workload.sites where site.isCorrupt && !site.isGone {
             texts.append("the corrupt store of \(site.name) was not replaced: \(workload.summary)")
@@ -116,6 +119,21 @@ public final class CellChecker: Checker {
         }
         for (change, index) in acknowledged where places[change] != index { texts.append("change \(change) is lost") }
         return texts.sorted()
+    }
+
+    /// Judged by what is true of the machines, not by what the members report.
+    private var unfitLeaders: [String] {
+        let sites = workload.sites.filter { !$0.isGone }
+        func faults(of site: CellSite) -> Int {
+            let setting = workload.ledger.content(of: site).state.entries[TenantLedger.setting]
+            let hasDrifted = site.entries[TenantLedger.setting] != setting
+            return (site.hasWrongKey ? 4 : 0) + (hasDrifted ? 2 : 0) + (site.clock.skew == .zero ? 0 : 1)
+        }
+        return sites.filter(\.mayAnswer).compactMap { leader in
+            sites.first { faults(of: $0) < faults(of: leader) }.map {
+                "\(leader.name) leads, although \($0.name) is fitter"
+            }
+        }
     }
 
     private func text(_ change: UInt64?) -> String { change.map { "change \($0)" } ?? "no change" }

@@ -5,6 +5,7 @@ import SansIO
 /// A member as far as it survives its process: a machine, the files of the log, the store, and who it is.
 final class CellSite: IntegrityPort {
     let machine: Machine
+    let clock: MemberClock
     /// The name of the member, which survives the loss of its data.
     let name: String
     /// The number of the member, which does not.
@@ -19,6 +20,12 @@ final class CellSite: IntegrityPort {
     var acceptsLoss: Bool = false
     var commitRecord: [UInt8]?
     var clockRecord: [UInt8]?
+    /// The clock record as it is on the disk, because it is never fsynced.
+    private var flushedClockRecord: [UInt8]?
+    var hasWrongKey: Bool = false
+    /// The cell state according to this machine's configuration and identity files.
+    var entries: [String: String] = TenantLedger.firstEntries
+    var baseline: StateBaseline = StateBaseline(entries: TenantLedger.firstEntries, revision: 0)
     var invitedNames: [String] = []
     var restarts: RestartHistory = RestartHistory()
     /// True once another machine has taken its place.
@@ -33,6 +40,7 @@ final class CellSite: IntegrityPort {
 
     init(_ machine: Machine) {
         self.machine = machine
+        clock = MemberClock(machine)
         name = machine.name
         id = machine.generator.next() | 1
         files = SimulatedLogFiles(seed: machine.generator.next())
@@ -54,9 +62,17 @@ final class CellSite: IntegrityPort {
             files.crash()
             // Both count only until the machine restarts.
             (commitRecord, restarts) = (nil, RestartHistory())
+            clock.reboot()
+            if let flushedClockRecord, machine.generator.chance(0.3) { clockRecord = flushedClockRecord }
         }
+        flushedClockRecord = clockRecord
         keepsCache = false
         return SimulatedMember(self, setup: workload.setup(of: self), workload: workload)
+    }
+
+    /// The edits in this machine's files, against the state in its own store.
+    func edits(in ledger: TenantLedger) -> [StateEdit] {
+        baseline.edits(in: entries, state: ledger.content(of: self).state)
     }
 
     /// Applies the next entry to the store, and shows it to the checker.
@@ -87,7 +103,7 @@ final class CellSite: IntegrityPort {
     /// Removes the log and the member's id, and leaves the store.
     func loseLog() {
         files = SimulatedLogFiles(seed: machine.generator.next())
-        (commitRecord, clockRecord, invitedNames) = (nil, nil, [])
+        (commitRecord, clockRecord, flushedClockRecord, invitedNames) = (nil, nil, nil, [])
         isDamaged = false
         id = machine.generator.next() | 1
     }

@@ -9,7 +9,12 @@ public final class CellWorkload: Workload {
     public var logSettings = CellLog.Settings()
     /// True if the disks lose synchronised writes in a crash, which no cell survives: a test of the checker.
     public var disksLie = false
+    /// True if leaders measure ages without the cell clock: a test of the checker.
+    var usesMachineClocks: Bool = false
 
+    private(set) lazy var ledger: TenantLedger = TenantLedger(self)
+    private var administrator: CellAdministrator?
+    private let hasMistakes: Bool
     private(set) var sites: [CellSite] = []
     private(set) lazy var checker = CellChecker(workload: self)
     private(set) var world: World?
@@ -25,6 +30,7 @@ public final class CellWorkload: Workload {
     ///
     /// - Parameter faults: the faults that will happen. The workload adds some that only members of a cell can have.
     public init(faults: [FaultKind]) {
+        hasMistakes = faults.contains(.skew)
         disasters = CellDisasters(faults)
     }
 
@@ -40,6 +46,7 @@ public final class CellWorkload: Workload {
         for site in sites {
             world.after(.milliseconds(generator.below(500))) { site.machine.start() }
         }
+        administrator = CellAdministrator(self, seed: generator.next())
         keeper.begin()
     }
 
@@ -80,6 +87,8 @@ public final class CellWorkload: Workload {
     private func work(_ period: Int) {
         guard period == self.period, let world else { return }
         submit()
+        if generator.chance(0.05) { request { $0.sendMessage() } }
+        if generator.chance(0.05) { administrator?.act(makesMistakes: hasMistakes) }
         if disksLie, generator.chance(0.2) { generator.pick(sites)?.files.loseWrites() }
         if generator.chance(0.3) {
             for site in sites where site.mayAnswer { site.machine.later(1) { site.process?.read() } }
@@ -95,8 +104,17 @@ public final class CellWorkload: Workload {
         }
     }
 
+    /// Sends a request to each member that serves.
+    func request(_ work: @escaping (LeaderService) -> Void) {
+        for site in sites where site.process?.isServing == true {
+            site.machine.later(Int64(200 + generator.below(2000))) {
+                if let process = site.process, process.isServing, let service = process.service { work(service) }
+            }
+        }
+    }
+
     /// The number of a new change, which is about to be submitted.
-    private func nextChange() -> UInt64 {
+    func nextChange() -> UInt64 {
         lastChange += 1
         checker.submitted(lastChange)
         return lastChange

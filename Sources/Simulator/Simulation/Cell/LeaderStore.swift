@@ -18,6 +18,7 @@ final class LeaderStore: CommitQueuePort {
     private var submitted: [UInt64: [CellChange]] = [:]
     /// The numbers of the changes that are in the log and not applied, by index.
     private var waiting: [UInt64: UInt64] = [:]
+    private var completions: [UInt64: (Bool) -> Void] = [:]
     private var lastSubmission: UInt64 = 0
     private var mark: (index: UInt64, format: UInt8) = (0, 1)
     private var commitIndex: UInt64 = 0
@@ -37,6 +38,12 @@ final class LeaderStore: CommitQueuePort {
         send(changes, as: .rows, reference: mayRefer ? site.store.reference(after: mark.index) : nil)
     }
 
+    /// Submits a change, and completes with whether it was applied or refused.
+    func write(_ change: CellChange, completion: @escaping (Bool) -> Void) {
+        completions[change.number] = completion
+        send([change], as: .rows)
+    }
+
     private func send(_ changes: [CellChange], as kind: ChangeKind, reference: CellChange.Reference? = nil) {
         guard !hasEnded else { return }
         let changes = changes.map { CellChange(number: $0.number, size: $0.size, kind: kind, reference: reference) }
@@ -54,7 +61,9 @@ final class LeaderStore: CommitQueuePort {
 
     func refused(_ number: UInt64, _ error: StoreError) {
         checker.count("refused changes")
-        submitted[number] = nil
+        for change in submitted.removeValue(forKey: number) ?? [] {
+            completions.removeValue(forKey: change.number)?(false)
+        }
         closeIfIdle()
     }
 
@@ -120,6 +129,7 @@ final class LeaderStore: CommitQueuePort {
     private func apply(_ entry: LogEntry) {
         site.apply(entry, checker: checker)
         guard let change = waiting.removeValue(forKey: appliedIndex) else { return }
+        completions.removeValue(forKey: change)?(true)
         guard site.mayAnswer else { return checker.count("answers after the lease") }
         checker.acknowledged(change, at: appliedIndex, by: site.name)
         checker.checkLease(of: site)

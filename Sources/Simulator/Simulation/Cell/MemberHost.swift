@@ -12,7 +12,7 @@ final class MemberHost: MemberHostPort {
     func restart(_ reason: RestartReason) {
         guard !hasEnded else { return }
         workload.checker.count(reason.isFailure ? "restarts after failures" : "restarts")
-        site.restarts = site.restarts.next(reason, at: site.machine.uptime.milliseconds)
+        site.restarts = site.restarts.next(reason, at: site.clock.uptime.milliseconds)
         end(for: .milliseconds(20 + site.machine.generator.below(200)))
     }
 

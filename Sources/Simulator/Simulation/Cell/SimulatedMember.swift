@@ -7,13 +7,15 @@ final class SimulatedMember: SimulatedNode {
     let driver: CellDriver
     /// The store while this member is the leader.
     private(set) var store: LeaderStore?
+    private(set) var service: LeaderService?
     /// True while clients can submit changes.
     private(set) var isServing: Bool = false
 
     private let site: CellSite
     private let machine: Machine
     private let checker: CellChecker
-    private let board: CellBoard
+    private unowned let workload: CellWorkload
+    let board: CellBoard
     private let disk: MemberDisk
     private let host: MemberHost
     private let fetching: CellFetching
@@ -22,12 +24,13 @@ final class SimulatedMember: SimulatedNode {
 
     init(_ site: CellSite, setup: MemberSetup, workload: CellWorkload) {
         (self.site, machine, checker, board) = (site, site.machine, workload.checker, setup.board)
+        self.workload = workload
         disk = MemberDisk(site, workload: workload)
         host = MemberHost(site, workload: workload)
         let transfer = SimulatedTransfer(machine)
         let standby = SimulatedStandby(site, disk: disk, transfer: transfer, host: host, checker: checker)
         let ports = MemberPorts(
-            clock: machine,
+            clock: site.clock,
             links: machine.links,
             disk: disk,
             standby: standby,
@@ -46,14 +49,23 @@ final class SimulatedMember: SimulatedNode {
     }
 
     /// Whether the member may answer a request now. Responses still leave during a handover, so only the lease guards them.
-    var mayAnswer: Bool { store != nil && !host.hasEnded && machine.uptime.milliseconds < board.leaseEnd }
+    var mayAnswer: Bool { store != nil && !host.hasEnded && site.clock.uptime.milliseconds < board.leaseEnd }
 
     func start() {
         machine.channelAcceptor = listener
         machine.requestHandler = listener
         // The product handles events on other threads.
         driver.onEvent = { [weak self] event in self?.machine.later(1) { self?.handle(event) } }
+        examineFiles()
         driver.begin(after: site.restarts)
+    }
+
+    private func examineFiles() {
+        let key = TenantLedger.setting
+        let hasDrifted = site.entries[key] != workload.ledger.content(of: site).state.entries[key]
+        driver.report(.settings, problem: hasDrifted ? "its settings differ from the cell's" : nil)
+        driver.report(.sealingKey, problem: site.hasWrongKey ? "it has another sealing key" : nil)
+        _ = machine.schedule(after: .milliseconds(500)) { [weak self] in self?.examineFiles() }
     }
 
     private func handle(_ event: CellDriver.Event) {
@@ -77,6 +89,7 @@ final class SimulatedMember: SimulatedNode {
         let store = LeaderStore(site, driver: driver, disk: disk, checker: checker)
         self.store = store
         driver.use(store, persist: store.persist)
+        service = LeaderService(site, store: store, board: board, workload: workload)
         machine.later(Int64(5000 + machine.generator.below(200_000))) { [self] in isServing = !isLeaving }
     }
 
@@ -120,6 +133,7 @@ final class SimulatedMember: SimulatedNode {
     /// Answers a read of a client.
     func read() {
         guard mayAnswer else { return }
+        service?.check()
         checker.answered(upTo: site.store.state.index, by: site.name)
         checker.checkLease(of: site)
     }
