@@ -80,11 +80,36 @@ import Testing
         control.completions[1]("another change is under way")
         #expect(removed?.response?.status == 409)
         #expect(removed?.object["error"]?.string == "another change is under way")
-        let slow = ask(pages, "POST", "/cell/hand-over", "{}")
+        let slow = ask(pages, "POST", "/cell/members", #"{"remove": "west-2"}"#)
         shard.advance(by: .seconds(25))
         #expect(slow?.object["done"]?.bool == false)
         control.completions[2](nil)
-        #expect(control.calls == ["add west-4 10.0.0.4:7401", "remove west-3", "hand over to anyone"])
+        #expect(control.calls == ["add west-4 10.0.0.4:7401", "remove west-3", "remove west-2"])
+    }
+
+    @Test func aHandOverIsOnlyDoneWhenTheSuccessorServes() throws {
+        let control = ScriptedControl(.active(3))
+        let reply = ask(pages(control), "POST", "/cell/hand-over", "{}")
+        control.completions[0](nil)
+        #expect(reply?.object["done"]?.bool == false && control.calls == ["hand over to anyone"])
+        let watch = HandOverWatch(before: control.status.json, wanted: "west-2")
+        func view(_ leader: String, serving: Bool = true) -> JSONObject {
+            ["active": .string(leader), "term": .integer(8), "serving": .bool(serving)]
+        }
+        #expect(try watch.successor(in: control.status.json) == nil)
+        #expect(try watch.successor(in: view("west-2", serving: false)) == nil)
+        #expect(try watch.successor(in: view("west-2")) == "west-2")
+        #expect(throws: AdminClient.Failure.self) { try watch.successor(in: view("west-3")) }
+    }
+
+    @Test(arguments: [UnfitCause.sealingKey, .version]) func anUnfitMemberIsNamedAndGetsNoHandOver(cause: UnfitCause) {
+        let control = ScriptedControl(.active(3))
+        control.status.members[2].problems = [MemberProblem(cause: cause, text: "it differs")]
+        let reply = ask(pages(control), "POST", "/cell/hand-over", #"{"to": "west-3"}"#)
+        #expect(reply?.object["error"]?.string == "west-3 is unfit to lead: it differs")
+        let view = control.status.json
+        #expect(CellCommand.lines(view)[4] == "west-3 is unfit to lead (\(cause)): it differs. \(cause.remedy)")
+        #expect(CellCommand.isFit(view) == (cause == .version), "an upgrade goes on")
     }
 
     @Test(arguments: [

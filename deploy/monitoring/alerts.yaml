@@ -202,6 +202,14 @@ groups:
           summary: 'The node in the label `member` does not answer, is far behind, or has too little room on its disk.'
           description: 'Start it, or make room. If its machine will not come back, replace it.'
           page: docs/cell.md#replace-a-machine
+      - alert: BusbarCellMemberUnfit
+        expr: 'busbar_cell_unfit{cause!~"drained|version"} == 1'
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The node is unfit to lead its cell, for the reason in the label `cause`.'
+          description: '`busbar cell status` prints the problem and its remedy.'
+          page: docs/cell.md#fitness-to-lead
       - alert: BusbarCellMemberSlow
         expr: 'busbar_cell_member_missing_entries > busbar_cell_member_missing_entries offset 5m > 1000'
         for: 5m

@@ -152,6 +152,9 @@ public final class CertificateStore: Sendable {
     /// This node's own certificate and the intermediate ones; empty for a client without a certificate.
     public var ownChain: [X509Certificate] { state.withLock { $0.material.chain } }
 
+    /// Why other nodes would refuse this node's certificate, as of the last check.
+    public var ownProblem: TLSError? { state.withLock { $0.ownProblem } }
+
     /// The parsed files in use.
     var material: TLSMaterial { state.withLock { $0.material } }
 

@@ -29,6 +29,15 @@ extension AlertDeclaration {
             page: "cell.md#replace-a-machine"
         ),
         .init(
+            "BusbarCellMemberUnfit",
+            .warning,
+            when: #"busbar_cell_unfit{cause!~"drained|version"} == 1"#,
+            for: "2m",
+            "The node is unfit to lead its cell, for the reason in the label `cause`.",
+            "`busbar cell status` prints the problem and its remedy.",
+            page: "cell.md#fitness-to-lead"
+        ),
+        .init(
             "BusbarCellMemberSlow",
             .warning,
             when: "busbar_cell_member_missing_entries > busbar_cell_member_missing_entries offset 5m > 1000",

@@ -13,6 +13,7 @@ extension SeriesDeclaration {
         .init("busbar_cell_commit_index", .gauge, "The last entry on most members' disks."),
         .init("busbar_cell_applied_index", .gauge, "The last entry in the store of this member."),
         .init("busbar_cell_log_entries", .gauge, "Entries that the log has."),
+        .init("busbar_cell_unfit", .gauge, labels: ["cause"], "1 while this member is unfit to lead for a cause."),
         .init("busbar_cell_spare_members", .gauge, "Members that may fail now without stopping the cell."),
         .init("busbar_cell_member_up", .gauge, labels: ["member"], "1 while the cell can count on another member."),
         .init(

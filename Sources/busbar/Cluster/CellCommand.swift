@@ -1,6 +1,7 @@
 import ArgumentParser
 import EventModel
 import NodeSettings
+import Replication
 
 struct CellCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -13,7 +14,8 @@ struct CellCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "status",
             abstract: "List the members, and tell whether the cell stands the loss of a node now.",
-            discussion: "Any member can be asked. The exit status is 0 when the cell stands the loss of a node."
+            discussion:
+                "Any member can be asked. The exit status is 0 when a node may fail and no member has a fault that makes it unfit to lead."
         )
 
         @OptionGroup var node: AdminOptions
@@ -25,8 +27,8 @@ struct CellCommand: AsyncParsableCommand {
             let client = try node.client()
             var view = try client.get("/cell")
             var problem: String?
-            if view["role"]?.string != "active", view["active"]?.string != nil {
-                // Only the active member knows the others. This one passes the question on.
+            if view["active"]?.string != nil {
+                // The active member probes the others. A standby passes the question on.
                 do { view = try client.get("/cell/members") } catch {
                     problem = "The active member does not answer: \(error)"
                 }
@@ -37,7 +39,7 @@ struct CellCommand: AsyncParsableCommand {
                 for line in CellCommand.lines(view) { print(line) }
                 if let problem { print(problem) }
             }
-            guard CellCommand.standsLoss(view) else { throw ExitCode(1) }
+            guard problem == nil, CellCommand.standsLoss(view), CellCommand.isFit(view) else { throw ExitCode(1) }
         }
     }
 
@@ -83,16 +85,20 @@ struct CellCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "hand-over",
             abstract: "Make another member active, for example before the machine of the active one is restarted.",
-            discussion: "Clients notice nothing but a short delay. Stopping the active member does the same."
+            discussion:
+                "Waits until it serves. Clients notice only a short delay. Stopping the active member does the same."
         )
 
-        @Argument(help: "The member that becomes active; without it, one that is up to date.")
+        @Argument(help: "The member that becomes active; without it, one that is fit and up to date.")
         var name: String?
 
         @OptionGroup var node: AdminOptions
 
         func run() async throws {
-            try CellCommand.change("/cell/hand-over", name.map { ["to": .string($0)] } ?? [:], node)
+            let client = try node.client()
+            let watch = HandOverWatch(before: try client.get("/cell/members"), wanted: name)
+            _ = try client.post("/cell/hand-over", name.map { ["to": .string($0)] } ?? [:])
+            print("\(try await watch.wait(asking: client)) is active now.")
         }
     }
 }
@@ -106,6 +112,21 @@ extension CellCommand {
 
     static func standsLoss(_ view: JSONObject) -> Bool { (view["spareMembers"]?.integer ?? 0) > 0 }
 
+    /// Whether no member is unfit, other than for maintenance.
+    static func isFit(_ view: JSONObject) -> Bool {
+        problems(view).allSatisfy { UnfitCause(rawValue: $0.cause)?.isPlanned == true }
+    }
+
+    private static func problems(_ view: JSONObject) -> [(cause: String, line: String)] {
+        (view["members"]?.array ?? []).compactMap(\.object).flatMap { member in
+            (member["unfit"]?.array ?? []).compactMap(\.object).map { problem in
+                func text(_ key: String) -> String { problem[key]?.string ?? "" }
+                let (name, cause) = (member["name"]?.string ?? "", text("cause"))
+                return (cause, "\(name) is unfit to lead (\(cause)): \(text("problem")). \(text("remedy"))")
+            }
+        }
+    }
+
     /// The members as a table with aligned columns, and whether the cell stands the loss of a node.
     static func lines(_ view: JSONObject) -> [String] {
         let members = (view["members"]?.array ?? []).compactMap(\.object)
@@ -113,7 +134,8 @@ extension CellCommand {
             members.isEmpty
             ? [] : TextTable.lines([["MEMBER", "ROLE", "ADDRESS", "LAST ENTRY", "BEHIND"]] + members.map(row))
         let reach = view["logSince"]?.string.map { "The log of \(view["node"]?.string ?? "") reaches back to \($0)." }
-        return table + [reach, view["upgrade"]?.string, view["summary"]?.string].compactMap { $0 }
+        return table + problems(view).map(\.line)
+            + [reach, view["upgrade"]?.string, view["summary"]?.string].compactMap { $0 }
     }
 
     private static func row(_ member: JSONObject) -> [String] {

@@ -18,6 +18,8 @@ final class ScriptedControl: CellControl {
 
     init(_ status: CellStatus) { self.status = status }
 
+    func probe(completion: @escaping () -> Void) { completion() }
+
     func add(_ member: CellSettings.Member, completion: @escaping (String?) -> Void) {
         note("add \(member.name) \(member.endpoint)", completion)
     }

@@ -52,6 +52,8 @@ package final class RouterContext {
     private(set) lazy var metrics = EventMetrics(catalog: catalog, queues: queues, clock: clock)
     /// What becomes of each event, for explanations; nil if the node keeps no history.
     package var history: EventHistory?
+    /// Why this node may refuse deliveries that another member of its cell would make; nil if it is fit.
+    package var unfitCause: () -> String? = { nil }
     /// The targets that failed lately.
     var troubles = TargetTroubles()
     /// Whoever watches the events of a bus.

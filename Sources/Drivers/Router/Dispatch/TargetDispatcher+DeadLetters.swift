@@ -57,7 +57,9 @@ extension TargetDispatcher {
         let authorizer = DeliveryAuthorizer(context)
         let action = DeliveryAuthorizer.sendMessage
         if let refusal = authorizer.refusal(of: action, on: queue.resource, from: definition, isDeadLetter: true) {
-            return completion(letters.map { _ in .refused(refusal.message) })
+            let outcome: DeadLetterOutcome =
+                isInDoubt(target) ? .retryLater(refusal.message) : .refused(refusal.message)
+            return completion(letters.map { _ in outcome })
         }
         let batch = letters.map { letter($0, of: definition, limit: limit) }
         let attempts = letters.map(\.attempt)

@@ -1,7 +1,7 @@
 import Delivery
 import EventModel
 
-/// A target whose ARN belongs to no kind; a later version may have stored it.
+/// A target whose ARN belongs to no kind; a later version may have stored it. Its deliveries wait for that version.
 final class UnknownTarget: TargetKind {
     static let name = ""
     static let action = ""
@@ -17,7 +17,7 @@ final class UnknownTarget: TargetKind {
 
     private var failure: DeliveryFailure {
         let text = "Nothing here can deliver to \(target.revision.target.arn)."
-        return .permanent("NO_RESOURCE", text)
+        return .nodeProblem("NO_RESOURCE", text)
     }
 
     func attempt(_ attempts: [DeliveryAttempt], report: @escaping ([DeliveryResult]) -> Void) {

@@ -19,6 +19,11 @@ final class CellNodeControl: CellControl {
         return status
     }
 
+    func probe(completion: @escaping () -> Void) {
+        let done: (String?) -> Void = { _ in completion() }
+        ask(done) { driver, answer in driver.probeMembers { answer(nil) } }
+    }
+
     func add(_ member: CellSettings.Member, completion: @escaping (String?) -> Void) {
         ask(completion) { driver, answer in driver.add(member, completion: answer) }
     }

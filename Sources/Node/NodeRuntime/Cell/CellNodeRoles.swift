@@ -74,6 +74,7 @@ final class CellNode: Sendable {
     /// Takes part in the cell until the process ends.
     func run() async throws {
         let (driver, entrance, setup) = (driver, entrance, setup)
+        let ownCertificates = CertificateFitness(stores: [certificates] + listeners.certificates)
         // The first members wait for each other, so a member is ready before the cell is.
         ServiceManager.own.ready("joining the cell", log: setup.log)
         ServiceManager.own.watch([setup.shard, setup.cellLoop])
@@ -82,6 +83,7 @@ final class CellNode: Sendable {
                 ServiceManager.own.show(active.map { "standing by, \($0.name) is active" } ?? "no member is active")
                 setup.shard.execute { entrance.value.follow(active) }
             }
+            ownCertificates.watch(driver)
             driver.value.begin(after: CellRestart.history)
         }.get()
         try await withGracefulShutdownHandler {
@@ -155,6 +157,7 @@ final class CellNode: Sendable {
                 certificates: setup.certificates,
                 changes: changes,
                 integrity: setup.integrity,
+                board: setup.board,
                 history: history,
                 onStoreFailure: { error in setup.cellLoop.execute { driver.value.storeFailed(error) } },
                 on: setup.shard,

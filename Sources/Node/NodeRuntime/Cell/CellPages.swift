@@ -6,7 +6,7 @@ import SansIO
 
 /// What each member of a cell answers itself on the admin address. Belongs to the shard.
 ///
-/// - `GET /cell` tells what the member knows, and `GET /cell/members` the same of the active member.
+/// - `GET /cell` tells what the member knows, and `GET /cell/members` the same of the active member, which probes the others first.
 /// - `POST /cell/members` adds or removes a member, and `POST /cell/hand-over` makes another one active. Only the active member answers
 ///   these.
 /// - `/livez`, `/readyz` and `/metrics`, as long as the node's own endpoints do not.
@@ -39,14 +39,21 @@ final class CellPages {
         let status = control.status
         let path = request.target.prefix { $0 != "?" }
         switch (request.method, path) {
-        case ("GET", "/cell"): reply.send(AdminResponse.json(status.json))
-        case ("GET", "/cell/members") where status.isActive: reply.send(AdminResponse.json(status.json))
+        case ("GET", "/cell"): sendStatus(reply)
+        case ("GET", "/cell/members") where status.isActive: control.probe { [self] in sendStatus(reply) }
         case ("POST", "/cell/members") where status.isActive: changeMembers(request, status, reply)
-        case ("POST", "/cell/hand-over") where status.isActive: handOver(request, status, reply)
+        case ("POST", "/cell/hand-over") where status.isActive:
+            control.probe { [self] in handOver(request, control.status, reply) }
         case ("GET", _), ("HEAD", _): return answerHealth(path, status, reply)
         default: return false
         }
         return true
+    }
+
+    private func sendStatus(_ reply: any HTTPReply) {
+        var view = control.status.json
+        view["serving"] = .bool(isServing())
+        reply.send(AdminResponse.json(view))
     }
 
     private func answerHealth(_ path: Substring, _ status: CellStatus, _ reply: any HTTPReply) -> Bool {
@@ -125,13 +132,16 @@ final class CellPages {
             }
         }
         let heirs = status.members.filter { !$0.isActive && $0.member.votes && (name == nil || name == $0.member.name) }
-        guard heirs.contains(where: { status.trouble(of: $0) == nil }) else {
-            let reason = heirs.compactMap { heir in status.trouble(of: heir).map { "\(heir.member.name) \($0)" } }
+        guard heirs.contains(where: { status.objection(to: $0) == nil }) else {
+            let reason = heirs.compactMap { heir in status.objection(to: heir).map { "\(heir.member.name) \($0)" } }
             let text = reason.isEmpty ? "no other member could take over yet" : reason.joined(separator: ", and ")
             return MaintenanceEndpoints.refuse(text, status: 409, reply)
         }
-        let text = "\(name ?? "Another member") takes over."
-        control.handOver(to: name, completion: completion(text, text, reply))
+        control.handOver(to: name) { problem in
+            if let problem { return MaintenanceEndpoints.refuse(problem, status: 409, reply) }
+            let text = "\(name ?? "Another member") is asked to take over."
+            reply.send(AdminResponse.json(["done": false, "text": .string(text)]))
+        }
     }
 
     private func isMember(_ name: String, of status: CellStatus, _ reply: any HTTPReply) -> Bool {

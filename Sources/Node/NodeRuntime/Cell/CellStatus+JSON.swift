@@ -1,6 +1,7 @@
 import Consensus
 import EventModel
 import Replication
+import SansIO
 
 extension CellStatus {
     /// The answer of `GET /cell`.
@@ -32,6 +33,14 @@ extension CellStatus {
         if let format = status.format { object["format"] = .integer(format) }
         if let silence = status.silence { object["silentSeconds"] = .integer(silence.components.seconds) }
         if isActive, let trouble = trouble(of: status) { object["trouble"] = .string(trouble) }
+        if let problems = status.problems { object["unfit"] = .array(problems.map(\.json)) }
+        if let lead = status.clockLead { object["clockAheadMilliseconds"] = .integer(lead.milliseconds) }
         return object
+    }
+}
+
+extension MemberProblem {
+    fileprivate var json: JSONValue {
+        .object(["cause": .string(cause.rawValue), "problem": .string(text), "remedy": .string(cause.remedy)])
     }
 }

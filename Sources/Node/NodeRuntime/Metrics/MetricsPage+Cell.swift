@@ -14,6 +14,14 @@ extension MetricsPage {
         single("busbar_cell_applied_index", status.appliedIndex)
         let entries = Self.count(from: status.firstIndex, to: status.commitIndex)
         single("busbar_cell_log_entries", entries)
+        family("busbar_cell_unfit")
+        for cause in UnfitCause.allCases {
+            sample(
+                "busbar_cell_unfit",
+                [("cause", cause.rawValue)],
+                status.problems.contains { $0.cause == cause } ? 1 : 0
+            )
+        }
         guard let spareMembers = status.spareMembers else { return }
         single("busbar_cell_spare_members", spareMembers)
         let others = status.members.filter { !$0.isActive }

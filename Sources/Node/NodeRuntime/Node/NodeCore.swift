@@ -12,6 +12,7 @@ import Logging
 import NIOCore
 import NodeSettings
 import Queues
+import Replication
 import Router
 import SansIO
 import ServiceHosting
@@ -51,6 +52,7 @@ final class NodeCore {
     ///   - certificates: the node's certificates for peers; nil without a cluster.
     ///   - changes: where the changes of the store become durable; nil for a lone node.
     ///   - integrity: the known corruption of a member of a cell; nil for a lone node, which has its own record.
+    ///   - board: the clock and the fitness of a member of a cell; nil for a lone node.
     ///   - history: the open history of a member of a cell; nil for a lone node, which opens its own.
     ///   - eventLoop: the shard.
     ///   - log: the logger.
@@ -61,6 +63,7 @@ final class NodeCore {
         certificates: CertificateStore?,
         changes: (any ChangeLog)? = nil,
         integrity: StoreIntegrity? = nil,
+        board: CellBoard? = nil,
         history: NodeHistory? = nil,
         eventLoop: any EventLoop,
         log: Logger
@@ -68,15 +71,16 @@ final class NodeCore {
         self.configuration = configuration
         self.log = log
         clock = EventLoopClock(eventLoop: eventLoop)
+        let cellClock: any ClockPort = if let board { LeaderClock(clock, board: board) } else { clock }
         let loopClock = NIOLoopBound(clock, eventLoop: eventLoop)
         let record = integrity ?? .logging(configuration, to: log)
         store = try EmbeddedStore.open(configuration: configuration.store, changes: changes, integrity: record) {
             work in
             eventLoop.execute { loopClock.value.take(work) }
         }
-        audit = NodeAudit(configuration, eventLoop: eventLoop, clock: clock, log: log)
+        audit = NodeAudit(configuration, eventLoop: eventLoop, clock: cellClock, log: log)
         var random = SystemRandomNumberGenerator()
-        decider = PolicyDecider(clock: clock)
+        decider = PolicyDecider(clock: cellClock)
         decider.onUnreadablePolicy = { fault in
             log.error("a stored policy cannot be read; it denies everything", metadata: ["fault": "\(fault)"])
         }
@@ -84,7 +88,7 @@ final class NodeCore {
         router = EventRouter(
             accounts: Set(configuration.accounts.map(\.id)),
             store: store,
-            clock: clock,
+            clock: cellClock,
             decider: decider,
             seed: random.next(),
             settings: configuration.routerSettings,
@@ -99,7 +103,7 @@ final class NodeCore {
         cluster = try Self.cluster(configuration, certificates, router, eventLoop, clock, seed: random.next(), log: log)
         front = APIFront(
             keys: AccessKeys(),
-            clock: clock,
+            clock: cellClock,
             digest: OpenSSLDigest(),
             seed: random.next(),
             verifier: SigV4Verifier(validRegions: configuration.regions)
@@ -122,12 +126,13 @@ final class NodeCore {
         }
         router.moves.join(cluster, keeper: movingIdentities, log: log)
         front.isPaused = { [router] in router.catalog.state.paused.contains($0) }
-        connectObservers()
+        connectObservers(board)
         _ = admit(AccountTables(configuration.accounts, quotas: configuration.accountQuotas))
     }
 
-    /// Counts API calls in the metrics and writes the router's notices to the log.
-    private func connectObservers() {
+    /// Counts API calls in the metrics and writes the router's notices to the log. Tells the router of the member's fitness.
+    private func connectObservers(_ board: CellBoard?) {
+        router.context.unfitCause = { board?.deliveryProblem?.rawValue }
         front.observer = { [admin] service, operation, status, error in
             admin.count(service: service, operation: operation, status: status, error: error)
         }

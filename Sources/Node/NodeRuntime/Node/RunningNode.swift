@@ -5,6 +5,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import NodeSettings
+import Replication
 import StorePorts
 import TLS
 import Transport
@@ -80,6 +81,7 @@ package final class RunningNode: Sendable {
         certificates: CertificateStore?,
         changes: any ChangeLog,
         integrity: StoreIntegrity,
+        board: CellBoard,
         history: NIOLoopBound<NodeHistory?>,
         onStoreFailure: @escaping @Sendable (StoreError) -> Void,
         on eventLoop: any EventLoop,
@@ -91,6 +93,7 @@ package final class RunningNode: Sendable {
             certificates,
             changes: changes,
             integrity: integrity,
+            board: board,
             history: history,
             onStoreFailure: onStoreFailure,
             on: eventLoop,
@@ -105,6 +108,7 @@ package final class RunningNode: Sendable {
         _ certificates: CertificateStore?,
         changes: (any ChangeLog)?,
         integrity: StoreIntegrity? = nil,
+        board: CellBoard? = nil,
         history: NIOLoopBound<NodeHistory?>? = nil,
         onStoreFailure: (@Sendable (StoreError) -> Void)? = nil,
         on eventLoop: any EventLoop,
@@ -119,6 +123,7 @@ package final class RunningNode: Sendable {
                 certificates: certificates,
                 changes: changes,
                 integrity: integrity,
+                board: board,
                 history: history?.value,
                 eventLoop: eventLoop,
                 log: log

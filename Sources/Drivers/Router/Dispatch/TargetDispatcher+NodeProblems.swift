@@ -1,0 +1,37 @@
+import Delivery
+import EventModel
+
+/// A problem of this node must not end a tenant's deliveries. They wait without using up attempts, as if the node were down.
+extension TargetDispatcher {
+    /// Why nothing is attempted for a target: the store has deliveries of an account that this node does not know.
+    package func missingAccount(of key: UInt64) -> DeliveryFailure? {
+        let state = context.catalog.state
+        guard let account = state.revision(key)?.bus.account, !state.accounts.contains(account),
+            !state.withheld.contains(account)
+        else { return nil }
+        return .nodeProblem("NO_RESOURCE", "This node does not serve account \(account) at the moment.")
+    }
+
+    /// Whether a refusal may be due to what this node lacks.
+    func isInDoubt(_ key: UInt64) -> Bool { context.unfitCause() != nil || missingAccount(of: key) != nil }
+
+    /// While this node is unfit, holds back the refusals that depend on its identities, its certificate or its settings.
+    func deferringRefusals(_ report: @escaping ([DeliveryResult]) -> Void) -> ([DeliveryResult]) -> Void {
+        guard let cause = context.unfitCause() else { return report }
+        return { results in
+            report(
+                results.map { result in
+                    guard case .failed(let failure) = result.outcome, !failure.isOwn,
+                        Self.dependentCodes.contains(failure.code)
+                    else { return result }
+                    let text = "The leader of the cell is unfit (\(cause)), so this is not final: \(failure.message)"
+                    return DeliveryResult(result.index, .failed(.nodeProblem("INTERNAL_ERROR", text)))
+                }
+            )
+        }
+    }
+
+    private static let dependentCodes: Set<String> = [
+        "NO_PERMISSIONS", "NO_RESOURCE", "FAILED_TO_ASSUME_ROLE", "INVALID_PARAMETER", "CROSS_ACCOUNT_INGESTION_FAILED",
+    ]
+}
