@@ -43,6 +43,10 @@ extension LightNodeTests {
             try await runWithCell("tenant_purge.py", accounts: "*", within: 240)
         }
 
+        @Test func anUnfitMemberCostsNoData() async throws {
+            try await runWithCell("cell_fitness.py", within: 360)
+        }
+
         @Test func aMistakeIsTakenBackWithABackupAndTheLog() async throws {
             try await runWithCell("cell_history.py", within: 240)
         }

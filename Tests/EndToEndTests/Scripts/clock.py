@@ -18,6 +18,8 @@ def _build():
     """Builds the library that shifts the clock, and returns its path."""
     source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "clock.c")
     library = os.path.join(harness.WORK, "clock.so")
+    if os.path.exists(library):
+        return library
     compiler = shutil.which("cc") or shutil.which("clang")
     harness.check(compiler, "no C compiler: neither cc nor clang is on the PATH")
     subprocess.run([compiler, "-shared", "-fPIC", "-Wall", "-Werror", "-o", library, source], check=True)
@@ -44,8 +46,8 @@ def set_to(seconds):
 class Own:
     """A clock for a single program, which can be set while the program runs."""
 
-    def __init__(self):
-        self._library, self._file = _build(), os.path.join(harness.WORK, "clock")
+    def __init__(self, name="clock"):
+        self._library, self._file = _build(), os.path.join(harness.WORK, name)
         self.set_ahead(0)
 
     def set_ahead(self, seconds):
