@@ -98,7 +98,9 @@ extension TargetDispatcher: DeliveryDispatcher {
         context.catalog.state.revision(key).map { context.ledger[$0.bus.account] }
     }
 
-    package func isPaused(_ key: UInt64) -> Bool { isMoving(key) || target(key)?.isResting == true }
+    package func isPaused(_ key: UInt64) -> Bool {
+        isMoving(key) || missingAccount(of: key) != nil || target(key)?.isResting == true
+    }
 
     /// Whether the rule belongs to an account that is moving. Its deliveries wait in their retry queues.
     func isMoving(_ key: UInt64) -> Bool {
@@ -130,8 +132,10 @@ extension TargetDispatcher: DeliveryDispatcher {
     ) {
         let report = context.tracer?.following(attempts, to: target(key)?.target, report) ?? report
         if isMoving(key) { return report(.all(attempts.count, .failed(.moving))) }
+        if let failure = missingAccount(of: key) { return report(.all(attempts.count, .failed(failure))) }
         if let target = target(key) {
-            return target.attempt(attempts, report: context.metrics.watch(attempts, of: key, target.target, report))
+            let watched = context.metrics.watch(attempts, of: key, target.target, report)
+            return target.attempt(attempts, report: deferringRefusals(watched))
         }
         let text = "The target's definition is no longer in the catalog."
         report(.all(attempts.count, .failed(.permanent("NO_RESOURCE", text))))

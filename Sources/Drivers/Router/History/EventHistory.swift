@@ -24,6 +24,7 @@ public final class EventHistory {
         package var code: String
         package var message: String
         package var at: Timestamp
+        package var isNodeProblem: Bool
     }
 
     /// Facts wait in memory for at most so long.
@@ -218,7 +219,12 @@ extension EventHistory {
                 note(.discarded, attempt, place, reason: reason, failure: "", at: now)
             case .failed(let failure):
                 if failures[target] != nil || failures.count < Self.maximumFailures {
-                    failures[target] = LastFailure(code: failure.code, message: failure.message, at: clock.wall)
+                    failures[target] = LastFailure(
+                        code: failure.code,
+                        message: failure.message,
+                        at: clock.wall,
+                        isNodeProblem: failure.isNodeProblem
+                    )
                 }
                 // What this side had no room to attempt waits on, however often that happens.
                 if !failure.isOwn { note(attempt, failure, place, began: began, now: now) }

@@ -275,8 +275,10 @@ extension StoryWriter {
         } else if !router.targets.delivery.isDrained(key) {
             part.outcome = .waiting
             part.next = facts.due[delivery]
-            if let last = router.history?.failures[key], part.code.isEmpty {
-                (part.code, part.message) = (last.code, last.message)
+            if let failure = router.targets.missingAccount(of: key) {
+                (part.code, part.message, part.waitsForNode) = (failure.code, failure.message, true)
+            } else if let last = router.history?.failures[key], part.code.isEmpty || last.isNodeProblem {
+                (part.code, part.message, part.waitsForNode) = (last.code, last.message, last.isNodeProblem)
                 part.notes.append(
                     "last trouble of the target, at \(EventStory.text(last.at)): \(last.code): \(last.message)"
                 )

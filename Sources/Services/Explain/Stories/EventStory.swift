@@ -10,7 +10,7 @@ public struct EventStory: Sendable, Equatable {
         /// The kinds of cause, for programs.
         public enum Kind: String, Sendable {
             case targetMissing, roleRefused, permissionMissing, targetRefused
-            case cellAway, throttled, targetFailing, receivedTooOften
+            case cellAway, throttled, nodeProblem, targetFailing, receivedTooOften
             case busMissing, ruleDisabled, ruleChanged, patternMismatch, wrongBus, noRules, noTargets
             case consumed, received, inQueue, gone, delivered, elsewhere, underWay, lost, unknown
         }
@@ -89,6 +89,8 @@ public struct EventStory: Sendable, Equatable {
         var deliveries: [HistoryFact.Delivery]
         /// The key of the target revision.
         var key: UInt64 { deliveries.last?.target ?? 0 }
+        /// Whether the delivery waits because of this node, and not because of its target.
+        var waitsForNode: Bool = false
         /// The id in the rule.
         public var id: String
         /// The ARN.

@@ -294,6 +294,14 @@ extension StoryCause {
     private func waiting(_ target: EventStory.TargetPart, _ rule: EventStory.RulePart) -> Cause {
         let place = short(target.arn)
         let next = target.next.map { " The next attempt is due at \(EventStory.text($0))." } ?? ""
+        if target.waitsForNode {
+            return Cause(
+                kind: .nodeProblem,
+                text: "The node has a problem, so the event waits for \(place): \(sentence(target.message))",
+                advice:
+                    "correct the node; its log and `busbar cell status` name the cause. Waiting uses up no attempts."
+            )
+        }
         if let bus = BusAddress(arn: target.arn), router.context.isRemote(bus.account), isAway(target, bus) {
             return Cause(
                 kind: .cellAway,
