@@ -140,4 +140,4 @@ for accounts, reason in ((["444455556666"], "does not serve account"), ([ACCOUNT
     cluster.renew([leader])
     leader.start()
     until("the node serves", lambda: harness.page("/readyz", leader.admin_url)[0] == 200, 60)
-    until(reason, lambda reason=reason: reason in json.dumps(leader.get(f"/events/{event}")), 60)
+    until(reason, lambda reason=reason: reason in json.dumps(leader.get(f"/explain/{event}")), 60)
