@@ -10,6 +10,8 @@ from pathlib import Path
 
 from by_hand import ACCOUNT
 
+# isort: split
+
 import clock
 import cluster
 import harness
