@@ -1,4 +1,5 @@
 import Consensus
+import Replication
 import SansIO
 import StorePorts
 
