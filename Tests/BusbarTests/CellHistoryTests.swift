@@ -23,8 +23,7 @@ import Testing
     }
 
     private func goAlone() throws -> [String] {
-        let exchange = IdentityExchange(identities: nil, declared: [], dataDirectory: bench.member, environment: [:])
-        return try GoAloneCommand.leaveCell(EmbeddedStoreConfiguration(directory: bench.member), exchange)
+        try GoAloneCommand.leaveCell(EmbeddedStoreConfiguration(directory: bench.member)) { _ in [] }
     }
 
     @Test func aMemberDoesNotGoAloneIfItsLogDoesNotContinueItsStore() throws {

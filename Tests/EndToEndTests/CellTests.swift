@@ -39,6 +39,10 @@ extension LightNodeTests {
             try await runWithCell("cell_tenants.py", within: 240)
         }
 
+        @Test func aFailoverChangesNoSettingKeyOrRevocation() async throws {
+            try await runWithCell("cell_state.py", within: 300)
+        }
+
         @Test func aPurgeDeletesATenantOnAllMembers() async throws {
             try await runWithCell("tenant_purge.py", accounts: "*", within: 240)
         }

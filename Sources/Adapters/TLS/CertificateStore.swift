@@ -29,6 +29,7 @@ public final class CertificateStore: Sendable {
         var files: CertificateFiles
         var contents: CertificateFileContents
         var material: TLSMaterial
+        var sharedLists: [RevocationList] = []
         var contexts: [TLSContext] = []
         /// Contents that the last check found and that are not in use yet.
         var pending: CertificateFileContents?
@@ -155,6 +156,31 @@ public final class CertificateStore: Sendable {
     /// Why other nodes would refuse this node's certificate, as of the last check.
     public var ownProblem: TLSError? { state.withLock { $0.ownProblem } }
 
+    /// The revocation lists of the files in use.
+    public var ownRevocationLists: [RevocationList] { material.ownRevocationLists.map(RevocationList.init) }
+
+    /// Uses the revocation lists of the node's cell wherever the files have an earlier version, or none.
+    ///
+    /// - Returns: whether the lists in force have changed.
+    public func use(sharedRevocationLists lists: [RevocationList]) throws(TLSError) -> Bool {
+        let now = clock()
+        return try state.withLock { state throws(TLSError) in
+            let material = state.material
+            guard !material.authorities.isEmpty else { return false }
+            state.sharedLists = lists
+            let next = RevocationList.latest(
+                own: material.ownRevocationLists,
+                shared: lists,
+                authorities: material.authorities
+            )
+            guard next.map(RevocationList.init) != material.revocationLists.map(RevocationList.init) else {
+                return false
+            }
+            try apply(material.files, state.contents, now: now, &state)
+            return true
+        }
+    }
+
     /// The parsed files in use.
     var material: TLSMaterial { state.withLock { $0.material } }
 
@@ -250,7 +276,7 @@ public final class CertificateStore: Sendable {
         now: Timestamp,
         _ state: inout State
     ) throws(TLSError) {
-        let material = try TLSMaterial(files, contents)
+        let material = try TLSMaterial(files, contents, shared: state.sharedLists)
         try Self.check(material, replacing: state.material, now: now)
         _ = try makeTrust(material)
         var snapshots: [TLSSnapshot] = []
@@ -320,6 +346,13 @@ public final class CertificateStore: Sendable {
             add(.authority, authority.subject, authority.notBefore, authority.notAfter)
         }
         for list in material.revocationLists {
+            // The cell may still have the list of a retired authority, which nobody renews.
+            guard
+                material.ownRevocationLists.contains(where: {
+                    $0 === list || RevocationList($0).id == RevocationList(list).id
+                })
+                    || material.authorities.contains(where: { list.isIssued(by: $0.pointer) })
+            else { continue }
             add(.revocationList, list.issuer, list.thisUpdate, list.nextUpdate)
         }
         return found

@@ -53,7 +53,7 @@ struct CertificateFileContents: Equatable {
         var failure: TLSError?
         for path in files.paths where contents.bytes[path] == nil {
             do throws(TLSError) {
-                contents.bytes[path] = try read(path)
+                contents.bytes[path] = try FileSnapshot.read(path, or: read)
             } catch {
                 failure = failure ?? error
             }
@@ -95,12 +95,15 @@ final class TLSMaterial: @unchecked Sendable {
     /// The `EVP_PKEY`; nil without a certificate.
     let privateKey: OpaquePointer?
     let authorities: [X509Certificate]
+    /// The lists in force, and those of the files.
     let revocationLists: [X509RevocationList]
+    let ownRevocationLists: [X509RevocationList]
 
     /// Parses the contents, and checks that the key belongs to the leaf.
     ///
     /// - Throws: ``TLSError`` naming the file that is not usable.
-    init(_ files: CertificateFiles, _ contents: CertificateFileContents) throws(TLSError) {
+    init(_ files: CertificateFiles, _ contents: CertificateFileContents, shared: [RevocationList] = []) throws(TLSError)
+    {
         self.files = files
         var authorities: [X509Certificate] = []
         for file in files.authorityFiles {
@@ -111,7 +114,8 @@ final class TLSMaterial: @unchecked Sendable {
         for file in files.revocationListFiles {
             lists += try X509RevocationList.parse(pem: contents.bytes[file] ?? [], file: file)
         }
-        revocationLists = lists
+        ownRevocationLists = lists
+        revocationLists = RevocationList.latest(own: lists, shared: shared, authorities: authorities)
         switch (files.certificateChainFile, files.privateKeyFile) {
         case (nil, nil):
             chain = []

@@ -47,7 +47,7 @@ final class TrustStore: @unchecked Sendable {
 
     /// Refuses a list that names one of the authorities as its issuer but is not signed by it, because every handshake would
     /// fail. Lists of intermediate authorities are verified with the chains that contain them.
-    private static func checkSignatures(
+    static func checkSignatures(
         of lists: [X509RevocationList],
         by authorities: [X509Certificate]
     ) throws(TLSError) {

@@ -27,13 +27,11 @@ package struct AccountFiles: Sendable {
     ///   - reading: the configuration file; nil when it cannot be used as a whole, and then nothing of it changes.
     ///   - environment: the variables that the files may name.
     ///   - covers: whether the node's certificate covers an account.
-    ///   - prepare: called before the identity file is read. It may replace the file, and returns more refusals.
     /// - Returns: everything that was refused, whatever part of the configuration file it is about.
     package mutating func update(
         _ reading: ConfigurationFile.Reading?,
         environment: [String: String],
-        covers: (AccountID) -> Bool,
-        prepare: (AccountFiles) -> [ReloadRefusal] = { _ in [] }
+        covers: (AccountID) -> Bool
     ) -> [ReloadRefusal] {
         let former = (written: AccountFacts(written), sealed: AccountFacts(sealed))
         var refused: [ReloadRefusal] = []
@@ -41,7 +39,6 @@ package struct AccountFiles: Sendable {
             refused += updateWritten(reading, covers)
             if reading.isSound("identities"), reading.namesAccounts { identities = reading.configuration.identities }
         }
-        refused += prepare(self)
         refused += updateSealed(environment, covers)
         refused += separate(former.written, former.sealed)
         accounts = written
@@ -51,7 +48,7 @@ package struct AccountFiles: Sendable {
 
     private var withoutRoles: Set<AccountID> { Set(accounts.filter { !$0.declaresRoles }.map(\.id)) }
 
-    private mutating func updateWritten(
+    mutating func updateWritten(
         _ reading: ConfigurationFile.Reading,
         _ covers: (AccountID) -> Bool
     ) -> [ReloadRefusal] {
@@ -92,7 +89,7 @@ package struct AccountFiles: Sendable {
             sealed = update.accounts(of: listing)
             return refused + Self.refusals(problems, identities.file, listing, reason: \.text)
         } catch {
-            return refused + [.init(file: identities.file, reason: "nothing of this file changes: \(error)")]
+            return refused + [.init(unreadable: identities.file, error)]
         }
     }
 
@@ -132,7 +129,7 @@ package struct AccountFiles: Sendable {
         }
     }
 
-    private static func refusals(
+    static func refusals(
         _ problems: [FileRemark],
         _ file: String,
         _ listing: AccountListing,

@@ -164,7 +164,7 @@ extension NodeConfiguration {
     /// - Throws: ``ConfigurationFile/Invalid`` with every problem of the file.
     package mutating func addIdentities(environment: [String: String]) throws {
         guard let identities else { return }
-        // A new member of a cell gets the file from the others when it becomes active.
+        // A new member of a cell gets the file from the others.
         if cellMembers != nil, !FileManager.default.fileExists(atPath: identities.file) { return }
         if access(identities.file, F_OK) != 0, errno == ENOENT {
             let problem = "it does not exist: 'busbar tenant add ACCOUNT' makes it with a first account"

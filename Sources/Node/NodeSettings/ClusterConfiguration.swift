@@ -79,6 +79,8 @@ extension NodeConfiguration {
         package var preset = Preset.lan
         /// The file with the keys that encrypt datagrams, the key in use first.
         package var keyRing: String
+        /// The key ring of the cell, which takes precedence over the file; nil for a lone node.
+        package var sharedRing: GossipKeyRing?
         /// Peer listeners of the nodes to ask at the start; host names are allowed.
         package var seeds: [NodeEndpoint] = []
     }

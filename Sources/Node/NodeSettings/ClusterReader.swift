@@ -24,7 +24,9 @@ enum ClusterReader {
         let peers = section.flatMap { Self.peers($0, member: member, mayOnlyDial: mayOnlyDial) }
         // A wrong port is one mistake, not two.
         let isDialOnly = peers != nil && section?.has("port") == false
-        let gossip = reader.nested("gossip").flatMap { Self.gossip($0, peers, isDialOnly: isDialOnly) }
+        let gossip = reader.nested("gossip").flatMap {
+            Self.gossip($0, peers, isDialOnly: isDialOnly, isMember: member != nil)
+        }
         let cells = reader.list("cells").compactMap { cell($0) }
         guard section != nil else {
             let keys = ["trustDomain", "role", "uplink", "gossip", "cells"].filter { reader.has($0) }
@@ -147,8 +149,7 @@ enum ClusterReader {
         peers.advertiseHost = advertiseHost
         peers.advertisePort = advertisePort
         readTimes(reader, into: &peers)
-        peers.accountEventsPerSecond = reader.integer("accountEventsPerSecond", in: 1...1_000_000)
-        peers.queues = UplinkReader.queues(reader)
+        readForwarding(reader, into: &peers)
         if let flag = reader.bool("requireRevocationLists") { peers.requiresRevocationLists = flag }
         if let section = reader.nested("limits") {
             HTTPLimitsReader.read(section, into: &peers.limits)
@@ -158,15 +159,23 @@ enum ClusterReader {
         return files.contains(nil) ? nil : peers
     }
 
+    /// Reads the settings of `peers` that the members of a cell share. A missing one gets its default.
+    static func readForwarding(_ reader: ConfigurationReader?, into peers: inout NodeConfiguration.Peers) {
+        let defaults = NodeConfiguration.Peers(certificate: "", key: "", roots: "")
+        func duration(_ key: String, _ range: ClosedRange<Int>, unit: Int) -> Duration? {
+            reader?.integer(key, in: range).map { .seconds($0 * unit) }
+        }
+        peers.retention = duration("retentionHours", 1...8_760, unit: 3_600) ?? defaults.retention
+        peers.putTimeout = duration("putTimeoutSeconds", 1...300, unit: 1) ?? defaults.putTimeout
+        peers.newAccountTime = duration("newAccountMinutes", 0...1_440, unit: 60) ?? defaults.newAccountTime
+        peers.accountEventsPerSecond = reader?.integer("accountEventsPerSecond", in: 1...1_000_000)
+        peers.queues = reader.map(UplinkReader.queues) ?? defaults.queues
+    }
+
     private static func readTimes(_ reader: ConfigurationReader, into peers: inout NodeConfiguration.Peers) {
         if let seconds = reader.integer("clockSkewSeconds", in: 0...3_600) { peers.clockSkew = .seconds(seconds) }
         if let hours = reader.integer("revocationStalenessHours", in: 0...87_600) {
             peers.revocationStaleness = .seconds(hours * 3_600)
-        }
-        if let hours = reader.integer("retentionHours", in: 1...8_760) { peers.retention = .seconds(hours * 3_600) }
-        if let seconds = reader.integer("putTimeoutSeconds", in: 1...300) { peers.putTimeout = .seconds(seconds) }
-        if let minutes = reader.integer("newAccountMinutes", in: 0...1_440) {
-            peers.newAccountTime = .seconds(minutes * 60)
         }
         if let seconds = reader.integer("reloadSeconds", in: 1...86_400) { peers.reloadInterval = .seconds(seconds) }
     }
@@ -174,7 +183,8 @@ enum ClusterReader {
     private static func gossip(
         _ reader: ConfigurationReader,
         _ peers: NodeConfiguration.Peers?,
-        isDialOnly: Bool
+        isDialOnly: Bool,
+        isMember: Bool
     ) -> NodeConfiguration.Gossip? {
         let host = reader.host("host") ?? peers?.listener?.host ?? "127.0.0.1"
         let advertiseHost = reader.advertisedHost("advertiseHost")
@@ -192,12 +202,14 @@ enum ClusterReader {
         }
         let port = reader.integer("port", in: 0...65_535)
         if port == nil { reader.miss("port") }
-        let keyRing = reader.file("keyRing", isRequired: true)
+        let absentRing = isMember ? reader.path("keyRing").flatMap { access($0, F_OK) == 0 ? nil : $0 } : nil
+        if absentRing != nil { reader.warn("does not exist: another member must have the key ring", key: "keyRing") }
+        let keyRing = absentRing ?? reader.file("keyRing", isRequired: true)
         let advertisePort = reader.integer("advertisePort", in: 1...65_535)
         let preset = reader.choice("preset", NodeConfiguration.Gossip.Preset.self)
         let seeds = reader.endpoints("seeds")
         reader.finish()
-        if let keyRing {
+        if let keyRing, absentRing == nil {
             reader.warnOfReaders(keyRing, key: "keyRing")
             do throws(GossipKeyRing.Failure) {
                 _ = try GossipKeyRing.load(keyRing)
@@ -217,7 +229,7 @@ enum ClusterReader {
         )
     }
 
-    private static func cell(_ reader: ConfigurationReader) -> NodeConfiguration.Cell? {
+    static func cell(_ reader: ConfigurationReader) -> NodeConfiguration.Cell? {
         let name = reader.string("name")
         if name == nil { reader.miss("name") }
         let accounts = reader.items("accounts").compactMap { item in

@@ -56,7 +56,7 @@ package enum ConfigurationFile {
         try sound(text, file: file, environment: environment).configuration
     }
 
-    private static func sound(_ text: String, file: String, environment: [String: String]) throws -> Reading {
+    static func sound(_ text: String, file: String, environment: [String: String]) throws -> Reading {
         let reading = try read(text, file: file, environment: environment)
         guard reading.problems.isEmpty else {
             throw Invalid(file: file, problems: reading.problems.map(\.description))
@@ -92,16 +92,9 @@ package enum ConfigurationFile {
         configuration.cluster = ClusterReader.cluster(reader, configuration)
         CellReader.check(reader, configuration)
         configuration.proxy = ProxyReader.read(reader.nested("proxy"), environment)
-        if let limits = reader.nested("limits") { read(limits, into: &configuration) }
-        configuration.functions = reader.list("functions").compactMap { FunctionURLReader.function($0) }
-        configuration.accountQuotas = QuotaReader.read(reader.nested("quotas"))
-        if let schedules = reader.nested("schedules") { read(schedules, into: &configuration.schedules) }
-        read(archives: reader.nested("archives"), store: reader.nested("store"), into: &configuration)
+        readDelivery(reader, into: &configuration)
+        if let store = reader.nested("store") { read(store, into: &configuration.store) }
         readLogs(reader, into: &configuration)
-        let regions = reader.regions("regions")
-        if !regions.isEmpty { configuration.regions = regions }
-        configuration.strictCompatibility = reader.bool("strictCompatibility") ?? false
-        configuration.maximumHops = reader.integer("maximumHops", in: 1...64) ?? configuration.maximumHops
         if let seconds = reader.integer("stopTimeoutSeconds", in: 0...3_600) {
             configuration.stopTimeout = .seconds(seconds)
         }
@@ -153,6 +146,26 @@ package enum ConfigurationFile {
         }
     }
 
+    /// Reads top-level settings that the members of a cell share. A missing one gets its default.
+    static func readDelivery(_ reader: ConfigurationReader, into configuration: inout NodeConfiguration) {
+        let defaults = NodeConfiguration()
+        configuration.quotas = defaults.quotas
+        configuration.schedules = defaults.schedules
+        configuration.catalogMegabytes = defaults.catalogMegabytes
+        if let limits = reader.nested("limits") { read(limits, into: &configuration) }
+        configuration.functions = reader.list("functions").compactMap { FunctionURLReader.function($0) }
+        configuration.accountQuotas = QuotaReader.read(reader.nested("quotas"))
+        if let schedules = reader.nested("schedules") { read(schedules, into: &configuration.schedules) }
+        let archives = reader.nested("archives")
+        configuration.archiveGatheringTime =
+            archives?.integer("gatherSeconds", in: 0...600).map { .seconds($0) } ?? defaults.archiveGatheringTime
+        archives?.finish()
+        let regions = reader.regions("regions")
+        configuration.regions = regions.isEmpty ? defaults.regions : regions
+        configuration.strictCompatibility = reader.bool("strictCompatibility") ?? false
+        configuration.maximumHops = reader.integer("maximumHops", in: 1...64) ?? defaults.maximumHops
+    }
+
     /// What the node tells of its work.
     private static func readLogs(_ reader: ConfigurationReader, into configuration: inout NodeConfiguration) {
         configuration.traces = TraceReader.read(reader.nested("traces"))
@@ -191,18 +204,6 @@ package enum ConfigurationFile {
     private static func read(_ reader: ConfigurationReader, into schedules: inout ScheduleSettings) {
         schedules.missed = reader.choice("missed", ScheduleSettings.Missed.self) ?? schedules.missed
         reader.finish()
-    }
-
-    private static func read(
-        archives: ConfigurationReader?,
-        store: ConfigurationReader?,
-        into configuration: inout NodeConfiguration
-    ) {
-        if let seconds = archives?.integer("gatherSeconds", in: 0...600) {
-            configuration.archiveGatheringTime = .seconds(seconds)
-        }
-        archives?.finish()
-        if let store { read(store, into: &configuration.store) }
     }
 
     private static func read(_ reader: ConfigurationReader, into store: inout EmbeddedStoreConfiguration) {

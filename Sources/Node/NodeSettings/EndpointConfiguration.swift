@@ -34,14 +34,7 @@ enum EndpointReader {
             environment: environment
         )
         guard let reader = root.nested("endpoints") else { return endpoints }
-        for item in reader.items("allowedNetworks") {
-            if let network = AddressGuard.network(item.text) {
-                endpoints.allowedNetworks.append(network)
-            } else {
-                let complaint = "must be networks like 10.0.0.0/8 or fd00::/8, not '\(item.text)'"
-                reader.note(complaint, at: item.node, key: "allowedNetworks")
-            }
-        }
+        endpoints.allowedNetworks = allowedNetworks(reader)
         endpoints.authorities = reader.file("authorities")
         do throws(TLSError) {
             // As the node makes its client. Without authorities it starts, and calls nobody over HTTP.
@@ -66,5 +59,14 @@ enum EndpointReader {
         }
         reader.finish()
         return endpoints
+    }
+
+    static func allowedNetworks(_ reader: ConfigurationReader) -> [AddressRange] {
+        reader.items("allowedNetworks").compactMap { item in
+            if let network = AddressGuard.network(item.text) { return network }
+            let complaint = "must be networks like 10.0.0.0/8 or fd00::/8, not '\(item.text)'"
+            reader.note(complaint, at: item.node, key: "allowedNetworks")
+            return nil
+        }
     }
 }

@@ -1,4 +1,5 @@
 import Foundation
+import TLS
 import Yams
 
 /// Where the relative paths of a configuration file start: in the folder of the file.
@@ -90,7 +91,7 @@ extension ConfigurationReader {
     }
 
     private func readable(_ path: String, _ text: String, _ key: String, at place: Node? = nil) -> Bool {
-        if access(path, R_OK) == 0 { return true }
+        if FileSnapshot.current?.contents[path] != nil || access(path, R_OK) == 0 { return true }
         let reason = String(cString: strerror(errno))
         noteUnreadable(path, text, reason, key, at: place)
         return false

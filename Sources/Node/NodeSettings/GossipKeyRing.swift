@@ -36,7 +36,7 @@ package struct GossipKeyRing: Equatable, Sendable {
     static let maximumKeys = 8
 
     /// Reads the text of a ring file. Empty lines and lines that start with `#` are ignored.
-    init(_ text: String) throws(Failure) {
+    package init(_ text: String) throws(Failure) {
         keys = []
         for (index, line) in text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated() {
             let word = line.trimmingCharacters(in: .whitespaces)
@@ -69,34 +69,15 @@ package struct GossipKeyRing: Equatable, Sendable {
         }
     }
 
-    var text: String { keys.map { Hexadecimal.text($0.bytes) + "\n" }.joined() }
+    package var text: String { keys.map { Hexadecimal.text($0.bytes) + "\n" }.joined() }
 
     /// Replaces a ring file atomically, and waits until it is on the disk. Only its owner may read it.
     package func save(_ file: String) throws(Failure) {
-        let place = URL(fileURLWithPath: file)
-        let new = place.path + ".new"
-        unlink(new)
-        guard Self.write(text, to: new), rename(new, place.path) == 0 else {
-            let reason = String(cString: strerror(errno))
-            unlink(new)
-            throw Failure(description: "the key ring \(file) cannot be written: \(reason)")
+        do throws(TextFile.Failure) {
+            try DurableFile.write(text, to: file)
+        } catch {
+            throw Failure(description: "the key ring \(error)")
         }
-        // A node that starts after a power failure must not use a key that the other nodes have removed.
-        let folder = open(place.deletingLastPathComponent().path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        defer { if folder >= 0 { close(folder) } }
-        guard folder >= 0, fsync(folder) == 0 else {
-            throw Failure(description: "the key ring \(file) is written and may not be on the disk yet")
-        }
-    }
-
-    /// Writes a new file and synchronises it; false if it fails, with the reason in `errno`.
-    private static func write(_ text: String, to path: String) -> Bool {
-        let descriptor = open(path, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { return false }
-        let bytes = Array(text.utf8)
-        // A ring has a few hundred bytes. If not all of them are written at once, the file system is full.
-        let isWritten = Glibc.write(descriptor, bytes, bytes.count) == bytes.count && fsync(descriptor) == 0
-        return close(descriptor) == 0 && isWritten
     }
 
     /// Adds a key that decrypts datagrams but does not encrypt them yet. A known key stays as it is.

@@ -228,6 +228,7 @@ package struct IdentityFile: Codable, Equatable, Sendable {
             unlink(temporary)
             throw Failure(description: "\(path) cannot be replaced")
         }
+        try DurableFile.syncDirectory(of: path)
     }
 
     /// Creates and synchronises a file. Only its owner can read it, unless `access` is given, which applies before anything is

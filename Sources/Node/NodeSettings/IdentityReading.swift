@@ -6,6 +6,8 @@ struct IdentityReading {
     var accounts: [NodeConfiguration.Account]
     var problems: [FileRemark]
     var tree: FileNode
+    /// The file, with empty entries in place of those that cannot be decoded.
+    var file: IdentityFile
 
     /// Reads a file.
     ///
@@ -18,7 +20,6 @@ struct IdentityReading {
             throw IdentityFile.Failure(description: "\(path) is not an identity file: \(error.words(in: Array(data)))")
         }
         var salvage = IdentitySalvage()
-        let file: IdentityFile
         do {
             file = try IdentityFile.decode(data, path)
         } catch {

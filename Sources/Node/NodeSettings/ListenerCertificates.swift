@@ -9,7 +9,10 @@ package struct ListenerCertificates: Sendable {
     /// One for each set of files, in the order of the listeners.
     package private(set) var stores: [CertificateStore] = []
 
-    package init() {}
+    /// Where the node keeps the revocation lists of its cell; nil to use only those of the files.
+    private let dataDirectory: String?
+
+    package init(dataDirectory: String? = nil) { self.dataDirectory = dataDirectory }
 
     /// The TLS context of a listener; nil for plain text.
     ///
@@ -20,6 +23,7 @@ package struct ListenerCertificates: Sendable {
         var store = stores.first { $0.files == files }
         if store == nil {
             let made = try CertificateStore(files: files, policy: tls.policy)
+            if let dataDirectory { try SharedRevocations.clients.load(from: dataDirectory, into: made) }
             stores.append(made)
             store = made
         }

@@ -26,7 +26,7 @@ package struct NodeConfiguration: Sendable {
         }
     }
 
-    package struct Key: Sendable, CustomStringConvertible {
+    package struct Key: Equatable, Sendable, CustomStringConvertible {
         package var id: String
         package var secret: String
 
@@ -39,7 +39,7 @@ package struct NodeConfiguration: Sendable {
         package var description: String { id }
     }
 
-    package struct Account: Sendable {
+    package struct Account: Equatable, Sendable {
         package var id: AccountID
         /// Keys of the account itself, which act as its root.
         package var keys: [Key]
@@ -69,7 +69,7 @@ package struct NodeConfiguration: Sendable {
         }
     }
 
-    package struct Principal: Sendable {
+    package struct Principal: Equatable, Sendable {
         package var declaration: PrincipalDeclaration
         package var keys: [Key]
         /// URI and DNS names; a client certificate with one of them proves the user.

@@ -13,6 +13,12 @@ package struct ReloadRefusal: Equatable, Sendable, CustomStringConvertible {
         self.reason = reason
     }
 
+    /// Refuses a file as a whole.
+    package init(unreadable file: String, _ error: any Error) {
+        let problems = (error as? ConfigurationFile.Invalid)?.problems ?? ["\(error)"]
+        self.init(file: file, reason: "nothing of this file changes: \(problems.joined(separator: "; "))")
+    }
+
     package var description: String {
         let place = line.map { "\(file) line \($0)" } ?? file
         return "\(place): \(entry.map { "\($0): " } ?? "")\(reason)"

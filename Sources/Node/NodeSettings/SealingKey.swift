@@ -43,6 +43,11 @@ package struct SealingKey: Sendable {
         }
     }
 
+    /// Identifies the key without revealing it.
+    var fingerprint: String {
+        Hexadecimal.text(Array(OpenSSLDigest.sha256(Array("busbar sealing key".utf8) + bytes).prefix(8)))
+    }
+
     /// Creates a new key, as hexadecimal digits.
     package static func generate() throws -> String {
         Hexadecimal.text(try random(32))

@@ -38,6 +38,14 @@ enum ServiceReader {
         _ reader: ConfigurationReader,
         _ environment: [String: String]
     ) -> NodeConfiguration.Service? {
+        service(reader) { $0.nested("key").flatMap { readCredentials($0, environment) } }
+    }
+
+    /// Reads an entry whose credentials come from `key`.
+    static func service(
+        _ reader: ConfigurationReader,
+        key: (ConfigurationReader) -> NodeConfiguration.Service.Credentials?
+    ) -> NodeConfiguration.Service? {
         let account = reader.account("account")
         let services = reader.items("services")
         if services.isEmpty { reader.miss("services", "is missing: some of \(names)") }
@@ -53,7 +61,7 @@ enum ServiceReader {
             reader.note(complaint, at: user.node, key: "usedBy")
         }
         let endpoint = readEndpoint(reader)
-        let credentials = reader.nested("key").flatMap { readCredentials($0, environment) }
+        let credentials = key(reader)
         if credentials == nil { reader.miss("key", "is missing: the access key that signs the requests") }
         reader.finish()
         guard let account, let endpoint, let credentials else { return nil }

@@ -1,6 +1,7 @@
 import EventModel
 import Foundation
 import Glibc
+import TLS
 
 /// Reads texts as people save them: with a byte-order mark, with the line ends of Windows, or through a pipe.
 package enum TextFile {
@@ -15,7 +16,7 @@ package enum TextFile {
     /// Reads a file, a pipe or a device such as `/dev/stdin`.
     ///
     /// - Returns: the text without its byte-order mark, in which every line ends with a line feed.
-    package static func read(_ path: String) throws(Failure) -> String { try text(try bytes(path)) }
+    package static func read(_ path: String) throws(Failure) -> String { try text(FileSnapshot.read(path, or: bytes)) }
 
     private static func bytes(_ path: String) throws(Failure) -> [UInt8] {
         var descriptor = open(path, O_RDONLY | O_CLOEXEC)

@@ -29,16 +29,17 @@ extension ClusterCommand {
             commandName: "rotate",
             abstract: "Give all nodes a fresh key, let all use it, and take the former keys away.",
             discussion: """
-                Name the admin address of every node. All of them are asked first, and nothing is changed unless each \
+                Name the admin address of one member of every cell, and of every lone node: the key ring belongs to the cell. \
+                All of them are asked first, and nothing is changed unless each \
                 answers and no known node is missing or down. Then each step is done on all nodes before the next begins, \
                 so that gossip never pauses; a step that fails on one node ends the command, and it can be run again, \
                 which also takes away what the attempt left. The key crosses to http addresses unencrypted: run the command \
-                where these are local, or through a tunnel. A node that is away during a rotation needs the new key ring \
+                where these are local, or through a tunnel. A cell that is away during a rotation needs the new key ring \
                 file before it starts again. If the nodes have different tokens, give --token-file once for each --admin.
                 """
         )
 
-        @Option(parsing: .singleValue, help: "The admin address of a node; repeat it for every node.")
+        @Option(parsing: .singleValue, help: "The admin address of a node; repeat it for every cell.")
         var admin: [String]
 
         @OptionGroup var credentials: AdminCredentials

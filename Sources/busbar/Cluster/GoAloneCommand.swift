@@ -4,6 +4,7 @@ import EmbeddedStore
 import Foundation
 import NodeRuntime
 import NodeSettings
+import Replication
 import StorePorts
 
 struct GoAloneCommand: AsyncParsableCommand {
@@ -12,7 +13,7 @@ struct GoAloneCommand: AsyncParsableCommand {
         abstract: "Turn a stopped member into a lone node, because the other members are lost.",
         discussion: """
             Run it as the user of the node, after you have removed cell.members from the configuration. The store gets every \
-            change in the log of this member, and the identity file gets the accounts of the cell. \
+            change in the log of this member, and its files get the identities and keys of the cell. \
             What only the other members had is lost. They must never start again with their data.
             """
     )
@@ -22,19 +23,15 @@ struct GoAloneCommand: AsyncParsableCommand {
 
     func run() async throws {
         let environment = TenantFiles.environment(ProcessInfo.processInfo.environment, beside: config)
-        let node = try ConfigurationFile.loadWithoutIdentities(config, environment: environment)
+        let loaded = try LoadedConfiguration(config, environment: environment)
+        let node = loaded.configuration
         guard node.cellMembers == nil else {
             throw Self.failure(
                 "\(config) names cell.members. If the others are lost, write `cell: \(node.cell)` there instead"
             )
         }
-        let exchange = IdentityExchange(
-            identities: node.identities,
-            declared: [],
-            dataDirectory: node.dataDirectory,
-            environment: environment
-        )
-        for line in try Self.leaveCell(node.store, exchange) { print(line) }
+        var files = try StateFiles(loaded)
+        for line in try Self.leaveCell(node.store, updateFiles: { try files.leave($0) }) { print(line) }
     }
 
     private static func failure(_ text: String) -> BackupCommand.Failure { BackupCommand.Failure(description: text) }
@@ -42,7 +39,8 @@ struct GoAloneCommand: AsyncParsableCommand {
     /// Repeats the log of a member in its store, and moves the log away. After a failure, it can run again. Returns what there is to say.
     ///
     /// The end of the log may not be committed. Those changes count too, because the active member may have acknowledged them.
-    static func leaveCell(_ configuration: EmbeddedStoreConfiguration, _ exchange: IdentityExchange) throws -> [String]
+    static func leaveCell(_ configuration: EmbeddedStoreConfiguration, updateFiles: (CellState) throws -> [String])
+        throws -> [String]
     {
         let data = configuration.directory
         guard CellDirectory.exists(in: data) else {
@@ -51,26 +49,18 @@ struct GoAloneCommand: AsyncParsableCommand {
         let history = try BackupCommand.attempt { () throws(StoreError) in try CellHistory(at: data) }
         defer { withExtendedLifetime(history) {} }
         if let obstacle = obstacle(to: history, in: data) { throw failure(obstacle) }
-        let copy = try BackupCommand.attempt { () throws(StoreError) -> SharedIdentities in
+        let rows = try BackupCommand.attempt { () throws(StoreError) -> [ConfigurationEntry] in
             let store = try StandbyStore.open(configuration: configuration)
             defer { store.close() }
             try history.repeatAfterBase(in: store)
             try store.persist()
-            return SharedIdentities(try store.configuration(prefix: SharedIdentities.prefix))
+            return try store.stateRows()
         }
-        // A standby has the accounts of the cell only in its store. With its own file, deleted keys might work again.
-        let outcome = exchange.settle(copy)
-        if let problem = outcome.problem {
-            throw failure(
-                "the store is complete, but the identity file does not have the accounts of the cell: \(problem)"
-            )
-        }
+        // The files may lag behind the log, and deleted keys must not work again.
+        let warnings = try updateFiles(CellState(rows: rows))
         let place = try CellDirectory.move(in: data, to: "cell.former")
-        return [
-            "The store has the changes up to entry \(history.lastIndex).",
-            outcome.replacement.map { "The identity file has the accounts of the cell now; \($0)." },
-            "Start the node. Remove \(place) when all is well.",
-        ].compactMap { $0 }
+        return ["The store has the changes up to entry \(history.lastIndex)."] + warnings
+            + ["Start the node. Remove \(place) when all is well."]
     }
 
     /// Why the log does not continue the store; nil if it does.

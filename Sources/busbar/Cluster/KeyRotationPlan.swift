@@ -33,8 +33,12 @@ struct KeyRotationPlan: Equatable {
                 if state == "dead" || state == "left" { gone.insert(uri) }
             }
         }
-        unnamed = present.subtracting(nodes.map(\.uri)).sorted()
-        away = gone.subtracting(nodes.map(\.uri)).subtracting(present).sorted()
+        // A former leader gets the ring from its cell.
+        let cell = { (uri: String) in NodeIdentity(uri: uri).map { [$0.authority, $0.cell] } }
+        let sharing = views.filter { $0["sharesKeys"]?.bool == true }.compactMap { $0["node"]?.string.flatMap(cell) }
+        let named = nodes.map(\.uri) + present.union(gone).filter { cell($0).map(sharing.contains) == true }
+        unnamed = present.subtracting(named).sorted()
+        away = gone.subtracting(named).subtracting(present).sorted()
     }
 
     /// Why a rotation would leave nodes behind; nil when it would not.

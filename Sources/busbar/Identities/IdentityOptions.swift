@@ -5,7 +5,10 @@ import NodeSettings
 
 /// The identity file that a command edits.
 struct IdentityOptions: ParsableArguments {
-    @Option(help: "The identity file. A node that runs reads it again when it gets SIGHUP.")
+    @Option(
+        help:
+            "The identity file. `busbar config reload` applies the change: on any member of a cell, to the whole cell."
+    )
     var identities: String
 
     func edit<Value>(_ change: (inout IdentityFile) throws -> Value) throws -> Value {

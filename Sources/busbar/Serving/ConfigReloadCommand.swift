@@ -10,6 +10,9 @@ extension ConfigCommand {
             discussion: """
                 It does the same as SIGHUP. What has a mistake is refused by name, and the rest is applied. The exit status is 1 \
                 when something was refused.
+
+                On any member of a cell, it reloads that member and the leader. Edits of accounts, keys, revocation lists and \
+                delivery settings act on the cell; all other settings act on their node.
                 """
         )
 
@@ -18,8 +21,18 @@ extension ConfigCommand {
         @Flag(help: "Print the answer as JSON.")
         var json = false
 
+        @Flag(help: "Replace the cell's settings and declared accounts with those of this member's configuration file.")
+        var overwrite: Bool = false
+
         func run() async throws {
-            let answer = try node.client().post("/config/reload")
+            let client = try node.client()
+            var request: JSONObject = [:]
+            if overwrite {
+                // A member of an earlier release has no such route, and would pass the request to the leader.
+                request["overwriteFrom"] = try client.get("/cell")["node"]
+                _ = try client.get("/cell/state")
+            }
+            let answer = try client.post("/config/reload", request)
             if json {
                 print(JSONValue.object(answer).text)
             } else {

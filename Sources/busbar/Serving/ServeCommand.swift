@@ -18,12 +18,12 @@ struct ServeCommand: AsyncParsableCommand {
 
     func run() async throws {
         CellRestart.restoreName()
-        let configuration = try ConfigurationFile.load(config)
-        if configuration.cellMembers == nil {
-            try await CellDeparture.run(configuration)
-            try await NodeProcess(configuration, file: config).run()
-        } else {
-            try await CellProcess(configuration, file: config).run()
-        }
+        let loaded = try LastGoodConfiguration.load(config)
+        var configuration = loaded.configuration
+        // A member gets its identities from the cell. If it cannot use them, it is unfit to lead, but still votes.
+        guard configuration.cellMembers == nil else { return try await CellProcess(loaded).run() }
+        try configuration.addIdentities(environment: ProcessInfo.processInfo.environment)
+        try await CellDeparture.run(configuration)
+        try await NodeProcess(configuration, file: config).run()
     }
 }

@@ -56,7 +56,7 @@ struct TenantCommand: AsyncParsableCommand {
         func run() async throws {
             let account = try TenantCommand.account(account)
             let files = try node.files()
-            try node.checkIsActive(files)
+            try node.checkCanSubmit(files)
             guard try node.client(files)?.getIfAvailable("/purges/\(account)")?["isPending"]?.bool != true else {
                 throw AdminClient.Failure(
                     description:
@@ -120,7 +120,7 @@ struct TenantCommand: AsyncParsableCommand {
         func run() async throws {
             let account = try TenantCommand.account(account)
             let files = try node.files()
-            try node.checkIsActive(files)
+            try node.checkCanSubmit(files)
             if purge { return try await removeAndPurge(account, files) }
             let tenant = try files.removable(account)
             let view = try node.client(files)?.getIfAvailable("/accounts/\(account)")

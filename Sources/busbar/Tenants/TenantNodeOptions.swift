@@ -25,15 +25,17 @@ struct TenantNodeOptions: ParsableArguments {
         configuration.admin.flatMap { $0.localURL(isSecure: $0.tls != nil) }
     }
 
-    /// Checks that the node does not stand by in a cell of several, where the identity file of the active one counts.
+    /// Checks that the node can submit a change: a standby needs a leader whose state its identity file follows.
     ///
     /// - Throws: a failure that names the machine for the command.
-    func checkIsActive(_ files: TenantFiles) throws {
+    func checkCanSubmit(_ files: TenantFiles) throws {
         // Fails before any file is changed if the node does not accept the credentials.
         if files.configuration.cellMembers == nil { _ = try client(files)?.getIfAvailable("/accounts") }
         guard files.configuration.cellMembers != nil, let view = try client(files)?.getIfAvailable("/cell"),
             view["role"]?.string == "standby"
         else { return }
+        let state = view["active"]?.string == nil ? nil : try client(files)?.getIfAvailable("/cell/state")
+        if state?["node"]?.string == files.configuration.node, state?["revision"]?.integer != nil { return }
         let place = view["active"]?.string.map { "on the machine of the active one, \($0)" } ?? "when a node is active"
         throw AdminClient.Failure(
             description: "\(files.configuration.node) stands by. Run the command \(place). Nothing was changed."
@@ -59,7 +61,7 @@ struct TenantNodeOptions: ParsableArguments {
             )
         }
         TenantCommand.say("")
-        TenantCommand.say("The node \(change).")
-        for refusal in refusals where refusal.contains(IdentityExchange.refusalWords) { TenantCommand.say(refusal) }
+        TenantCommand.say("The \(files.configuration.cellMembers == nil ? "node" : "cell") \(change).")
+        for refusal in refusals where refusal.contains(ReloadReport.notShared) { TenantCommand.say(refusal) }
     }
 }

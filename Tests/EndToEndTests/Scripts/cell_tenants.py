@@ -1,4 +1,4 @@
-"""Accounts and keys follow the cell: what commands change at the active member counts at the next one."""
+"""Accounts and keys follow the cell: what commands change on any member counts after a failover."""
 
 import json
 import os
@@ -65,15 +65,18 @@ cell.start()
 first = cell.await_active()
 until("the active member serves", lambda: harness.page("/readyz", first.admin_url)[0] == 200, 60)
 
-part("a standby refuses to add a tenant, and names the active member")
+part("a standby adds a tenant")
 standby = cell.others(first)[0]
-_, remark = tenant(standby, "add", ACCOUNT, status=1)
-check(first.name in remark and not os.path.exists(standby.file), remark)
-
-part("a tenant of the active member")
-answer = json.loads(tenant(first, "add", ACCOUNT, "--json")[0])
+until("the standby has the state", lambda: standby.get("/cell/state")["revision"])
+answer = json.loads(tenant(standby, "add", ACCOUNT, "--json")[0])
 old = answer["accessKeyId"], answer["secretAccessKey"]
 queues(standby, old)[1].create_queue(QueueName="kept")
+
+part("a key that is deactivated on a standby stops working, and another standby activates it")
+for one, verb in zip(cell.others(first), ["deactivate", "activate"]):
+    command("key", verb, old[0], "--identities", one.file)
+    check(f"applied: access key {old[0]}" in one.run("config", "reload"))
+    equal(is_refused(first, old), verb == "deactivate", verb)
 
 part("after the active member was killed, the tenant's key works at another address")
 first.kill()
@@ -96,11 +99,10 @@ until("the deleted key is refused", lambda: is_refused(third, old), 60)
 [new] = keys(second)
 check(new in printed and new != old[0], printed)
 until("the former member has the new key instead", lambda: keys(first) == [new])
-check(os.path.exists(first.file + ".before-takeover"), "the former file is gone")
 
 part("a member that was never active goes alone, and has the accounts of the cell")
 cell.kill()
-check(not os.path.exists(third.file), "the standby has an identity file")
+os.remove(third.file)
 third.is_alone = True
 command("cell", "go-alone", "--config", third._write_configuration())
 equal(keys(third), [new], "keys")

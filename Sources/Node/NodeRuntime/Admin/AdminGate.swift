@@ -27,8 +27,6 @@ final class AdminGate: Sendable {
     private let access: Mutex<AdminAccess>
     /// The token files whose failure is logged already.
     private let unusable: Mutex<Set<String>> = Mutex([])
-    /// Keeps an earlier version of the file from being applied after a later one.
-    private let reloading: Mutex<Void> = Mutex(())
     private let node: String
     private let host: String
     private let isInCell: Bool
@@ -141,9 +139,9 @@ final class AdminGate: Sendable {
 
     var requiresCredentials: Bool { access.withLock { $0.users != nil } }
 
-    /// Reloads the users alone, for a standby.
+    /// Reloads the users alone, before a member opens its listeners.
     func reload(from file: String) async {
-        try? await NIOThreadPool.singleton.runIfActive { [self] in reloading.withLock { _ in read(file) } }
+        try? await NIOThreadPool.singleton.runIfActive { [self] in read(file) }
     }
 
     private func read(_ file: String) {

@@ -10,7 +10,7 @@ enum AdminRoutes {
         "GET /accounts": .viewer, "GET /accounts/": .viewer,
         "POST /policy/explain": .viewer, "POST /policy/simulate": .viewer,
         "GET /cluster": .viewer, "GET /cluster/events": .viewer, "GET /cluster/accounts/": .viewer,
-        "GET /cell": .viewer, "GET /cell/members": .viewer, "GET /store": .viewer,
+        "GET /cell": .viewer, "GET /cell/members": .viewer, "GET /store": .viewer, "GET /cell/state": .viewer,
         "GET /drain": .viewer, "GET /backup": .viewer, "GET /moves/": .viewer, "GET /replays/": .viewer,
         // These show the contents of events.
         "GET /explain/": .operator, "POST /tail": .operator, "POST /archives/export": .operator,

@@ -22,6 +22,7 @@ struct OperatorChanges {
     private static let members: [String: Set<String>] = [
         "/archives/export": ["archive", "from", "before"],
         "/tail": ["account", "region", "bus"],
+        "/config/reload": ["overwriteFrom"],
         "/drain": ["drain"],
         letters: ["action", "queue", "reason", "target", "rule", "before"],
         archiveImport: ["archive", "firstLine"],

@@ -16,6 +16,7 @@ final class CellEntrance {
     let peers: CellPeerHandler
     let control: CellNodeControl
     let fetching: CellFetching
+    let state: CellStateEndpoints
     /// What this member remembers of events, also while it is a standby; nil if the configuration wants none.
     let history: NodeHistory?
     /// The node; nil unless the member is active.
@@ -38,6 +39,7 @@ final class CellEntrance {
             side: SideWork(eventLoop: setup.shard),
             clock: clock
         )
+        state = try CellStateEndpoints(setup, relay: relay)
         api = CellFront(.api, relay: relay)
         admin = CellFront(.admin, relay: relay)
         control = CellNodeControl(setup, driver, checkpoints)
@@ -48,7 +50,7 @@ final class CellEntrance {
         }
         let requests = RelayedRequests()
         peers = CellPeerHandler(setup, driver, requests, checkpoints, clock: clock)
-        peers.history = history
+        (peers.history, peers.state) = (history, state)
         requests.handlers = { [api, admin] listener in listener == .api ? api : admin }
         requests.admitAdmin = { [weak self] in gate.admit($0, $1, isRelayed: true, audit: self?.core?.admin.changes) }
         let mayAnswer = { [board = setup.board] in Uptime.system().milliseconds < board.leaseEnd }
@@ -58,15 +60,14 @@ final class CellEntrance {
         pages.store = StoreEndpoints(integrity: setup.integrity)
         pages.addMetrics = { [weak self] page in
             page.add(setup.integrity.status)
+            page.add(self?.state.lastReport)
             guard let certificates = self?.certificates, !certificates.isEmpty else { return }
             page.add(certificates.map(\.status), now: .system)
         }
         admin.pages = { [weak self] request, reply in
-            // The leader gets the request, but a standby authenticates with its own users.
-            if let file, self?.core == nil, AdminRoutes.route(of: request) == "POST /config/reload" {
-                Task { await gate.reload(from: file) }
-            }
-            return pages.answer(request, self?.core?.admin.changes?.recorded(request, reply) ?? reply)
+            let reply = self?.core?.admin.changes?.recorded(request, reply) ?? reply
+            if self?.state.answer(request, reply, isLeader: self?.core != nil) == true { return true }
+            return pages.answer(request, reply)
         }
         relay.onFailure = { [log = setup.log] error in
             log.notice("the active member takes no requests at the moment", metadata: ["reason": "\(error)"])
@@ -98,6 +99,7 @@ final class CellEntrance {
         self.core = core
         peers.node = core.cluster?.peerHandler()
         core.admin.cellStatus = { [control] in control.status }
+        state.connect(core.admin)
         api.own = core.front
         admin.own = core.admin
     }

@@ -2,25 +2,25 @@ import Logging
 import NIOCore
 import NodeSettings
 import ServiceLifecycle
+import TLS
 import Transport
 import UnixSignals
 
 /// A member of a cell of several nodes, from start to stop.
 package struct CellProcess {
-    private let configuration: NodeConfiguration
-    private let file: String?
+    private let loaded: LoadedConfiguration
 
-    package init(_ configuration: NodeConfiguration, file: String?) {
-        self.configuration = configuration
-        self.file = file
-    }
+    package init(_ loaded: LoadedConfiguration) { self.loaded = loaded }
 
     package func run() async throws {
+        let configuration = loaded.configuration
         let settings = LogSettings(configuration)
         let log = NodeProcess.logger(configuration, settings)
         FileDescriptorLimit.raise()
         let hangUps = await UnixSignalsSequence(trapping: .sighup)
-        let node = try await CellNode(configuration, file: file, settings: settings, log: log)
+        let node = try await FileSnapshot.$current.withValue(FileSnapshot(loaded.snapshot.contents)) {
+            try await CellNode(loaded, settings: settings, log: log)
+        }
         let services: [any Service] =
             [CellService(node: node), CellReloadService(node: node, signals: hangUps)]
             + CertificateService.services(configuration, node.certificates, node.listeners.certificates) {
@@ -36,13 +36,13 @@ private struct CellService: Service {
     func run() async throws { try await node.run() }
 }
 
-/// Reloads on every SIGHUP: everything on the active member, the certificates on a standby.
+/// Reloads on every SIGHUP.
 private struct CellReloadService: Service {
     let node: CellNode
     let signals: UnixSignalsSequence
 
     func run() async throws {
-        if EarlySignals.askForReload { await node.reload() }
-        for await _ in signals.cancelOnGracefulShutdown() { await node.reload() }
+        if EarlySignals.askForReload { node.state.reload() }
+        for await _ in signals.cancelOnGracefulShutdown() { node.state.reload() }
     }
 }

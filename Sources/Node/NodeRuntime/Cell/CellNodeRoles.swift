@@ -21,10 +21,10 @@ final class CellNode: Sendable {
     }
 
     let listeners: NodeListeners
+    let state: CellStateService
     private let standby: StandbyThread
     private let setup: CellSetup
-    private let file: String?
-    private let settings: LogSettings
+    private let file: String
     private let entrance: NIOLoopBound<CellEntrance>
     private let driver: NIOLoopBound<CellDriver>
     /// What there is to do, in order.
@@ -34,7 +34,8 @@ final class CellNode: Sendable {
     var certificates: CertificateStore { setup.certificates }
 
     /// Opens the listeners. The member takes part in its cell only with ``run()``.
-    init(_ configuration: NodeConfiguration, file: String?, settings: LogSettings, log: Logger) async throws {
+    init(_ loaded: LoadedConfiguration, settings: LogSettings, log: Logger) async throws {
+        let (configuration, file) = (loaded.configuration, loaded.file)
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: LoopRounds())
         let setup = try CellSetup(configuration, shard: group.next(), log: log)
         let (events, asked) = AsyncStream.makeStream(of: Event.self)
@@ -45,6 +46,8 @@ final class CellNode: Sendable {
             return NIOLoopBound(driver, eventLoop: setup.cellLoop)
         }.get()
         let gate = AdminGate(configuration, log: log)
+        // The last good configuration may have users that were removed since.
+        await gate.reload(from: file)
         let entrance = try await setup.shard.submit {
             NIOLoopBound(try CellEntrance(setup, driver, gate: gate, file: file), eventLoop: setup.shard)
         }.get()
@@ -67,7 +70,8 @@ final class CellNode: Sendable {
         let shown = [setup.certificates] + listeners.certificates
         setup.shard.execute { entrance.value.certificates = shown }
         self.listeners = listeners
-        (self.setup, self.file, self.settings, self.entrance, self.driver) = (setup, file, settings, entrance, driver)
+        (self.setup, self.file, self.entrance, self.driver) = (setup, file, entrance, driver)
+        state = try setup.makeStateService(loaded, listeners, settings, entrance, driver)
         (self.events, self.asked, self.standby) = (events, asked, standby)
     }
 
@@ -86,32 +90,31 @@ final class CellNode: Sendable {
             ownCertificates.watch(driver)
             driver.value.begin(after: CellRestart.history)
         }.get()
+        // Nothing waits for its end, because it may be waiting for a leader that is gone.
+        let synchronizing = Task { await state.run(finish: finishReload) }
+        defer { synchronizing.cancel() }
         try await withGracefulShutdownHandler {
-            try await withThrowingTaskGroup(of: Void.self) { tasks in
-                var node: RunningNode?
-                for await event in events {
-                    switch event {
-                    case .driver(.takeOver(let term, let applied)):
-                        guard let active = await takeOver(term, applied, standby.identities) else { continue }
-                        node = active
-                        if let service = reloads(of: active) { tasks.addTask { try await service.run() } }
-                    case .driver(.handOver(let member)):
-                        guard let node else { continue }
-                        await leave(node, to: member)
-                        await listeners.closeInCell(within: setup.configuration.stopTimeout)
-                        // A signal to end may have come meanwhile. The new image would not know of it.
-                        if await isStopping { return await end() }
-                        CellRestart.now(.handedOver, log: setup.log)
-                    case .driver(.fetch(let active, let leastIndex)):
-                        setup.shard.execute {
-                            let fetching = entrance.value.fetching
-                            fetching.start(from: active.name, at: active.endpoint, notBefore: leastIndex)
-                        }
-                    case .become(let change):
-                        if let node { return await end(node, for: change) }
-                    case .stop: return await stop(node)
-                    case .driver(.failed(let reason)): throw StartFailure(description: reason)
+            var node: RunningNode?
+            for await event in events {
+                switch event {
+                case .driver(.takeOver(let term, let applied)):
+                    node = await takeOver(term, applied)
+                case .driver(.handOver(let member)):
+                    guard let node else { continue }
+                    await leave(node, to: member)
+                    await listeners.closeInCell(within: setup.configuration.stopTimeout)
+                    // A signal to end may have come meanwhile. The new image would not know of it.
+                    if await isStopping { return await end() }
+                    CellRestart.now(.handedOver, log: setup.log)
+                case .driver(.fetch(let active, let leastIndex)):
+                    setup.shard.execute {
+                        let fetching = entrance.value.fetching
+                        fetching.start(from: active.name, at: active.endpoint, notBefore: leastIndex)
                     }
+                case .become(let change):
+                    if let node { return await end(node, for: change) }
+                case .stop: return await stop(node)
+                case .driver(.failed(let reason)): throw StartFailure(description: reason)
                 }
             }
         } onGracefulShutdown: { [asked] in
@@ -120,15 +123,16 @@ final class CellNode: Sendable {
         }
     }
 
-    private func reloads(of node: RunningNode) -> ReloadService? {
-        guard let file else { return nil }
-        return ReloadService(node: node, signals: nil, file: file, log: settings) { [asked] change in
-            asked.yield(.become(change))
+    private func finishReload(_ report: ReloadReport) {
+        setup.shard.execute { [entrance] in
+            entrance.value.state.lastReport = report
+            entrance.value.core?.admin.reloads.last = report
         }
+        if let change = report.change { asked.yield(.become(change)) }
     }
 
     /// Starts the node on the store of this member, which has become active. If that fails, the member begins anew, or ends.
-    private func takeOver(_ term: UInt64, _ applied: UInt64, _ shared: SharedIdentities) async -> RunningNode? {
+    private func takeOver(_ term: UInt64, _ applied: UInt64) async -> RunningNode? {
         let (setup, driver, entrance) = (setup, driver, entrance)
         setup.log.info(
             "opening the store as the active member",
@@ -146,12 +150,12 @@ final class CellNode: Sendable {
                     }
                 }
             }.get()
-            let files = await filesNow(shared)
+            let configuration = try await state.prepareTakeover(rows: standby.stateRows, term: term)
             let history = try await setup.shard.submit {
                 NIOLoopBound(entrance.value.history, eventLoop: setup.shard)
             }.get()
             let node = try await RunningNode.takeOver(
-                files?.configuration ?? setup.configuration,
+                configuration,
                 file: file,
                 listeners: listeners,
                 certificates: setup.certificates,
@@ -163,9 +167,7 @@ final class CellNode: Sendable {
                 on: setup.shard,
                 log: setup.log
             )
-            if let exchange = files?.exchange, let fault = await node.share(exchange) {
-                setup.log.error("the cell has no copy of the identity file", metadata: ["error": "\(fault)"])
-            }
+            try await state.lead(node, term: term)
             try await setup.shard.submit { entrance.value.serve(node.core.value) }.get()
             setup.log.notice("the member is active", metadata: ["term": "\(term)"])
             ServiceManager.own.show("active")
@@ -175,24 +177,6 @@ final class CellNode: Sendable {
             setup.cellLoop.execute { driver.value.restart(reason) }
             return nil
         }
-    }
-
-    /// The files as they are now. They may have changed since this member started, and the former active member may have used the
-    /// new version already.
-    private func filesNow(_ shared: SharedIdentities) async -> TakeoverFiles? {
-        guard let file else { return nil }
-        await listeners.gate.reload(from: file)
-        let (setup, settings) = (setup, settings)
-        let files = try? await NIOThreadPool.singleton.runIfActive {
-            let scope = setup.certificates.ownChain.first.map {
-                AccountScope($0.identity, trustDomain: setup.identities.trustDomain)
-            }
-            return TakeoverFiles(file, setup.configuration, shared) { scope?.covers($0) ?? true }
-        }
-        guard let files else { return nil }
-        settings.values = LogSettings.values(files.configuration)
-        files.write(to: setup.log)
-        return files
     }
 
     private static let patience = TimeAmount.seconds(3)
@@ -273,27 +257,6 @@ final class CellNode: Sendable {
         var left: Duration { max(.zero, end - .now) }
     }
 
-    /// Reads the files again: all of them on the active member, else only the certificates and the admin users.
-    func reload() async {
-        let (entrance, log) = (entrance, setup.log)
-        let isAsked = try? await setup.shard.submit {
-            entrance.value.core?.admin.reloads.start?({ _ in }) ?? false
-        }.get()
-        guard isAsked != true else { return }
-        if let file { await listeners.gate.reload(from: file) }
-        log.notice("reloading the certificates; a standby reads its configuration when it becomes active")
-        let (peers, others) = (certificates, listeners.certificates)
-        let events = await ServiceManager.own.reloading {
-            try? await NIOThreadPool.singleton.runIfActive { (peers.reload(), others.flatMap { $0.reload() }) }
-        }
-        for event in events?.0 ?? [] { take(event, isOfPeers: true) }
-        for event in events?.1 ?? [] { take(event, isOfPeers: false) }
-    }
-
     /// Logs an event of certificates, and uses new ones.
-    func take(_ event: CertificateEvent, isOfPeers: Bool) {
-        event.write(to: setup.log)
-        guard isOfPeers, case .reloaded = event else { return }
-        setup.shard.execute { [entrance] in entrance.value.core?.cluster?.certificatesReloaded() }
-    }
+    func take(_ event: CertificateEvent, isOfPeers: Bool) { setup.take(event, isOfPeers: isOfPeers, entrance) }
 }

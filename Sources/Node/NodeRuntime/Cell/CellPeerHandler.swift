@@ -11,6 +11,7 @@ final class CellPeerHandler: HTTPStreamHandler {
     var node: (any HTTPRequestHandler)?
     /// What this member remembers of events; nil if it has no history.
     var history: NodeHistory?
+    var state: CellStateEndpoints?
 
     private let setup: CellSetup
     private let driver: NIOLoopBound<CellDriver>
@@ -69,6 +70,7 @@ final class CellPeerHandler: HTTPStreamHandler {
         }
         switch path {
         case RelayedRequests.path: requests.answer(request, reply)
+        case StateRequest.path: state?.answer(request, from: name, reply)
         case CellGreeting.path: ask(reply) { $0.greeting?.encoded }
         case CellCheckpointEnd.path: ask(reply) { [body = request.body] in $0.checkpointEnd(for: body) }
         case MemberHistories.path:

@@ -3,8 +3,10 @@ import EmbeddedStore
 import Foundation
 import NIOCore
 import NIOPosix
+import NodeSettings
 import Replication
 import StorePorts
+import Synchronization
 
 /// The store of a standby on a thread of its own.
 final class StandbyThread: StandbyPort, @unchecked Sendable {
@@ -14,7 +16,7 @@ final class StandbyThread: StandbyPort, @unchecked Sendable {
     private let integrity: StoreIntegrity?
     private let threads = NIOThreadPool(numberOfThreads: 1)
     private let eventLoop: any EventLoop
-    private let found: SharedIdentities.Reading = SharedIdentities.Reading()
+    private let found: Mutex<[ConfigurationEntry]> = Mutex([])
 
     /// Completions run on the event loop.
     init(_ configuration: EmbeddedStoreConfiguration, integrity: StoreIntegrity? = nil, eventLoop: any EventLoop) {
@@ -24,19 +26,20 @@ final class StandbyThread: StandbyPort, @unchecked Sendable {
         threads.start()
     }
 
-    /// The identities in the store when the takeover was prepared.
-    var identities: SharedIdentities { found.identities }
+    /// The rows of the cell state when the takeover was prepared.
+    var stateRows: [ConfigurationEntry] { found.withLock { $0 } }
 
     private var checkpoint: String { CellDirectory.fetchedCheckpoint(in: configuration.directory) }
 
     func perform(_ operation: StandbyOperation, then completion: @escaping (StoreError?) -> Void) {
-        let work = { @Sendable [found] (store: StandbyStore) throws(StoreError) in
+        let work = { @Sendable [self] (store: StandbyStore) throws(StoreError) in
             switch operation {
             case .open: break
             case .apply(let entries): for entry in entries where entry.kind == .change { try store.apply(entry.data) }
             case .persist: try store.persist()
             case .prepareTakeover:
-                try found.read(store)
+                let rows = try store.stateRows()
+                found.withLock { $0 = rows }
                 try store.persistRows()
             }
         }

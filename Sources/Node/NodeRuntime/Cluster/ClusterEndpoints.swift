@@ -14,6 +14,10 @@ final class ClusterEndpoints {
         let text: String
     }
 
+    typealias RingChange = @Sendable (inout GossipKeyRing) throws -> Void
+
+    /// Changes the key ring of the cell; nil for a lone node, which changes its file.
+    var changeSharedRing: ((@escaping RingChange, @escaping (Result<GossipKeyRing, any Error>) -> Void) -> Void)?
     private let cluster: ClusterNode
     /// The most accounts in `GET /cluster`; every account also has its own path.
     private static let shownAccounts = 1000
@@ -40,7 +44,7 @@ final class ClusterEndpoints {
             case ("GET", _) where path.hasPrefix(Self.accountPath):
                 reply.send(AdminResponse.json(try account(path.dropFirst(Self.accountPath.count))))
             case ("POST", "/cluster/leave"): try leave(request, reply)
-            case ("POST", "/cluster/keys"): reply.send(AdminResponse.json(try changeKeys(try body(request))))
+            case ("POST", "/cluster/keys"): try changeKeys(try body(request), reply)
             default: reply.send(AdminResponse.json(["error": "there is no such page"], status: 404))
             }
         } catch {
@@ -87,6 +91,7 @@ final class ClusterEndpoints {
                 directory.entry(for: account).map { .object($0.json(account: account)) }
             }
         )
+        view["sharesKeys"] = .bool(changeSharedRing != nil)
         view["keys"] = .array(gossip.sealer.ring.keys.map { .string($0.name) })
         return view
     }
@@ -133,34 +138,43 @@ final class ClusterEndpoints {
         cluster.leave { reply.send(AdminResponse.json(["left": true])) }
     }
 
-    /// One step of a rotation: `{"add": HEX}`, `{"use": NUMBER}` or `{"remove": NUMBER}`.
-    private func changeKeys(_ change: JSONObject) throws(Refusal) -> JSONObject {
+    private func changeKeys(_ step: JSONObject, _ reply: any HTTPReply) throws(Refusal) {
         let gossip = try self.gossip()
         guard let file = cluster.configuration.gossip?.keyRing else { throw Refusal(text: "there is no key ring") }
-        do {
-            // The file is read again, because someone may have changed it.
-            var ring = try GossipKeyRing.load(file)
-            if let text = change["add"]?.string {
-                guard let key = GossipKeyRing.key(hexadecimal: text) else {
-                    throw Refusal(text: "add must be 64 hexadecimal digits")
-                }
-                try ring.add(key.bytes)
-            } else if let name = change["use"]?.string, let number = UInt32(name, radix: 16) {
-                try ring.use(number)
-            } else if let name = change["remove"]?.string, let number = UInt32(name, radix: 16) {
-                try ring.remove(number)
-            } else {
-                throw Refusal(text: "the body must have add, use or remove")
+        let change = try Self.ringChange(step)
+        let respond = { (result: Result<GossipKeyRing, any Error>) in
+            switch result {
+            case .success(let ring):
+                reply.send(AdminResponse.json(["keys": .array(ring.keys.map { .string($0.name) })]))
+            case .failure(let error): reply.send(AdminResponse.json(["error": .string("\(error)")], status: 400))
             }
-            try ring.save(file)
-            try gossip.use(ring)
-            return ["keys": .array(ring.keys.map { .string($0.name) })]
-        } catch let refusal as Refusal {
-            throw refusal
-        } catch {
-            throw Refusal(text: "\(error)")
         }
+        if let changeSharedRing { return changeSharedRing(change, respond) }
+        respond(
+            Result {
+                // The file is read again, because someone may have changed it.
+                var ring = try GossipKeyRing.load(file)
+                try change(&ring)
+                try ring.save(file)
+                try gossip.use(ring)
+                return ring
+            }
+        )
     }
+
+    /// One step of a rotation: `{"add": HEX}`, `{"use": NUMBER}` or `{"remove": NUMBER}`.
+    private static func ringChange(_ step: JSONObject) throws(Refusal) -> RingChange {
+        if let text = step["add"]?.string {
+            guard let key = GossipKeyRing.key(hexadecimal: text) else {
+                throw Refusal(text: "add must be 64 hexadecimal digits")
+            }
+            return { try $0.add(key.bytes) }
+        }
+        if let name = step["use"]?.string, let number = UInt32(name, radix: 16) { return { try $0.use(number) } }
+        if let name = step["remove"]?.string, let number = UInt32(name, radix: 16) { return { try $0.remove(number) } }
+        throw Refusal(text: "the body must have add, use or remove")
+    }
+
 }
 
 extension Cluster.CellStatus {

@@ -63,7 +63,8 @@ final class GossipNode {
         self.clock = clock
         self.log = log
         recent = ClusterLog(log: log)
-        guard let sealer = GossipSealer(try GossipKeyRing.load(place.settings.keyRing)) else {
+        guard let sealer = GossipSealer(try place.settings.sharedRing ?? GossipKeyRing.load(place.settings.keyRing))
+        else {
             throw StartFailure(description: "the key ring cannot be prepared")
         }
         self.sealer = sealer

@@ -59,7 +59,11 @@ final class MovingIdentities: IdentityKeeper {
         _ completion: @escaping (String?) -> Void
     ) {
         if let fault = result.fault { return completion(fault) }
-        if let start = reloads.start, start({ _ in completion(nil) }) { return }
+        // In a cell, the move goes on only when a failover would keep the change.
+        let reloaded = { (report: ReloadReport) in
+            completion(report.refused.first { $0.reason.hasPrefix(ReloadReport.notShared) }?.reason)
+        }
+        if let start = reloads.start, start(reloaded) { return }
         guard tries > 1 else { return completion("the node cannot read its files again now") }
         // Reloads begin a moment after the node.
         eventLoop.assumeIsolated().scheduleTask(in: .seconds(1)) { [self] in

@@ -41,7 +41,7 @@ final class AdminEndpoints: HTTPRequestHandler {
     var spans: SpanExporter?
     let reloads: ReloadEndpoint
     private var cluster: ClusterNode?
-    private var clusterEndpoints: ClusterEndpoints?
+    private(set) var clusterEndpoints: ClusterEndpoints?
     private let router: EventRouter
     private let store: EmbeddedStore
     private let side: SideWork

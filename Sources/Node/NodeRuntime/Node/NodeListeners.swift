@@ -45,7 +45,7 @@ package struct NodeListeners: Sendable {
         handler: @escaping @Sendable (Purpose) -> any HTTPRequestHandler
     ) async throws -> NodeListeners {
         var opened = NodeListeners(gate: gate)
-        var shown = ListenerCertificates()
+        var shown = ListenerCertificates(dataDirectory: configuration.dataDirectory)
         let kept = KeptSockets.takeOver(for: configuration.allListeners)
         for listener in configuration.listeners {
             let tls = try shown.context(for: listener.tls)

@@ -12,19 +12,17 @@ import Scheduler
 import TLS
 import Transport
 
-/// Reads the files of a running node again and applies what is right. Everything that takes long happens beside the shard,
+/// Reads the files of a lone node again and applies what is right. Everything that takes long happens beside the shard,
 /// which then replaces its tables in one step.
 struct NodeReload: Sendable {
     private let node: RunningNode
     private let file: String
-    private let log: LogSettings
-    private let settingsAtStart: FileSettings
+    private var local: LocalReload
     /// The settings that are in force, as far as reloads apply them.
     private var settings: FileSettings
     private var accounts: AccountFiles
     private var quotas: [Quota: Int]
     private var services: [NodeConfiguration.Service]
-    private var needsRestart: [String] = []
 
     /// What one reload has prepared.
     private struct Work: Sendable {
@@ -35,18 +33,8 @@ struct NodeReload: Sendable {
         var services: [NodeConfiguration.Service]?
         /// What happens to missed times of schedules; nil to keep the present choice.
         var missed: ScheduleSettings.Missed?
-        /// What the store of a cell must contain of the identity file; nil for a lone node.
-        var exchange: IdentityExchange.Outcome?
         /// What the node is to become; nil if it remains what it is.
-        var future: Future?
-    }
-
-    /// What a node is to become, with its new configuration.
-    private struct Future: Sendable {
-        var change: CellChange
-        var configuration: NodeConfiguration
-        /// Why it would not start so; nil if it would.
-        var obstacle: String?
+        var plan: CellChange.Plan?
     }
 
     /// What a reload replaces of the links to other cells; nil to keep what is there.
@@ -56,16 +44,19 @@ struct NodeReload: Sendable {
         var seeds: [NodeEndpoint]?
     }
 
-    /// The settings that a reload applies, besides accounts, identities and the files of the certificates.
-    private static let logSettings = ["log.level", "log.format"]
-    private static let certificateFiles = ["certificate", "key", "roots", "revocationLists"].map { "peers.\($0)" }
-
     init(_ node: RunningNode, file: String, log: LogSettings) {
         self.node = node
         self.file = file
-        self.log = log
-        settingsAtStart = node.configuration.settings
-        settings = settingsAtStart
+        local = LocalReload(
+            node.configuration,
+            file: file,
+            listeners: node.listeners,
+            certificates: node.certificates,
+            log: log
+        ) {
+            if $1 { node.take($0) } else { node.report($0) }
+        }
+        settings = node.configuration.settings
         accounts = AccountFiles(node.configuration, file: file)
         quotas = node.configuration.accountQuotas
         services = node.configuration.services
@@ -73,18 +64,9 @@ struct NodeReload: Sendable {
 
     /// Reloads, and writes to the log what was applied, what was refused and what needs a restart.
     mutating func run() async -> ReloadReport {
-        let shared: SharedIdentities?
-        do {
-            shared = try await node.sharedIdentities()
-        } catch {
-            return ReloadReport(
-                time: .system,
-                refused: [.init(file: file, reason: "the store cannot be read: \(error)")]
-            )
-        }
         let prepared = try? await NIOThreadPool.singleton.runIfActive { [self] in
             var next = self
-            let work = next.prepare(shared)
+            let work = next.prepare()
             return (next, work)
         }
         guard let (next, done) = prepared else {
@@ -92,11 +74,7 @@ struct NodeReload: Sendable {
         }
         self = next
         var work = done
-        // First, so that whoever uses a new account finds it at the next active member, too.
-        if let exchange = work.exchange, let fault = await node.share(exchange) {
-            work.report.refused.append(exchange.refusal("\(fault)", file: accounts.identities?.file ?? file))
-        }
-        if let future = work.future { await decide(future, &work.report) }
+        if let plan = work.plan { await node.decide(plan, file: file, &work.report) }
         let core = node.core
         let outcome = try? await node.eventLoop.submit { [work] () -> (AccountTables, ReloadReport) in
             var report = work.report
@@ -115,58 +93,16 @@ struct NodeReload: Sendable {
         return report
     }
 
-    /// Has the node become something else after this reload, unless something is in the way.
-    private func decide(_ future: Future, _ report: inout ReloadReport) async {
-        var obstacle = report.refused.isEmpty ? future.obstacle : "first correct what is refused"
-        if obstacle == nil { obstacle = await node.obstacle(to: future.change, future.configuration) }
-        if let obstacle {
-            report.refused.append(.init(file: file, reason: future.change.refusal(obstacle)))
-        } else {
-            report.applied.append("cell.members: \(future.change)")
-            // The new image reads everything.
-            report.needsRestart = []
-            report.change = future.change
-        }
-    }
-
-    private func future(_ reading: ConfigurationFile.Reading, _ environment: [String: String]) -> Future? {
-        let former = node.configuration
-        guard let change = CellChange(from: former, to: reading) else { return nil }
-        let ports = node.listeners.ports(former)
-        let obstacle = change.obstacle(in: reading, after: former, ports: ports, environment: environment)
-        return Future(change: change, configuration: reading.configuration, obstacle: obstacle)
-    }
-
-    private mutating func prepare(_ shared: SharedIdentities?) -> Work {
+    private mutating func prepare() -> Work {
         var report = ReloadReport(time: .system)
-        let environment = ProcessInfo.processInfo.environment
-        var reading: ConfigurationFile.Reading?
-        do {
-            reading = try ConfigurationFile.read(
-                try ConfigurationFile.text(file),
-                file: file,
-                environment: environment
-            )
-        } catch {
-            let problems = (error as? ConfigurationFile.Invalid)?.problems ?? ["\(error)"]
-            let reason = "nothing of this file changes: \(problems.joined(separator: "; "))"
-            report.refused.append(.init(file: file, reason: reason))
-        }
         // First, because a new certificate may cover new accounts.
-        reloadCertificates(reading, &report)
+        let reading = local.run(&report)
         let former = AccountFacts(accounts.accounts)
-        let domain = node.configuration.cluster?.trustDomain ?? ""
-        let scope = node.certificates?.ownChain.first.map { AccountScope($0.identity, trustDomain: domain) }
-        var exchange: IdentityExchange.Outcome?
-        report.refused += accounts.update(reading, environment: environment) {
-            scope?.covers($0) ?? true
-        } prepare: { files in
-            guard let shared else { return [] }
-            let outcome = IdentityExchange(files, node.configuration, environment).settle(shared)
-            exchange = outcome
-            return outcome.problem.map { [outcome.refusal($0, file: files.identities?.file ?? file)] } ?? []
-        }
-        if let replacement = exchange?.replacement { report.applied.append("the identity file: \(replacement)") }
+        report.refused += accounts.update(
+            reading,
+            environment: ProcessInfo.processInfo.environment,
+            covers: local.coverage
+        )
         report.applied += former.changes(to: AccountFacts(accounts.accounts))
         let links = reading.map { applySettings(of: $0, &report) } ?? Links()
         let changed = reading.flatMap { applyServices(of: $0, &report) }
@@ -175,17 +111,9 @@ struct NodeReload: Sendable {
             missed = reading.configuration.schedules.missed
             report.applied += settings.take(["schedules"], from: reading.configuration.settings)
         }
-        report.needsRestart = needsRestart
         let tables = AccountTables(accounts.accounts, quotas: quotas)
-        return Work(
-            report: report,
-            tables: tables,
-            links: links,
-            services: changed,
-            missed: missed,
-            exchange: exchange,
-            future: reading.flatMap { future($0, environment) }
-        )
+        let plan = reading.flatMap(node.plan)
+        return Work(report: report, tables: tables, links: links, services: changed, missed: missed, plan: plan)
     }
 
     /// Finds the services that are elsewhere from now on; nil if they stay as they are.
@@ -202,68 +130,18 @@ struct NodeReload: Sendable {
         return services
     }
 
-    private func reloadCertificates(_ reading: ConfigurationFile.Reading?, _ report: inout ReloadReport) {
-        func add(_ events: [CertificateEvent], _ sections: [String]) {
-            // The reader of the configuration has named some of the mistakes.
-            let isKnown = reading?.problems.contains { problem in sections.contains { problem.path.isWithin($0) } }
-            for event in events {
-                if case .reloaded = event { report.applied.append("\(event)") }
-                if case .reloadFailed = event, isKnown != true {
-                    report.refused.append(.init(file: file, reason: "\(event)"))
-                }
-            }
-        }
-        for store in node.listeners.certificates {
-            var files = store.files
-            if let reading, reading.isSound("listeners"),
-                !reading.problems.contains(where: { $0.path.isWithin("admin.tls") })
-            {
-                files = reading.configuration.listenerFiles(replacing: files)
-            }
-            let events = store.reload(from: files)
-            for event in events { node.report(event) }
-            add(events, ["listeners", "admin"])
-        }
-        guard let certificates = node.certificates else { return }
-        let events = certificates.reload(from: reading?.certificateFiles ?? certificates.files)
-        for event in events { node.take(event) }
-        add(events, Self.certificateFiles)
-    }
-
-    /// Applies the settings that can change while the node runs, and finds those that cannot.
-    ///
-    /// - Returns: the links to use from now on.
+    /// Applies the quotas, and returns the links to use from now on.
     private mutating func applySettings(of reading: ConfigurationFile.Reading, _ report: inout ReloadReport) -> Links {
-        let new = reading.configuration.settings
-        var live =
-            Self.logSettings + ["identities", "quotas", "services", "schedules", "admin.users", "admin.allowedHosts"]
-        report.applied += node.listeners.gate.apply(reading)
-        if reading.isSound("log") {
-            log.values = LogSettings.values(reading.configuration)
-            report.applied += settings.take(Self.logSettings, from: new)
-        }
         if reading.isSound("quotas") {
             quotas = reading.configuration.accountQuotas
-            report.applied += settings.take(["quotas"], from: new)
+            report.applied += settings.take(["quotas"], from: reading.configuration.settings)
         }
         var links = Links()
         if node.certificates != nil, reading.tree["peers"] != nil {
-            live += Self.certificateFiles + ["cells"]
             links.cells = take("cells", of: reading, &report)?.cells
-            // A node becomes an edge, or ceases to be one, only with a restart.
             if node.configuration.cluster?.uplink != nil, reading.tree["uplink"] != nil {
-                live.append("uplink.seeds")
                 links.seeds = take("uplink.seeds", of: reading, &report)?.uplink?.seeds
             }
-        }
-        needsRestart = settingsAtStart.changes(to: new).filter { place in
-            !live.contains { place.isWithin($0) } && !place.hasSuffix(".tls.clientRevocationLists")
-                && !reading.problems.contains { $0.path.isWithin(place) }
-        }
-        if node.listeners.gate.requiresCredentials, reading.isSound("admin"),
-            reading.configuration.adminAccess.users == nil
-        {
-            needsRestart.append("admin.users")
         }
         return links
     }

@@ -5,15 +5,14 @@ import UnixSignals
 /// Reloads on every SIGHUP and whenever the admin address is asked to, one reload after the other.
 struct ReloadService: Service {
     let node: RunningNode
-    /// The hang-ups; nil if somebody else asks for a reload on each.
-    let signals: UnixSignalsSequence?
+    let signals: UnixSignalsSequence
     let file: String
     let log: LogSettings
     /// Has the node become something else.
     let become: @Sendable (CellChange) -> Void
     /// The most reloads that wait. A signal beyond them needs no reload of its own, because the waiting ones read the files
     /// later than it came.
-    private static let maximumWaiting = 16
+    static let maximumWaiting = 16
 
     func run() async throws {
         let (requests, asked) = AsyncStream.makeStream(
@@ -31,12 +30,8 @@ struct ReloadService: Service {
         }.get()
         await withTaskGroup(of: Void.self) { group in
             group.addTask {
-                if let signals {
-                    if EarlySignals.askForReload { asked.yield { _ in } }
-                    for await _ in signals.cancelOnGracefulShutdown() { asked.yield { _ in } }
-                } else {
-                    try? await gracefulShutdown()
-                }
+                if EarlySignals.askForReload { asked.yield { _ in } }
+                for await _ in signals.cancelOnGracefulShutdown() { asked.yield { _ in } }
                 asked.finish()
             }
             // Made here, because the service group describes its services with all their values, which would show secrets.

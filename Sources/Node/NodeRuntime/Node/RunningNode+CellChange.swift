@@ -1,4 +1,5 @@
 import EventModel
+import Foundation
 import NIOCore
 import NodeSettings
 import Replication
@@ -9,8 +10,30 @@ extension RunningNode {
     /// How long the others may take to answer.
     private static let patience = Duration.seconds(5)
 
+    /// What a configuration file would make of this node; nil if it remains what it is. Reads files.
+    func plan(for reading: ConfigurationFile.Reading) -> CellChange.Plan? {
+        guard let change = CellChange(from: configuration, to: reading) else { return nil }
+        let (ports, environment) = (listeners.ports(configuration), ProcessInfo.processInfo.environment)
+        let obstacle = change.obstacle(in: reading, after: configuration, ports: ports, environment: environment)
+        return CellChange.Plan(change: change, configuration: reading.configuration, obstacle: obstacle)
+    }
+
+    /// Has the node become something else after a reload, unless something is in the way.
+    func decide(_ plan: CellChange.Plan, file: String, _ report: inout ReloadReport) async {
+        var reason = report.refused.isEmpty ? plan.obstacle : "first correct what is refused"
+        if reason == nil { reason = await obstacle(to: plan.change, plan.configuration) }
+        if let reason {
+            report.refused.append(.init(file: file, reason: plan.change.refusal(reason)))
+        } else {
+            report.applied.append("cell.members: \(plan.change)")
+            // The new image reads everything.
+            report.needsRestart = []
+            report.change = plan.change
+        }
+    }
+
     /// Why the other members do not let this node change; nil if they do.
-    func obstacle(to change: CellChange, _ configuration: NodeConfiguration) async -> String? {
+    private func obstacle(to change: CellChange, _ configuration: NodeConfiguration) async -> String? {
         guard change == .lone else {
             do {
                 return try await obstacle(toCellOf: configuration)

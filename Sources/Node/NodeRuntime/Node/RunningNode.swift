@@ -219,7 +219,12 @@ extension NodeConfiguration {
     /// Opens the node's certificates for peers; nil without a cluster.
     func openPeerCertificates() throws -> CertificateStore? {
         try cluster.map { cluster in
-            try CertificateStore(files: cluster.peers.certificateFiles, policy: cluster.peers.certificatePolicy)
+            let store = try CertificateStore(
+                files: cluster.peers.certificateFiles,
+                policy: cluster.peers.certificatePolicy
+            )
+            try SharedRevocations.peers.load(from: dataDirectory, into: store)
+            return store
         }
     }
 }

@@ -9,6 +9,14 @@ enum CellChange: Equatable, Sendable, CustomStringConvertible {
     /// The last member of a cell becomes a lone node.
     case lone
 
+    /// A change with the configuration that the node would have.
+    struct Plan: Sendable {
+        var change: CellChange
+        var configuration: NodeConfiguration
+        /// Why it would not start so; nil if it would.
+        var obstacle: String?
+    }
+
     /// Compares the configuration of a running node with its file; nil if the node remains what it is.
     init?(from former: NodeConfiguration, to reading: ConfigurationFile.Reading) {
         let hasMembers = reading.tree["cell"]?["members"] != nil

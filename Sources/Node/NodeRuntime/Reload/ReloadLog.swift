@@ -6,7 +6,8 @@ enum ReloadLog {
     /// The most lines of one kind; the last one tells how many are left out. `busbar config reload` prints all.
     static let maximumLines = 100
 
-    static func write(_ report: ReloadReport, to log: Logger) {
+    /// Writes the lines of a report without its summary.
+    static func writeChanges(_ report: ReloadReport, to log: Logger) {
         each(report.applied) { what, more in
             log.notice("a reload has changed something", metadata: ["what": "\(what)"].merging(more) { $1 })
         }
@@ -19,6 +20,13 @@ enum ReloadLog {
         each(report.needsRestart) { key, more in
             log.warning("a changed key needs a restart", metadata: ["key": "\(key)"].merging(more) { $1 })
         }
+        each(report.notes) { note, more in
+            log.warning("the files of this member need attention", metadata: ["what": "\(note)"].merging(more) { $1 })
+        }
+    }
+
+    static func write(_ report: ReloadReport, to log: Logger) {
+        writeChanges(report, to: log)
         log.notice(
             "the files of the node are read again",
             metadata: [

@@ -39,12 +39,20 @@ package enum CellRestart {
         // Two threads may find a reason at the same time. The second one waits here until it ends.
         turn.lock()
         let history = Self.history.next(reason, at: Uptime.system().milliseconds)
-        let message: Logger.Message =
-            if case .changed = reason { "the node begins anew" } else { "the member begins anew as a standby" }
+        let isChange = if case .changed = reason { true } else { false }
+        let message: Logger.Message = isChange ? "the node begins anew" : "the member begins anew as a standby"
         log.log(level: reason.isFailure ? .error : .notice, message, metadata: ["reason": "\(reason)"])
         setenv(historyVariable, history.text, 1)
         setenv(KeptSockets.variable, sockets.text, 1)
-        closeFilesAtStart(except: sockets.descriptors)
+        var kept = sockets.descriptors
+        if !isChange {
+            if let configuration = LastGoodConfiguration.export() {
+                kept.insert(configuration)
+            } else {
+                log.warning("the last good configuration cannot be kept, so the member reads its files")
+            }
+        }
+        closeFilesAtStart(except: kept)
         resetSignals()
         var arguments = CommandLine.arguments.map { strdup($0) }
         arguments.append(nil)

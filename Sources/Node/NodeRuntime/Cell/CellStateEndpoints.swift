@@ -1,0 +1,146 @@
+import Consensus
+import EventModel
+import HTTP2
+import NIOCore
+import NodeSettings
+import Replication
+import SansIO
+import Transport
+
+/// Connects the ``CellStateService`` to the admin API and to the other members. Belongs to the shard.
+final class CellStateEndpoints {
+    /// Nil for a moment after the listeners have opened.
+    var service: CellStateService?
+    /// The report of this member's last reload.
+    var lastReport: ReloadReport?
+    private let setup: CellSetup
+    private let relay: CellRelay
+    private let links: PeerLinks
+
+    init(_ setup: CellSetup, relay: CellRelay) throws {
+        (self.setup, self.relay) = (setup, relay)
+        var settings = PeerLinkSettings.cell
+        // The first response has all identities of the cell.
+        (settings.http2.maximumBodyBytes, settings.http2.maximumBufferedBytes) = (512 << 20, 1 << 30)
+        links = try setup.makeLinks(on: setup.shard, settings)
+    }
+
+    func sendToLeader(_ body: [UInt8]) -> EventLoopFuture<PeerReply> {
+        guard let leader = relay.active else {
+            return setup.shard.makeFailedFuture(StateFailure.unavailable("the cell has no leader"))
+        }
+        let reply = setup.shard.makePromise(of: PeerReply.self)
+        links.exchange(body, path: StateRequest.path, with: leader, timeout: .seconds(60)) {
+            reply.completeWith($0.mapError { $0 })
+        }
+        return reply.futureResult
+    }
+
+    /// Responds to a ``StateRequest``. The caller has checked the member's certificate.
+    func answer(_ request: HTTPRequest, from member: String, _ reply: any HTTPReply) {
+        guard request.fault == nil else {
+            return reply.send(AdminResponse.text(413, "the change is too large for a standby: make it on the leader"))
+        }
+        // A deposed leader must not take a standby back to an earlier state.
+        guard Uptime.system().milliseconds < setup.board.leaseEnd else {
+            return reply.send(AdminResponse.text(503, "the cell has no leader"))
+        }
+        withState { [body = request.body] state in
+            Array(try CanonicalJSON.encode(state.respond(to: CanonicalJSON.decode(body), from: member)).utf8)
+        } then: { result in
+            switch result {
+            case .success(let body): reply.send(HTTPResponse(status: 200, body: body))
+            case .failure(let error): reply.send(AdminResponse.text(503, "\(error)"))
+            }
+        }
+    }
+
+    /// Makes the endpoints of a new leader change the cell instead of its files.
+    func connect(_ admin: AdminEndpoints) {
+        admin.reloads.last = lastReport
+        admin.reloads.start = { [weak self] in self?.reload(overwrites: false, completion: $0) ?? false }
+        admin.clusterEndpoints?.changeSharedRing = { [weak self] change, completion in
+            self?.withState({ try $0.changeRing(change) }, then: completion)
+        }
+    }
+
+    /// Responds to the admin requests that are about this member's files; false for all others.
+    func answer(_ request: HTTPRequest, _ reply: any HTTPReply, isLeader: Bool) -> Bool {
+        switch AdminRoutes.route(of: request) {
+        case "GET /cell/state": describe(reply)
+        case "POST /config/reload" where request.header("content-type") == "application/json":
+            let (named, node) = (request.jsonBody?["overwriteFrom"], setup.configuration.node)
+            guard named == nil || named?.string == node else {
+                MaintenanceEndpoints.refuse("overwriteFrom must name the member that responds, \(node)", reply)
+                return true
+            }
+            if isLeader {
+                guard named != nil else { return false }
+                reload(overwrites: true, after: nil, reply)
+            } else {
+                // The leader goes first: it authorizes the caller too, and reads its own files.
+                var plain = request
+                plain.body = Array("{}".utf8)
+                let next = LeaderReply { [weak self] in self?.reload(overwrites: named != nil, after: $0, reply) }
+                relay.pass(plain, from: .admin, next)
+            }
+        default: return false
+        }
+        return true
+    }
+
+    private func reload(overwrites: Bool, after leader: HTTPResponse?, _ reply: any HTTPReply) {
+        if let leader, leader.status != 200 {
+            // Users and certificates can be revoked on a standby whose leader is away or has other users.
+            withState({ $0.reloadOwnSettings() }, then: { _ in reply.send(leader) })
+            return
+        }
+        let side = SideWork(eventLoop: setup.shard)
+        let isQueued = reload(overwrites: overwrites) { report in
+            side.run({ AdminResponse.json(report.adding(leader: leader?.body).json) }, then: { reply.send($0) })
+        }
+        if !isQueued {
+            MaintenanceEndpoints.refuse("too many reloads wait, or the node is stopping", status: 503, reply)
+        }
+    }
+
+    private func reload(overwrites: Bool, completion: @escaping (ReloadReport) -> Void) -> Bool {
+        let completion = NIOLoopBound(completion, eventLoop: setup.shard)
+        return service?.reload(overwrites: overwrites) { [shard = setup.shard] report in
+            shard.execute { completion.value(report) }
+        } ?? false
+    }
+
+    private func describe(_ reply: any HTTPReply) {
+        withState { state -> JSONObject in
+            [
+                "node": .string(state.files.configuration.node),
+                "revision": state.version.map { .integer($0.revision) } ?? .null,
+                "differences": .array((state.differences + state.writeFailures).map(JSONValue.string)),
+            ]
+        } then: { result in
+            switch result {
+            case .success(let view): reply.send(AdminResponse.json(view))
+            case .failure(let error): MaintenanceEndpoints.refuse("\(error)", status: 503, reply)
+            }
+        }
+    }
+
+    private func withState<Value: Sendable>(
+        _ work: @escaping @Sendable (MemberState) throws -> Value,
+        then completion: @escaping (Result<Value, any Error>) -> Void
+    ) {
+        guard let service else { return completion(.failure(StateFailure.unavailable("the member is starting"))) }
+        setup.shard.makeFutureWithTask { try await service.withState(work) }.assumeIsolated().whenComplete(completion)
+    }
+}
+
+/// Receives the leader's response to a relayed request.
+private final class LeaderReply: HTTPReply {
+    var onCancel: (() -> Void)?
+    private var completion: ((HTTPResponse) -> Void)?
+
+    init(_ completion: @escaping (HTTPResponse) -> Void) { self.completion = completion }
+
+    func send(_ response: HTTPResponse) { completion.take()?(response) }
+}

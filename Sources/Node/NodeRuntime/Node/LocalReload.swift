@@ -1,0 +1,113 @@
+import EventModel
+import Foundation
+import NodeSettings
+import TLS
+import Transport
+
+/// The part of a reload that is the same for a lone node and for a member of a cell: certificates, admin users and the log.
+struct LocalReload: Sendable {
+    let listeners: NodeListeners
+    let onEvent: @Sendable (CertificateEvent, _ isOfPeers: Bool) -> Void
+    private let file: String
+    private let certificates: CertificateStore?
+    private let cluster: NodeConfiguration.Cluster?
+    private let log: LogSettings
+    private let settingsAtStart: FileSettings
+    private var settings: FileSettings
+    private var needsRestart: [String] = []
+
+    private static let logSettings: [String] = ["log.level", "log.format"]
+    private static let certificateFiles: [String] = ["certificate", "key", "roots", "revocationLists"].map {
+        "peers.\($0)"
+    }
+
+    init(
+        _ configuration: NodeConfiguration,
+        file: String,
+        listeners: NodeListeners,
+        certificates: CertificateStore?,
+        log: LogSettings,
+        onEvent: @escaping @Sendable (CertificateEvent, _ isOfPeers: Bool) -> Void
+    ) {
+        (self.file, self.listeners, self.certificates, self.log) = (file, listeners, certificates, log)
+        (settingsAtStart, settings, cluster) = (configuration.settings, configuration.settings, configuration.cluster)
+        self.onEvent = onEvent
+    }
+
+    /// Tells whether the certificate in use covers an account.
+    var coverage: (AccountID) -> Bool {
+        let scope = certificates?.ownChain.first.map {
+            AccountScope($0.identity, trustDomain: cluster?.trustDomain ?? "")
+        }
+        return { scope?.covers($0) ?? true }
+    }
+
+    /// Reads and applies the configuration file, which blocks. Returns nil if the file is not readable as a whole.
+    mutating func run(_ report: inout ReloadReport) -> ConfigurationFile.Reading? {
+        var reading: ConfigurationFile.Reading?
+        do {
+            let environment = ProcessInfo.processInfo.environment
+            reading = try ConfigurationFile.read(ConfigurationFile.text(file), file: file, environment: environment)
+        } catch {
+            report.refused.append(ReloadRefusal(unreadable: file, error))
+        }
+        reloadCertificates(reading, &report)
+        if let reading {
+            report.applied += listeners.gate.apply(reading)
+            if reading.isSound("log") {
+                log.values = LogSettings.values(reading.configuration)
+                report.applied += settings.take(Self.logSettings, from: reading.configuration.settings)
+            }
+            needsRestart = changesNeedingRestart(reading)
+        }
+        report.needsRestart = needsRestart
+        return reading
+    }
+
+    private func changesNeedingRestart(_ reading: ConfigurationFile.Reading) -> [String] {
+        var live =
+            Self.logSettings + ["identities", "quotas", "services", "schedules", "admin.users", "admin.allowedHosts"]
+        if certificates != nil, reading.tree["peers"] != nil {
+            live += Self.certificateFiles + ["cells"]
+            // A node becomes an edge, or ceases to be one, only with a restart.
+            if cluster?.uplink != nil, reading.tree["uplink"] != nil { live.append("uplink.seeds") }
+        }
+        var places = settingsAtStart.changes(to: reading.configuration.settings).filter { place in
+            !live.contains { place.isWithin($0) } && !place.hasSuffix(".tls.clientRevocationLists")
+                && !reading.problems.contains { $0.path.isWithin(place) }
+        }
+        if listeners.gate.requiresCredentials, reading.isSound("admin"), reading.configuration.adminAccess.users == nil
+        {
+            places.append("admin.users")
+        }
+        return places
+    }
+
+    private func reloadCertificates(_ reading: ConfigurationFile.Reading?, _ report: inout ReloadReport) {
+        func add(_ events: [CertificateEvent], _ sections: [String]) {
+            // The reader of the configuration has named some of the mistakes.
+            let isKnown = reading?.problems.contains { problem in sections.contains { problem.path.isWithin($0) } }
+            for event in events {
+                if case .reloaded = event { report.applied.append("\(event)") }
+                if case .reloadFailed = event, isKnown != true {
+                    report.refused.append(.init(file: file, reason: "\(event)"))
+                }
+            }
+        }
+        for store in listeners.certificates {
+            var files = store.files
+            if let reading, reading.isSound("listeners"),
+                !reading.problems.contains(where: { $0.path.isWithin("admin.tls") })
+            {
+                files = reading.configuration.listenerFiles(replacing: files)
+            }
+            let events = store.reload(from: files)
+            for event in events { onEvent(event, false) }
+            add(events, ["listeners", "admin"])
+        }
+        guard let certificates else { return }
+        let events = certificates.reload(from: reading?.certificateFiles ?? certificates.files)
+        for event in events { onEvent(event, true) }
+        add(events, Self.certificateFiles)
+    }
+}

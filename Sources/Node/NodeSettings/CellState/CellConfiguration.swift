@@ -1,0 +1,69 @@
+import EventModel
+import Replication
+
+/// The configuration with which a member leads: the state of its cell, and its own settings for everything else.
+package struct CellConfiguration: Sendable {
+    package private(set) var node: NodeConfiguration
+    /// Why this member could not serve all of the cell's tenants.
+    package private(set) var problems: [UnfitCause: String] = [:]
+
+    /// `covers` tells whether the member's certificate covers an account.
+    package init(_ state: CellState, files: StateFiles, covers: (AccountID) -> Bool) throws {
+        node = files.configuration
+        let (entries, secrets) = (state.entries, files.secrets)
+        if let error = try SharedSettings.apply(entries, to: &node).first {
+            problems[.settings] = "it cannot read a setting of the cell: \(error)"
+        }
+        for (index, service) in node.services.enumerated() {
+            if let credentials = secrets.credentials(for: service) {
+                node.services[index].credentials = credentials
+            } else {
+                problems[.settings] = "its configuration has no key for \(service)"
+            }
+        }
+        node.endpoints.sealing = secrets.sealingKey(for: entries)
+        if let ring = entries[EntryKind.ringKey] {
+            node.cluster?.gossip?.sharedRing = try GossipKeyRing(ring)
+        } else if let gossip = node.cluster?.gossip {
+            problems[.settings] = "neither the cell nor \(gossip.keyRing) has a gossip key ring"
+            node.cluster?.gossip = nil
+        }
+        let traits = files.traits
+        for (key, value) in EntryKind.requires.entries(in: entries) where traits[key] != value {
+            if key == MemberSecrets.sealingTrait {
+                problems[.sealingKey] =
+                    traits[key] == nil ? "it has no sealing key" : "its sealing key is not the cell's"
+            } else {
+                problems[.settings] = "its configuration lacks `\(EntryPath(key).name)`, which the cell uses"
+            }
+        }
+        try addAccounts(entries, secrets)
+        if let account = node.accounts.first(where: { !covers($0.id) }) {
+            problems[.certificateCoverage] = "its certificate does not cover account \(account.id)"
+        }
+    }
+
+    /// An account is hosted even if its secrets are not readable here, so that its events and messages are kept.
+    private mutating func addAccounts(_ entries: [String: String], _ secrets: MemberSecrets) throws {
+        node.fileAccounts = try DeclaredEntries.decode(entries).replacingSecrets { key in
+            let secret = secrets.secret(digest: key.secret, in: entries)
+            if secret == nil { problems[.settings] = "it lacks the secret of access key \(key.id)" }
+            return secret
+        }
+        let file = try IdentityFile(entries: entries)
+        var errors: [FileRemark] = []
+        node.identityAccounts = file.accounts(sealing: secrets.identityKey, remarks: &errors)
+        if let error = errors.first {
+            problems[error.path.contains(".keys[") ? .sealingKey : .settings] = error.text
+            // A running process keeps a key that works.
+            for key in secrets.sealingKeys.values {
+                var remaining: [FileRemark] = []
+                let accounts = file.accounts(sealing: key, remarks: &remaining)
+                if remaining.count < errors.count { (node.identityAccounts, errors) = (accounts, remaining) }
+            }
+        }
+        node.accounts = node.fileAccounts
+        let duplicates = AccountFacts(node.fileAccounts).shared(with: AccountFacts(node.identityAccounts))
+        node.accounts.merge(node.identityAccounts.without(duplicates))
+    }
+}

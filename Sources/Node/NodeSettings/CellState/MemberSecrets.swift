@@ -1,0 +1,91 @@
+import EventModel
+import SansIO
+
+/// The secrets that a member has found in its files. It remembers earlier ones, because the cell may still use them.
+package struct MemberSecrets: Sendable {
+    /// The sealing key of the identity file, as the files have it now.
+    private(set) var identityKey: SealingKey?
+    /// The sealing key of connections and of declared secrets, as the files have it now.
+    private var endpointKey: SealingKey?
+    /// All sealing keys, by fingerprint.
+    private(set) var sealingKeys: [String: SealingKey] = [:]
+    /// The secrets of declared access keys, by digest.
+    private var secrets: [String: String] = [:]
+    private var services: [NodeConfiguration.Service] = []
+
+    static let sealingTrait: String = EntryKind.requires.key("sealingKey")
+    private static let gossipTrait: String = EntryKind.requires.key("gossip")
+    private static let authoritiesTrait: String = EntryKind.requires.key("endpoints.authorities")
+    static let traitKeys: [String] = [sealingTrait, gossipTrait, authoritiesTrait]
+
+    /// Reads the sealing keys again.
+    mutating func readKeys(of configuration: NodeConfiguration, environment: [String: String]) {
+        let identities = configuration.identities
+        identityKey = try? SealingKey(
+            file: identities?.sealingKeyFile,
+            variable: identities?.sealingKeyVariable,
+            environment: environment
+        )
+        endpointKey = configuration.endpoints.sealing
+        for case let key? in [identityKey, endpointKey] { sealingKeys[key.fingerprint] = key }
+    }
+
+    /// Remembers the secrets of a configuration file, and returns its accounts with digests in their place.
+    mutating func learn(_ configuration: NodeConfiguration) -> [NodeConfiguration.Account] {
+        services = configuration.services + services.filter { !configuration.services.contains(where: $0.isSame) }
+        return configuration.fileAccounts.replacingSecrets { key in
+            let digest = Hexadecimal.text(OpenSSLDigest.sha256(Array("busbar secret\n\(key.id)\n\(key.secret)".utf8)))
+            secrets[digest] = key.secret
+            return digest
+        }
+    }
+
+    /// What cannot be replicated, but must be the same on whichever member leads.
+    func traits(of configuration: NodeConfiguration) -> [String: String] {
+        let traits: [String: String?] = [
+            Self.sealingTrait: endpointKey?.fingerprint,
+            Self.gossipTrait: configuration.cluster?.gossip.map { _ in "" },
+            Self.authoritiesTrait: configuration.endpoints.authorities.map { _ in "" },
+        ]
+        return traits.compactMapValues { $0 }
+    }
+
+    /// The cell's sealing key if this member knows it, else its own.
+    func sealingKey(for entries: [String: String]) -> SealingKey? {
+        entries[Self.sealingTrait].flatMap { sealingKeys[$0] } ?? endpointKey
+    }
+
+    static func secretKey(_ digest: String, in entries: [String: String]) -> String? {
+        entries[sealingTrait].map { EntryKind.secret.key("\($0)/\(digest)") }
+    }
+
+    func secret(digest: String, in entries: [String: String]) -> String? {
+        secrets[digest]
+            ?? Self.secretKey(digest, in: entries).flatMap { entries[$0] }
+            .flatMap { try? sealingKey(for: entries)?.open($0, keyID: digest) }
+    }
+
+    /// Seals those of the given secrets that the cell lacks. Without a sealing key, they stay on this machine.
+    func offers(_ digests: Set<String>, to entries: [String: String]) throws -> [String: String] {
+        guard let sealing = entries[Self.sealingTrait].flatMap({ sealingKeys[$0] }) else { return [:] }
+        return try digests.reduce(into: [:]) { offers, digest in
+            guard let key = Self.secretKey(digest, in: entries), entries[key] == nil else { return }
+            offers[key] = try secrets[digest].map { try sealing.seal($0, keyID: digest) }
+        }
+    }
+
+    func credentials(for service: NodeConfiguration.Service) -> NodeConfiguration.Service.Credentials? {
+        if let same = services.first(where: service.isSame) { return same.credentials }
+        // The cell's entry was edited on another member. With several candidates, one might have more rights than intended.
+        let similar = services.filter { $0.account == service.account && $0.endpoint == service.endpoint }
+        return Set(similar.map(\.credentials.id)).count == 1 ? similar.first?.credentials : nil
+    }
+}
+
+extension NodeConfiguration.Service {
+    fileprivate func isSame(as other: Self) -> Bool {
+        var other = other
+        other.credentials = credentials
+        return self == other
+    }
+}

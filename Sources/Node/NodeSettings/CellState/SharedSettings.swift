@@ -1,0 +1,106 @@
+import EventModel
+import Replication
+import Yams
+
+/// The settings that decide deliveries. In a cell they are entries of the cell state; all others belong to the node.
+package enum SharedSettings {
+    /// Settings that are shared as one value.
+    private static let values: [String] = [
+        "services", "functions", "cells", "regions", "strictCompatibility", "maximumHops", "endpoints.allowedNetworks",
+        "peers.retentionHours", "peers.queueEvents", "peers.queueMegabytes", "peers.whenFull",
+        "peers.drainEventsPerSecond", "peers.compression", "peers.putTimeoutSeconds", "peers.accountEventsPerSecond",
+        "peers.newAccountMinutes",
+    ]
+    /// Sections whose keys are shared one by one.
+    private static let sections: [String] = ["quotas", "limits", "schedules", "archives"]
+    /// What a leader applies while it runs.
+    private static let live: [String] = ["services", "cells", "quotas", "schedules"]
+
+    /// Whether a place of the configuration file, such as `limits.rulesPerBus`, is shared.
+    package static func covers(_ place: String) -> Bool {
+        let limitsListener = place.isWithin("limits.http") || place.hasPrefix("limits.maximum")
+        return !limitsListener && (values + sections).contains(where: place.isWithin)
+    }
+
+    /// The settings that differ between two states, and that a leader reads only when it takes over.
+    package static func needingRestart(from former: [String: String], to next: [String: String]) -> [String] {
+        EntryKind.setting.entries(in: former).keysDiffering(from: EntryKind.setting.entries(in: next))
+            .map { EntryPath($0).name }.filter { !live.contains(where: $0.isWithin) }
+    }
+
+    /// The entries of a configuration file. A section that is not valid keeps its former ones.
+    static func entries(of tree: FileNode, former: [String: String], isValid: (String) -> Bool) -> [String: String] {
+        var entries = EntryKind.setting.entries(in: former).filter { entry in
+            !isValid(String(EntryPath(entry.key).name.prefix { $0 != "." }))
+        }
+        guard case .mapping(let fields) = tree.content else { return entries }
+        for (section, node) in fields where isValid(section) {
+            if values.contains(section) {
+                // Credentials stay on their machine.
+                entries[EntryKind.setting.key(section)] = json(node, omitting: section == "services" ? "key" : nil).text
+            } else if case .mapping(let fields) = node.content {
+                for (name, node) in fields where covers("\(section).\(name)") {
+                    entries[EntryKind.setting.key("\(section).\(name)")] = json(node, omitting: nil).text
+                }
+            }
+        }
+        return entries
+    }
+
+    /// Replaces the shared settings of a configuration. Its services then have no credentials.
+    ///
+    /// - Returns: what this version of the program cannot read.
+    static func apply(_ entries: [String: String], to configuration: inout NodeConfiguration) throws -> [String] {
+        var root = Node.Mapping([])
+        for (key, value) in EntryKind.setting.entries(in: entries).sorted(by: { $0.key < $1.key }) {
+            let names = EntryPath(key).name.split(separator: ".").map(String.init)
+            guard let section = names.first else { continue }
+            var node = node(try JSONValue(parsing: Array(value.utf8)))
+            if names.count > 1 {
+                var fields = root[section]?.mapping ?? Node.Mapping([])
+                fields[names[1]] = node
+                node = .mapping(fields)
+            }
+            root[section] = node
+        }
+        let problems = ConfigurationReader.Problems(folder: FileFolder(of: "/"))
+        let reader = ConfigurationReader(.mapping(root), path: "", problems: problems)
+        ConfigurationFile.readDelivery(reader, into: &configuration)
+        configuration.services = reader.list("services").compactMap { ServiceReader.service($0) { _ in .missing } }
+        let (endpoints, peers) = (reader.nested("endpoints"), reader.nested("peers"))
+        configuration.endpoints.allowedNetworks = endpoints.map(EndpointReader.allowedNetworks) ?? []
+        if var cluster = configuration.cluster {
+            cluster.cells = reader.list("cells").compactMap { ClusterReader.cell($0) }
+            ClusterReader.readForwarding(peers, into: &cluster.peers)
+            configuration.cluster = cluster
+        }
+        for section in [endpoints, peers, reader] { section?.finish() }
+        return problems.remarks.map(\.description)
+    }
+
+    private static func json(_ node: FileNode, omitting omitted: String?) -> JSONValue {
+        switch node.content {
+        case .nothing: return .null
+        case .text(let text): return .string(text)
+        case .list(let elements): return .array(elements.map { json($0, omitting: omitted) })
+        case .mapping(let fields):
+            var object: JSONObject = [:]
+            for (key, value) in fields.sorted(by: { $0.key < $1.key }) where key != omitted {
+                object[key] = json(value, omitting: omitted)
+            }
+            return .object(object)
+        }
+    }
+
+    private static func node(_ value: JSONValue) -> Node {
+        if let elements = value.array { return Node(elements.map(node)) }
+        if let object = value.object { return Node(object.members.map { (Node($0.key), node($0.value)) }) }
+        let scalar = Node(value.string ?? "")
+        return scalar.null == nil ? scalar : Node(value.string ?? "", Yams.Tag(.str), .doubleQuoted)
+    }
+}
+
+extension NodeConfiguration.Service.Credentials {
+    /// For a service of the cell whose key this member lacks. Its deliveries wait.
+    static let missing: Self = Self(id: "", secret: "")
+}

@@ -1,0 +1,113 @@
+import Foundation
+import Replication
+
+/// Keeps the files that commands edit up to date, so that the commands work on any member.
+extension StateFiles {
+    /// The suffix of a file that the cell's version has replaced when the member joined.
+    private static let backupSuffix: String = ".before-takeover"
+
+    /// Names the versions of the cell's identities that the identity file continues. It outlives the membership, because a lone
+    /// node may form a cell again.
+    private var versionPath: String { configuration.dataDirectory + "/identities.version" }
+
+    /// Writes the state to the identity file, the key ring and the copies of the revocation lists. Unsubmitted edits stay.
+    ///
+    /// - Returns: an error for each file that remains out of date.
+    package mutating func write(_ state: CellState) -> [String] {
+        var failures: [String] = []
+        func attempt(_ work: () throws -> Void) {
+            do { try work() } catch { failures.append("\(error)") }
+        }
+        attempt { try writeIdentities(state) }
+        attempt { try writeRing(state) }
+        for lists in SharedRevocations.allCases { attempt { try lists.save(state, in: configuration.dataDirectory) } }
+        attempt { try saveBaseline() }
+        return failures
+    }
+
+    /// Brings the files up to date for a member that becomes a lone node, which then uses nothing else.
+    ///
+    /// - Returns: warnings about what only the cell has.
+    /// - Throws: ``IdentityFile/Failure`` if the files would grant access that the cell does not.
+    package mutating func leave(_ state: CellState) throws -> [String] {
+        try read(against: state)
+        var failures = write(state)
+        let isShared = state.entries[EntryKind.membersKey] != nil
+        let grants = overwriting(state).filter { edit in
+            isShared && EntryKind.declared.contains(edit.key) && edit.value != nil
+                && (edit.isAddition || EntryPath(edit.key).kind == "key")
+        }
+        failures += grants.map {
+            "remove \(EntryPath($0.key).subject) from \(file), because the cell lacks it or has replaced it"
+        }
+        guard failures.isEmpty else {
+            throw IdentityFile.Failure(
+                description: "the store is complete, but the files do not have the state of the cell: "
+                    + failures.joined(separator: "; ")
+            )
+        }
+        return (isShared ? differences(from: state) : []).map {
+            "Warning: \(file) differs from the cell, and now applies: \($0)"
+        }
+    }
+
+    /// Returns the first baseline of the identity file. The file counts as edited only if it continues the cell's present version;
+    /// otherwise it is replaced.
+    func adoptIdentityFile(_ state: CellState) throws -> [String: String] {
+        let shared = EntryKind.identity.entries(in: state.entries)
+        guard let path = configuration.identities?.file, FileManager.default.fileExists(atPath: path),
+            let version = state.entries[EntryKind.identityVersionKey],
+            (try? TextFile.read(versionPath))?.contains(version) != true
+        else { return shared }
+        let own = try? IdentityFile.load(path).entries()
+        guard own != shared else { return shared }
+        let file = try IdentityFile(entries: shared)
+        // If this fails, so does the next write, which reports it.
+        let isReplaced = (try? IdentityFile.replace(path, with: file, keeping: path + Self.backupSuffix)) != nil
+        return isReplaced ? shared : own ?? [:]
+    }
+
+    private mutating func writeIdentities(_ state: CellState) throws {
+        guard let version = state.entries[EntryKind.identityVersionKey] else { return }
+        let shared = EntryKind.identity.entries(in: state.entries)
+        guard let path = configuration.identities?.file else {
+            guard !shared.isEmpty else { return }
+            throw IdentityFile.Failure(description: "\(file) names no identity file for the accounts of the cell")
+        }
+        let known = EntryKind.identity.entries(in: baseline?.entries ?? [:])
+        let exists = FileManager.default.fileExists(atPath: path)
+        // Returns the keys that it has updated.
+        func update(_ file: inout IdentityFile) throws -> [String] {
+            var own = exists ? try file.entries() : known
+            guard !exists || own.count == file.entryCount else {
+                throw IdentityFile.Failure(description: "\(path) has duplicate entries")
+            }
+            let keys = known.keysDiffering(from: shared).filter { own[$0] == known[$0] }
+            for key in keys { own[key] = shared[key] }
+            file = try IdentityFile(entries: own)
+            return keys
+        }
+        if !exists || known != shared {
+            var preview = exists ? try IdentityFile.load(path) : IdentityFile()
+            if try !exists || !update(&preview).isEmpty {
+                // A full disk must show before the file is ahead of its baseline.
+                try saveBaseline()
+                for key in try IdentityFile.edit(path, update) { baseline?.settle(key, shared[key]) }
+            }
+        }
+        if (try? TextFile.read(versionPath)) != version { try DurableFile.write(version, to: versionPath) }
+    }
+
+    private mutating func writeRing(_ state: CellState) throws {
+        guard let path = configuration.cluster?.gossip?.keyRing, let shared = state.entries[EntryKind.ringKey] else {
+            return
+        }
+        if FileManager.default.fileExists(atPath: path) {
+            let own = try GossipKeyRing.load(path)
+            guard own.text != shared, own.text == baseline?.entries[EntryKind.ringKey] else { return }
+            if try Set(own.keys).isDisjoint(with: GossipKeyRing(shared).keys) { try own.save(path + Self.backupSuffix) }
+        }
+        try GossipKeyRing(shared).save(path)
+        baseline?.settle(EntryKind.ringKey, shared)
+    }
+}

@@ -1,0 +1,149 @@
+import EventModel
+import Foundation
+import Replication
+
+/// Reads the files of a member as entries of the cell state, and finds what was edited in them. Its methods block.
+package struct StateFiles: Sendable {
+    /// The member's last good configuration.
+    package var configuration: NodeConfiguration
+    package let file: String
+    /// What was edited and is not submitted yet.
+    package private(set) var edits: [StateEdit] = []
+    /// The errors in the files.
+    package private(set) var errors: [ReloadRefusal] = []
+    /// What the configuration file of a new member has and the cell lacks. These are no edits, but a majority may agree on them.
+    package private(set) var initialProposals: [StateEdit] = []
+    private(set) var entries: [String: String]
+    private(set) var secrets: MemberSecrets = MemberSecrets()
+    /// Nil until the member has seen the state of its cell for the first time.
+    var baseline: StateBaseline?
+    private var savedBaseline: StateBaseline?
+    private let environment: [String: String]
+
+    private var baselinePath: String { configuration.dataDirectory + "/cell/baseline.json" }
+
+    package init(_ loaded: LoadedConfiguration) throws {
+        (configuration, file, environment) = (loaded.configuration, loaded.file, loaded.environment)
+        secrets.readKeys(of: configuration, environment: environment)
+        entries = try DeclaredEntries.encode(secrets.learn(configuration))
+        entries.merge(SharedSettings.entries(of: loaded.tree, former: [:]) { _ in true }) { $1 }
+        // Without a readable baseline, the member starts over like a new one, which changes nothing in the cell.
+        baseline = try? CanonicalJSON.decode(IdentityFile.read(baselinePath))
+        savedBaseline = baseline
+    }
+
+    package var traits: [String: String] { secrets.traits(of: configuration) }
+
+    /// Changes whenever one of the main files does.
+    package var fingerprint: [Int] {
+        let identities = configuration.identities
+        return [file, identities?.file, identities?.sealingKeyFile, configuration.cluster?.gossip?.keyRing]
+            .flatMap { path -> [Int] in
+                var status = stat()
+                guard let path, stat(path, &status) == 0 else { return [0] }
+                return [Int(truncatingIfNeeded: status.st_ino), status.st_ctim.tv_sec, status.st_ctim.tv_nsec]
+            }
+    }
+
+    /// Reads the files, and compares them with the baseline. Whatever has an error counts as unchanged.
+    package mutating func read(against state: CellState) throws {
+        errors = []
+        let former = baseline?.entries ?? entries
+        var found = try readConfiguration(former: former)
+        found[EntryKind.ringKey] = ringInFile?.text ?? former[EntryKind.ringKey]
+        var baseline = try baseline ?? firstBaseline(found, state)
+        found.merge(readIdentities(former: baseline.entries)) { $1 }
+        edits = baseline.edits(in: found, state: state).map { edit in
+            var edit = edit
+            edit.isDeactivation = !edit.isAddition && IdentityFile.Key(entry: edit.key, edit.value)?.active == false
+            return edit
+        }
+        initialProposals.removeAll { $0.value != found[$0.key] || $0.value == state.entries[$0.key] }
+        (entries, self.baseline) = (found, baseline)
+    }
+
+    /// Records that the leader has applied edits, or rejected them as stale.
+    package mutating func settle(_ settled: [StateEdit]) {
+        let keys = Set(settled.map(\.key))
+        for edit in settled { baseline?.settle(edit.key, edit.value) }
+        edits.removeAll { keys.contains($0.key) }
+        initialProposals.removeAll { keys.contains($0.key) }
+    }
+
+    package mutating func saveBaseline() throws {
+        guard baseline != savedBaseline else { return }
+        try DurableFile.write(CanonicalJSON.encode(baseline), to: baselinePath)
+        savedBaseline = baseline
+    }
+
+    /// The edits that make the cell's settings and declared accounts those of the configuration file.
+    package func overwriting(_ state: CellState) -> [StateEdit] {
+        entries.keysDiffering(from: state.entries).filter(EntryKind.isConfigured)
+            .map { StateEdit(key: $0, value: entries[$0], isAddition: state.entries[$0] == nil) }
+    }
+
+    /// How the configuration file differs from the cell, one line each.
+    package func differences(from state: CellState) -> [String] {
+        overwriting(state).map { edit in
+            let how = edit.value == nil ? "only in the cell" : edit.isAddition ? "only in the file" : "another value"
+            return "\(StateChanges.subject(of: edit.key)): \(how)"
+        }
+    }
+
+    /// The sealed secrets and the newer revocation lists that this member has for the cell.
+    package func offers(to state: CellState, revocationLists: [String: String]) throws -> [String: String] {
+        let digests = DeclaredEntries.digests(in: entries).union(DeclaredEntries.digests(in: state.entries))
+        return try revocationLists.filter { SharedRevocations.isNewer($0.value, than: state.entries[$0.key]) }
+            .merging(secrets.offers(digests, to: state.entries)) { $1 }
+    }
+
+    var ringInFile: GossipKeyRing? { configuration.cluster?.gossip.flatMap { try? GossipKeyRing.load($0.keyRing) } }
+
+    private mutating func firstBaseline(_ found: [String: String], _ state: CellState) throws -> StateBaseline {
+        initialProposals = found.filter { EntryKind.isConfigured($0.key) }
+            .map { StateEdit(key: $0.key, value: $0.value, since: 0) }
+        var known = found.merging(try adoptIdentityFile(state)) { $1 }
+        if state.entries[EntryKind.ringKey] == nil { known[EntryKind.ringKey] = nil }
+        return StateBaseline(entries: known, revision: state.revision)
+    }
+
+    private mutating func readConfiguration(former: [String: String]) throws -> [String: String] {
+        var reading: ConfigurationFile.Reading
+        do {
+            reading = try ConfigurationFile.read(ConfigurationFile.text(file), file: file, environment: environment)
+        } catch {
+            errors.append(ReloadRefusal(unreadable: file, error))
+            return former.filter { EntryKind.isConfigured($0.key) }
+        }
+        if reading.isSound("identities"), reading.isSound("endpoints"), reading.namesAccounts {
+            secrets.readKeys(of: reading.configuration, environment: environment)
+        }
+        reading.configuration.accounts = secrets.learn(reading.configuration)
+        var before = NodeConfiguration()
+        before.fileAccounts = try DeclaredEntries.decode(former)
+        before.accounts = before.fileAccounts
+        var accounts = AccountFiles(before, file: file)
+        errors += accounts.updateWritten(reading) { _ in true }
+        // A truncated file lacks required keys, and must not remove the settings that it has lost.
+        let settings = SharedSettings.entries(of: reading.tree, former: former) { section in
+            reading.isSound(section) && (reading.tree[section] != nil || reading.problems.isEmpty)
+        }
+        return try DeclaredEntries.encode(accounts.written).merging(settings) { $1 }
+    }
+
+    private mutating func readIdentities(former: [String: String]) -> [String: String] {
+        guard let path = configuration.identities?.file, FileManager.default.fileExists(atPath: path) else {
+            return EntryKind.identity.entries(in: former)
+        }
+        do {
+            let reading = try IdentityReading(path, sealing: secrets.identityKey)
+            let listing = AccountListing(reading.tree)
+            let problems = reading.problems + listing.duplicates
+            errors += AccountFiles.refusals(problems, path, listing, reason: \.text)
+            return try reading.entries(former: former, listing: listing, errors: problems)
+        } catch {
+            errors.append(ReloadRefusal(unreadable: path, error))
+            return EntryKind.identity.entries(in: former)
+        }
+    }
+}

@@ -1,0 +1,129 @@
+import EventModel
+import Replication
+
+/// The leader's decision about a submission.
+package struct StateMerge {
+    /// What the leader knows besides the state.
+    package struct Context {
+        /// The ids of all members.
+        let members: [UInt64]
+        /// The latest submission of each member that is reachable, including the one to merge.
+        let submissions: [StateSubmission]
+        /// The leader's files.
+        let files: StateFiles
+        /// Whether the leader's certificate covers an account.
+        let covers: (AccountID) -> Bool
+
+        package init(
+            members: [UInt64],
+            submissions: [StateSubmission],
+            files: StateFiles,
+            covers: @escaping (AccountID) -> Bool
+        ) {
+            (self.members, self.submissions, self.files, self.covers) = (members, submissions, files, covers)
+        }
+    }
+
+    package private(set) var state: CellState
+    package private(set) var verdict: StateVerdict = StateVerdict()
+    /// Whether the restarts of a majority have changed a setting that the leader reads only when it takes over.
+    package private(set) var needsHandOver: Bool = false
+    private let context: Context
+
+    /// Whether a state belongs to this cell. That of a restored backup, or of a node that was alone since, is older than the files.
+    package static func isInitialized(_ state: CellState, members: [UInt64]) -> Bool {
+        let known = (state.entries[EntryKind.membersKey] ?? "").split(separator: " ").compactMap { UInt64($0) }
+        return members.contains(where: known.contains)
+    }
+
+    package init(_ submission: StateSubmission, into former: CellState, _ context: Context) {
+        (state, self.context) = (former, context)
+        if !Self.isInitialized(former, members: context.members) { initialize() }
+        set([EntryKind.membersKey: context.members.sorted().map(String.init).joined(separator: " ")])
+        agreeOnTraits()
+        apply(submission.edits)
+        let edited = state
+        apply(StateEdit.agreed(among: context.submissions.map(\.proposals), memberCount: context.members.count))
+        if state.revision != edited.revision {
+            needsHandOver = !SharedSettings.needingRestart(from: edited.entries, to: state.entries).isEmpty
+        }
+        if submission.dropsUnusedLists, context.submissions.count == context.members.count {
+            let used = Set(context.submissions.flatMap(\.revocationLists))
+            remove(.crl) { !used.contains($0) }
+        }
+        guard state.revision != former.revision || !submission.offers.isEmpty else { return }
+        accept(submission.offers)
+        if EntryKind.identity.entries(in: state.entries) != EntryKind.identity.entries(in: former.entries) {
+            set([EntryKind.identityVersionKey: RandomText.make(26, of: RandomText.identifier)])
+        }
+        verdict.applied = StateChanges.lines(from: former, to: state)
+    }
+
+    private mutating func initialize() {
+        state.apply(context.files.overwriting(state))
+        remove(.requires) { _ in true }
+        if let ring = context.files.entries[EntryKind.ringKey] { set([EntryKind.ringKey: ring]) }
+    }
+
+    private mutating func set(_ values: [String: String?]) {
+        let edits = values.filter { state.entries[$0.key] != $0.value }.map { StateEdit(key: $0.key, value: $0.value) }
+        if !edits.isEmpty { state.apply(edits) }
+    }
+
+    private mutating func remove(_ kind: EntryKind, where isRemoved: (String) -> Bool) {
+        set(kind.entries(in: state.entries).filter { isRemoved($0.key) }.mapValues { _ in nil })
+    }
+
+    /// A majority establishes a requirement. Only all members together change it, because stored data may depend on it.
+    private mutating func agreeOnTraits() {
+        for key in MemberSecrets.traitKeys {
+            let values = context.submissions.map { $0.traits[key] }
+            let needed = state.entries[key] == nil ? context.members.count / 2 + 1 : context.members.count
+            if let value = values.first(where: { value in values.count { $0 == value } >= needed }) {
+                set([key: value])
+            }
+        }
+    }
+
+    private mutating func accept(_ offers: [String: String]) {
+        let entries = state.entries
+        let wanted = Set(DeclaredEntries.digests(in: entries).compactMap { MemberSecrets.secretKey($0, in: entries) })
+        remove(.secret) { !wanted.contains($0) }
+        set(
+            offers.filter { key, value in
+                guard EntryKind.crl.contains(key) else { return wanted.contains(key) && entries[key] == nil }
+                return SharedRevocations.isNewer(value, than: entries[key])
+            }
+        )
+    }
+
+    private mutating func apply(_ edits: [StateEdit]) {
+        guard !edits.isEmpty else { return }
+        var trial = state
+        trial.apply(edits)
+        var counts: [String: Int] = [:]
+        for (key, value) in trial.entries where Self.isOfAccount(key) {
+            if IdentityFile.Key(entry: key, value)?.active != false { counts[EntryPath(key).subject, default: 0] += 1 }
+        }
+        for edit in edits.sorted(by: { $0.key < $1.key }) where !edit.isRevocation && Self.isOfAccount(edit.key) {
+            guard edit.value != state.entries[edit.key] else { continue }
+            let inherited = CellState.parent(of: edit.key).flatMap { verdict.invalid[$0] }
+            verdict.invalid[edit.key] = inherited ?? error(in: edit, counts)
+        }
+        verdict.stale += state.apply(edits.filter { verdict.invalid[$0.key] == nil })
+    }
+
+    private static func isOfAccount(_ key: String) -> Bool { [.declared, .identity].contains(EntryKind(key: key)) }
+
+    private func error(in edit: StateEdit, _ counts: [String: Int]) -> String? {
+        let path = EntryPath(edit.key)
+        guard path.kind != "account" else {
+            let isAllowed = state.entries[edit.key] != nil || AccountID(path.account).map(context.covers) == true
+            return isAllowed ? nil : "the leader's certificate does not cover account \(path.account)"
+        }
+        if counts[path.subject, default: 0] > 1 { return "the cell has \(path.subject) in another place already" }
+        guard let key = IdentityFile.Key(entry: edit.key, edit.value), key.active else { return nil }
+        let opens = (try? context.files.secrets.identityKey?.open(key.sealed, keyID: key.id)) != nil
+        return opens ? nil : "its secret is sealed with another key than the leader's"
+    }
+}

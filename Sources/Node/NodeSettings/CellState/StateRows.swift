@@ -1,0 +1,68 @@
+import EmbeddedStore
+import Replication
+import StorePorts
+
+/// The cell state in the configuration entries of a store.
+///
+/// The identity file has one row for each account, and a random version. Members of version 0.1.0 read and write these rows, and
+/// ignore the others.
+extension CellState {
+    fileprivate static let rowPrefixes: [String] = ["identity/", "cell-state/"]
+    private static let accountPrefix: String = "identity/account/"
+    private static let versionRow: String = "identity/version"
+    private static let declaredRow: String = "identity/declared"
+    private static let entryPrefix: String = "cell-state/entry/"
+    private static let historyRow: String = "cell-state/history"
+
+    package init(rows: [ConfigurationEntry]) throws {
+        self.init()
+        var file = IdentityFile()
+        for row in rows {
+            if row.key == Self.historyRow {
+                history = try CanonicalJSON.decode(row.value)
+            } else if row.key == Self.versionRow {
+                entries[EntryKind.identityVersionKey] = String(decoding: row.value, as: UTF8.self)
+            } else if row.key.hasPrefix(Self.entryPrefix) {
+                entries[String(row.key.dropFirst(Self.entryPrefix.count))] = String(decoding: row.value, as: UTF8.self)
+            } else if row.key.hasPrefix(Self.accountPrefix) {
+                file.accounts.append(try CanonicalJSON.decode(row.value))
+            }
+        }
+        entries.merge(try file.entries()) { $1 }
+    }
+
+    /// The changes of the store that turn this state into the next.
+    package func rowChanges(to next: CellState) throws -> [ConfigurationChange] {
+        var changes: [ConfigurationChange] = []
+        func put(_ key: String, _ value: String?) {
+            changes.append(ConfigurationChange(key: key, value: value.map { Array($0.utf8) }))
+        }
+        var accounts: Set<String> = []
+        for key in entries.keysDiffering(from: next.entries) {
+            if EntryKind.identity.contains(key) {
+                accounts.insert(EntryPath(key).account)
+            } else {
+                put(key == EntryKind.identityVersionKey ? Self.versionRow : Self.entryPrefix + key, next.entries[key])
+            }
+        }
+        let changed = next.entries.filter { accounts.contains(EntryPath($0.key).account) }
+        for account in try IdentityFile(entries: changed).accounts {
+            put(Self.accountPrefix + account.id, try CanonicalJSON.encode(account))
+            accounts.remove(account.id)
+        }
+        for removed in accounts.sorted() { put(Self.accountPrefix + removed, nil) }
+        let declared = Set(EntryKind.declared.entries(in: next.entries).keys.map { EntryPath($0).account })
+        put(Self.declaredRow, declared.sorted().joined(separator: " "))
+        put(Self.historyRow, try CanonicalJSON.encode(next.history))
+        return changes
+    }
+}
+
+extension StandbyStore {
+    /// Reads the rows of the cell state.
+    package func stateRows() throws(StoreError) -> [ConfigurationEntry] {
+        var rows: [ConfigurationEntry] = []
+        for prefix in CellState.rowPrefixes { rows += try configuration(prefix: prefix) }
+        return rows
+    }
+}

@@ -1,0 +1,30 @@
+import Replication
+
+/// What a member tells the leader about its files, several times a second.
+package struct StateSubmission: Codable, Sendable {
+    /// Edits to apply now.
+    package var edits: [StateEdit] = []
+    /// Edits of the configuration file that the member found at its start. They apply when a majority proposes them.
+    package var proposals: [StateEdit] = []
+    /// Sealed secrets and revocation lists that the cell may lack.
+    package var offers: [String: String] = [:]
+    package var traits: [String: String] = [:]
+    /// The keys of the revocation lists in the member's files.
+    package var revocationLists: [String] = []
+    /// Whether to drop the revocation lists that no member has in its files.
+    package var dropsUnusedLists: Bool = false
+
+    package init() {}
+}
+
+/// What the leader has done with a submission.
+package struct StateVerdict: Codable, Sendable {
+    /// The changes, one line each.
+    package var applied: [String] = []
+    /// The keys of edits and proposals that would have undone a later change.
+    package var stale: [String] = []
+    /// Why edits are invalid, by key. They stay in the files, to be submitted again.
+    package var invalid: [String: String] = [:]
+
+    package init() {}
+}

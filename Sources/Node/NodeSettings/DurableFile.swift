@@ -1,0 +1,37 @@
+import Foundation
+
+/// Writes small files that survive a power failure whole.
+package enum DurableFile {
+    /// Replaces a file atomically. Only its owner can read it.
+    package static func write(_ text: String, to path: String) throws(TextFile.Failure) {
+        let temporary = path + ".new"
+        unlink(temporary)
+        let descriptor = open(temporary, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0o600)
+        guard descriptor >= 0 else { throw failure(path) }
+        defer {
+            close(descriptor)
+            unlink(temporary)
+        }
+        var rest = Array(text.utf8)[...]
+        while !rest.isEmpty {
+            let count = rest.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
+            guard count > 0 else { throw failure(path) }
+            rest = rest.dropFirst(count)
+        }
+        guard fsync(descriptor) == 0, rename(temporary, path) == 0 else { throw failure(path) }
+        try syncDirectory(of: path)
+    }
+
+    /// Makes the creation or the rename of a file durable.
+    static func syncDirectory(of path: String) throws(TextFile.Failure) {
+        let folder = open(URL(fileURLWithPath: path).deletingLastPathComponent().path, O_RDONLY | O_CLOEXEC)
+        guard folder >= 0 else { throw failure(path) }
+        defer { close(folder) }
+        guard fsync(folder) == 0 else { throw failure(path) }
+    }
+
+    private static func failure(_ path: String) -> TextFile.Failure {
+        let reason = String(cString: strerror(errno))
+        return TextFile.Failure(description: "\(path) cannot be written: \(reason)")
+    }
+}

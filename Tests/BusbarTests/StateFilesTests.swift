@@ -1,0 +1,223 @@
+import EventModel
+import Foundation
+import MemoryPorts
+import Replication
+import StorePorts
+import TLS
+import TestSupport
+import Testing
+import Transport
+
+@testable import NodeSettings
+
+/// The files of two members, with the leader's merge and a store between them.
+@Suite final class StateFilesTests {
+    private final class Member {
+        let directory: String
+        var files: StateFiles
+        var identities: String { directory + "/identities.json" }
+
+        init(key: String, _ text: String = "") throws {
+            directory = try TemporaryFolders.make("busbar-state").path
+            try FileManager.default.createDirectory(atPath: directory + "/cell", withIntermediateDirectories: true)
+            try DurableFile.write(key, to: directory + "/key")
+            try Self.configure(directory, text)
+            files = try StateFiles(LoadedConfiguration(directory + "/node.yaml", environment: [:]))
+        }
+
+        private static func configure(_ directory: String, _ text: String) throws {
+            let start = """
+                data: \(directory)
+                listeners: [{port: 0}]
+                admin: {port: 0}
+                identities: {file: identities.json, sealingKeyFile: \(directory)/key}
+
+                """
+            try DurableFile.write(start + text, to: directory + "/node.yaml")
+        }
+
+        func configure(_ text: String) throws { try Self.configure(directory, text) }
+
+        func restart() throws { files = try StateFiles(LoadedConfiguration(files.file, environment: [:])) }
+
+        @discardableResult
+        func addKey(_ account: String) throws -> String {
+            let sealing = try SealingKey(file: directory + "/key", variable: nil, environment: [:])
+            return try IdentityFile.edit(identities) { file in
+                if !file.accounts.contains(where: { $0.id == account }) {
+                    file.accounts.append(.init(id: account, organization: nil, keys: [], principals: []))
+                }
+                return try file.createKey(for: IdentityFile.Subject(account), sealing: sealing).id
+            }
+        }
+    }
+
+    private let (first, second) = ("111122223333", "222233334444")
+    private let declared =
+        #"accounts: [{id: "999988887777", keys: [{id: AKIAFILE, secret: a-secret-of-many-letters}]}]"#
+    private let key = String(repeating: "ab", count: 32)
+    private let shard = VirtualShard()
+    private let store: MemoryStore
+    private let leader: Member
+    private let standby: Member
+    private var members: [UInt64] = [1]
+    private var state = CellState()
+
+    init() throws {
+        store = MemoryStore { [shard] in shard.post($0) }
+        (leader, standby) = (try Member(key: key), try Member(key: key))
+        for member in [leader, standby] { try reload(member) }
+    }
+
+    @discardableResult
+    private func reload(_ member: Member) throws -> StateVerdict {
+        try member.files.read(against: state)
+        var submission = StateSubmission()
+        (submission.edits, submission.traits) = (member.files.edits, leader.files.traits)
+        submission.offers = try member.files.offers(to: state, revocationLists: [:])
+        let context = StateMerge.Context(members: members, submissions: [submission], files: leader.files) {
+            $0.description != "000000000000"
+        }
+        let merge = StateMerge(submission, into: state, context)
+        store.configure(try state.rowChanges(to: merge.state)) { _ in }
+        var rows: [ConfigurationEntry] = []
+        store.configuration(prefix: "") { rows = (try? $0.get()) ?? [] }
+        shard.run()
+        state = try CellState(rows: rows)
+        #expect(state == merge.state)
+        member.files.settle(submission.edits.filter { merge.verdict.invalid[$0.key] == nil })
+        try follow(member)
+        return merge.verdict
+    }
+
+    @discardableResult
+    private func follow(_ member: Member) throws -> CellConfiguration {
+        try member.files.read(against: state)
+        _ = member.files.write(state)
+        return try CellConfiguration(state, files: member.files) { _ in true }
+    }
+
+    private func keys(_ member: Member) throws -> Set<String> {
+        Set(try follow(member).node.accounts.flatMap(\.keys).map(\.id))
+    }
+
+    @Test func editsOfOneAccountOnTwoMembersMerge() throws {
+        let old = try leader.addKey(first)
+        try reload(leader)
+        try follow(standby)
+        try IdentityFile.edit(standby.identities) { $0.accounts[0].keys[0].active = false }
+        let new = try leader.addKey(first)
+        try reload(leader)
+        #expect(try keys(standby) == [old, new])
+        try standby.restart()
+        #expect(try reload(standby).applied == ["access key \(old): removed"])
+        #expect(try keys(leader) == [new])
+        #expect(try IdentityFile.load(leader.identities).entries() == IdentityFile.load(standby.identities).entries())
+    }
+
+    @Test func theFilesOfANewMemberChangeNothing() throws {
+        let id = try leader.addKey(first)
+        try reload(leader)
+        let new = try Member(key: key, declared + "\nmaximumHops: 2")
+        try new.addKey(second)
+        #expect(try reload(new).applied.isEmpty && keys(new) == [id])
+        #expect(try IdentityFile.load(new.identities + ".before-takeover").accounts.map(\.id) == [second])
+        #expect(new.files.differences(from: state).contains("maximumHops: only in the file"))
+        #expect(throws: IdentityFile.Failure.self) { try new.files.leave(self.state) }
+    }
+
+    @Test(arguments: [nil, "", "{", #"{"version": 2, "accounts": []}"#])
+    func aMissingOrCorruptIdentityFileRemovesNothing(text: String?) throws {
+        let id = try standby.addKey(first)
+        try reload(standby)
+        try FileManager.default.removeItem(atPath: standby.identities)
+        if let text { try DurableFile.write(text, to: standby.identities) }
+        #expect(try reload(standby).applied.isEmpty && keys(standby) == [id])
+        #expect(standby.files.errors.isEmpty == (text == nil))
+    }
+
+    @Test func anErrorInAnAccountKeepsNoRevokedKey() throws {
+        let ids = [try standby.addKey(first), try standby.addKey(first), try standby.addKey(second)]
+        try reload(standby)
+        try IdentityFile.edit(standby.identities) { file in
+            file.accounts[0].quotas = ["typo": 1]
+            file.accounts[0].keys.removeAll { $0.id == ids[0] }
+            file.accounts.removeLast()
+        }
+        try reload(standby)
+        #expect(try keys(leader) == [ids[1]] && standby.files.errors.count == 1)
+    }
+
+    @Test func aMemberWithAnotherSealingKeyHostsTheAccountsAndAddsNoKeys() throws {
+        let odd = try Member(key: String(repeating: "cd", count: 32))
+        #expect(try follow(odd).problems[.sealingKey] != nil)
+        try odd.addKey(first)
+        #expect(try reload(odd).invalid.count == 1)
+        let id = try leader.addKey(second)
+        try reload(leader)
+        #expect(try follow(odd).node.accounts.map(\.id.description) == [first, second] && keys(leader) == [id])
+    }
+
+    @Test func aRunningMemberKeepsASealingKeyThatWorks() throws {
+        let id = try leader.addKey(first)
+        try reload(leader)
+        try DurableFile.write(String(repeating: "cd", count: 32), to: leader.directory + "/key")
+        #expect(try follow(leader).problems[.sealingKey] != nil && keys(leader) == [id])
+    }
+
+    @Test func aRefusedAccountStaysInItsFile() throws {
+        try standby.addKey("000000000000")
+        try standby.addKey(first)
+        #expect(try reload(standby).invalid.count == 2 && keys(leader).count == 1)
+        #expect(try IdentityFile.load(standby.identities).entryCount == 4)
+    }
+
+    @Test func declaredSecretsAreReplicatedSealed() throws {
+        try standby.configure(declared)
+        try reload(standby)
+        #expect(try follow(leader).node.accounts.first?.keys.first?.secret == "a-secret-of-many-letters")
+        #expect(!state.entries.values.contains { $0.contains("a-secret") })
+        try standby.configure(#"accounts: [{id: "999988887777", typo: 1}]"#)
+        try reload(standby)
+        #expect(try keys(leader).isEmpty && EntryKind.secret.entries(in: state.entries).isEmpty)
+    }
+
+    @Test func deliverySettingsAreSharedAndSurviveErrors() throws {
+        try standby.configure(
+            """
+            endpoints: {allowedNetworks: [10.0.0.0/8]}
+            limits: {rulesPerBus: 7, maximumConnections: 9}
+            strictCompatibility: true
+            services:
+              - {account: "\(first)", services: [sns], endpoint: "http://127.0.0.1:1", key: {id: K, secretFile: key}}
+            """
+        )
+        try reload(standby)
+        for text in ["endpoinst: {}", "[", "limits: {rulesPerBus: x}"] {
+            try standby.configure(text)
+            #expect(try reload(standby).applied.isEmpty)
+        }
+        let shared = try follow(leader)
+        #expect(shared.node.endpoints.allowedNetworks.count == 1 && shared.node.strictCompatibility)
+        #expect(shared.node.quotas.rulesPerBus == 7 && shared.node.http.maximumConnections != 9)
+        #expect(shared.node.services.map(\.credentials) == [.missing] && shared.problems[.settings] != nil)
+        #expect(try follow(standby).problems.isEmpty)
+    }
+
+    @Test func aRestoredBackupBringsBackNoDeclaredKey() throws {
+        try standby.configure(declared)
+        let id = try standby.addKey(first)
+        try reload(standby)
+        members = [2]
+        try reload(leader)
+        #expect(try keys(leader) == [id])
+    }
+
+    @Test func theLastGoodConfigurationLoadsWithoutItsFiles() throws {
+        try leader.configure(#"accounts: [{id: "999988887777", keys: [{id: AKIAFILE, secretFile: key}]}]"#)
+        let loaded = try LoadedConfiguration(leader.files.file)
+        try FileManager.default.removeItem(atPath: leader.directory)
+        let restored = LoadedConfiguration.restore(loaded.file, from: loaded.snapshot.contents)
+        #expect(restored?.configuration.accounts.first?.keys.first?.secret == key)
+    }
+}
