@@ -1,12 +1,12 @@
 /// What a user of the admin API may do.
-package enum AdminRole: String, CaseIterable, Sendable {
+package enum AdminRole: String, CaseIterable, Codable, Sendable {
     /// Reads status, metrics and policies, but no events.
     case viewer
     case `operator`
 }
 
 /// An entry of `admin.users`.
-package struct AdminUser: Equatable, Sendable {
+package struct AdminUser: Codable, Equatable, Sendable {
     package var name: String
     package var role: AdminRole
     package var tokenFile: String?
@@ -15,7 +15,7 @@ package struct AdminUser: Equatable, Sendable {
 }
 
 /// Who may use the admin API, and under which host names.
-package struct AdminAccess: Equatable, Sendable {
+package struct AdminAccess: Codable, Equatable, Sendable {
     /// Nil if authentication is off.
     package var users: [AdminUser]?
     /// Additional names that the `Host` header may have, in lower case.

@@ -4,7 +4,7 @@ import TLS
 /// A valid configuration file without its identity file, and the contents of the files that it needs.
 package struct LoadedConfiguration: Sendable {
     package let file: String
-    package let configuration: NodeConfiguration
+    package var configuration: NodeConfiguration
     package let snapshot: FileSnapshot
     let tree: FileNode
     let environment: [String: String]

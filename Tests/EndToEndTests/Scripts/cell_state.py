@@ -202,3 +202,18 @@ for _ in range(2):
     until("the former leader stands by", lambda m=leader: m._is_serving() and m.view().get("role") == "standby")
     settle()
     webhook_works(leader)
+
+part("admin users of a partly refused reload survive a step-down with an unreadable file")
+leader = cell.await_active()
+token = Path(leader.directory, "admin.token")
+token.write_text("t" * 40)
+users = [{"name": "admin", "role": "operator", "tokenFile": str(token)}]
+leader.extra["admin"] = {**leader.configuration["admin"], "users": users}
+reload(leader, 1, "admin.users: changed")
+leader.file.write_text("[")
+starts = leader.said("serving peers")
+leader.signal(signal.SIGSTOP)
+cell.await_active(cell.others(leader))
+leader.signal(signal.SIGCONT)
+until("the former leader listens again", lambda: leader.said("serving peers") > starts)
+equal(harness.page("/cell", leader.admin_url)[0], 401)

@@ -1,7 +1,6 @@
 import EventModel
 import Foundation
 import Logging
-import NIOPosix
 import NodeSettings
 import SansIO
 import Synchronization
@@ -137,23 +136,8 @@ final class AdminGate: Sendable {
         }
     }
 
+    var accessInForce: AdminAccess { access.withLock { $0 } }
+
     var requiresCredentials: Bool { access.withLock { $0.users != nil } }
 
-    /// Reloads the users alone, before a member opens its listeners.
-    func reload(from file: String) async {
-        try? await NIOThreadPool.singleton.runIfActive { [self] in read(file) }
-    }
-
-    private func read(_ file: String) {
-        let environment = ProcessInfo.processInfo.environment
-        var problems: [String]
-        do {
-            let reading = try ConfigurationFile.read(ConfigurationFile.text(file), file: file, environment: environment)
-            for change in apply(reading) { log.notice("admin access is reloaded", metadata: ["what": "\(change)"]) }
-            problems = reading.problems.filter { $0.path.isWithin("admin") }.map(\.description)
-        } catch {
-            problems = ["\(error)"]
-        }
-        for problem in problems { log.error("admin access is not fully reloaded", metadata: ["reason": "\(problem)"]) }
-    }
 }

@@ -46,8 +46,6 @@ final class CellNode: Sendable {
             return NIOLoopBound(driver, eventLoop: setup.cellLoop)
         }.get()
         let gate = AdminGate(configuration, log: log)
-        // The last good configuration may have users that were removed since.
-        await gate.reload(from: file)
         let entrance = try await setup.shard.submit {
             NIOLoopBound(try CellEntrance(setup, driver, gate: gate, file: file), eventLoop: setup.shard)
         }.get()

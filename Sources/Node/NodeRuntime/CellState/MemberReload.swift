@@ -18,19 +18,20 @@ struct MemberReload: Sendable {
 
     /// With another value of one of these, the process might not find its data or fail to listen.
     private static let fixed: [String] = [
-        "cell", "node", "data", "trustDomain", "listeners", "monitoring", "admin.host", "admin.port", "admin.users",
+        "cell", "node", "data", "trustDomain", "listeners", "monitoring", "admin.host", "admin.port",
         "peers.host", "peers.port",
     ]
 
     init(_ loaded: LoadedConfiguration, running: NodeConfiguration, _ own: LocalReload, peers: CertificateStore) {
         (lastGood, configuration, self.own, self.peers) = (loaded, running, own, peers)
         listeners = own.listeners.certificates
-        LastGoodConfiguration.keep(loaded)
+        keep()
     }
 
     /// Reads the configuration file. Returns nil if it is not readable as a whole.
     mutating func run(_ report: inout ReloadReport) -> ConfigurationFile.Reading? {
         let reading = own.run(&report)
+        defer { keep() }
         report.needsRestart.removeAll(where: SharedSettings.covers)
         guard let loaded = try? LoadedConfiguration(lastGood.file) else { return reading }
         configuration.identities = loaded.configuration.identities
@@ -38,9 +39,10 @@ struct MemberReload: Sendable {
         let peers = configuration.cluster?.peers
         (lastGood, configuration) = (loaded, loaded.configuration)
         if let peers { configuration.cluster?.peers = peers }
-        LastGoodConfiguration.keep(loaded)
         return reading
     }
+
+    private func keep() { LastGoodConfiguration.keep(lastGood, adminAccess: own.listeners.gate.accessInForce) }
 
     /// Counts the changes of certificates and revocation lists.
     var certificateReloads: Int { ([peers] + listeners).reduce(0) { $0 + Int($1.status.reloads) } }
@@ -50,7 +52,7 @@ struct MemberReload: Sendable {
         guard knownReloads != certificateReloads else { return }
         knownReloads = certificateReloads
         lastGood = LoadedConfiguration.restore(lastGood.file, from: lastGood.snapshot.contents) ?? lastGood
-        LastGoodConfiguration.keep(lastGood)
+        keep()
     }
 
     /// Tells whether the certificate in use covers an account.

@@ -7,22 +7,35 @@ import TLS
 ///
 /// The files contain secrets, so they travel in an anonymous memory file.
 package enum LastGoodConfiguration {
+    private struct Contents: Codable {
+        var files: [String: Data]
+        /// A reload removes users also if the file has errors elsewhere, so these may be newer than the files.
+        var adminAccess: AdminAccess
+    }
+
     private static let variable: String = "BUSBAR_CONFIGURATION_DESCRIPTOR"
-    private static let snapshot: Mutex<FileSnapshot?> = Mutex(nil)
+    private static let kept: Mutex<Contents?> = Mutex(nil)
 
     /// Loads the configuration of the former image of this process, or else the file.
     package static func load(_ file: String) throws -> LoadedConfiguration {
-        try inherited().flatMap { LoadedConfiguration.restore(file, from: $0) } ?? LoadedConfiguration(file)
+        guard let contents = inherited(),
+            var loaded = LoadedConfiguration.restore(file, from: contents.files.mapValues { Array($0) })
+        else { return try LoadedConfiguration(file) }
+        loaded.configuration.adminAccess = contents.adminAccess
+        return loaded
     }
 
-    static func keep(_ loaded: LoadedConfiguration) { snapshot.withLock { $0 = loaded.snapshot } }
+    static func keep(_ loaded: LoadedConfiguration, adminAccess: AdminAccess) {
+        let files = loaded.snapshot.contents.mapValues { Data($0) }
+        kept.withLock { $0 = Contents(files: files, adminAccess: adminAccess) }
+    }
 
     /// Writes the configuration for the next image, and returns the descriptor that must stay open; nil on failure.
     static func export() -> CInt? {
         // Swift's Glibc module does not declare GNU extensions.
         typealias Create = @convention(c) (UnsafePointer<CChar>, CUnsignedInt) -> CInt
-        guard let contents = snapshot.withLock({ $0 })?.contents, let symbol = dlsym(nil, "memfd_create"),
-            let data = try? JSONEncoder().encode(contents.mapValues { Data($0) })
+        guard let contents = kept.withLock({ $0 }), let symbol = dlsym(nil, "memfd_create"),
+            let data = try? JSONEncoder().encode(contents)
         else { return nil }
         let descriptor = unsafeBitCast(symbol, to: Create.self)("configuration", 0)
         guard descriptor >= 0, (try? FileHandle(fileDescriptor: descriptor).write(contentsOf: data)) != nil,
@@ -32,7 +45,7 @@ package enum LastGoodConfiguration {
         return descriptor
     }
 
-    private static func inherited() -> [String: [UInt8]]? {
+    private static func inherited() -> Contents? {
         guard let text = getenv(variable), let descriptor = CInt(String(cString: text)) else { return nil }
         unsetenv(variable)
         // An image of an earlier version passes the variable on, but not the file.
@@ -40,6 +53,6 @@ package enum LastGoodConfiguration {
         guard target?.hasPrefix("/memfd:configuration") == true,
             let data = try? FileHandle(fileDescriptor: descriptor, closeOnDealloc: true).readToEnd()
         else { return nil }
-        return (try? JSONDecoder().decode([String: Data].self, from: data))?.mapValues { Array($0) }
+        return try? JSONDecoder().decode(Contents.self, from: data)
     }
 }
