@@ -123,6 +123,15 @@ for name, source in dict(all=archive, copy=copy).items():
     )
     expect("refused")
 
+part("a tail shows the usual envelope")
+first.client("events", A).create_event_bus(Name="watched")
+tail = subprocess.Popen(
+    [cluster.BUSBAR, "tail", "watched", "--count", "1", "-o", "json", "--admin", first.admin_url],
+    stdout=subprocess.PIPE, preexec_fn=cluster._end_with_parent,
+)
+until("the tail ends", lambda: send("watched", bus="watched") and tail.poll() is not None)
+equal(list(json.load(tail.stdout)), FIELDS)
+
 part("an extension that is too large for a header")
 send("large", tenant="x" * 100_000)
 equal(len(sdk("read", hook.take("/structured"))["tenant"]), 100_000)

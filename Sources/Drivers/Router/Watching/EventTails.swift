@@ -136,7 +136,7 @@ public final class EventTails {
             let outcome = tail.matcher?.match(event.bytes, from: event.start)
             let isUndecided = outcome?.isReadable == false
             if outcome?.matchedRules == 0, !isUndecided { continue }
-            let envelope = event.bytes[event.start...]
+            let envelope = CloudEventField.removed(from: event.bytes[event.start...])
             // Once one is lost, the following ones are too until the next answer, so that its number has a place.
             if isUndecided || tail.lost > 0 || tail.events.count >= Self.keptEvents
                 || tail.bytes + envelope.count > Self.keptBytes
