@@ -333,14 +333,18 @@ import Testing
         #expect(bench.scene.book(bench.scene.bus()).delivered == 1)
     }
 
-    @Test func aSecretOfAnotherSealingKeyIsNamed() {
+    @Test func aSecretOfAnotherSealingKeyIsNamedAndUsesUpNoAttempt() {
         let bench = EndpointScene { _ in Self.ok }
         bench.connect()
         bench.putRule(retries: 0)
         bench.scene.router.sealer = nil
         bench.scene.put("shop")
-        let letters = bench.deadLetters()
-        #expect(letters.count == 1 && letters.first?.message.contains("sealing key does not open") == true)
+        #expect(bench.scene.notices.contains { "\($0)".contains("sealing key does not open") })
+        bench.scene.shard.advance(by: .seconds(60))
+        #expect(bench.deadLetters().isEmpty && bench.requests.isEmpty)
+        bench.scene.router.sealer = EndpointScene.Sealer()
+        bench.scene.shard.advance(by: .seconds(60))
+        #expect(bench.scene.book(bench.scene.bus()).delivered == 1)
     }
 
     /// What comes of requests during an outage.

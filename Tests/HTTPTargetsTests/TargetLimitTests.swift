@@ -38,7 +38,8 @@ import Testing
         bench.putRule(parameters("HeaderParameters", count) { "$.detail.v\($0)" })
         bench.scene.put("shop", detail: #"{"v7":"a\u0062","v255":[1, 2]}"#)
         if count == 256 {
-            #expect(bench.requests.first?.headers.prefix(2) == [HTTPField("h7", "ab"), HTTPField("h255", "[1,2]")])
+            let filled = bench.requests.first?.headers.prefix(count).filter { !$0.value.isEmpty }
+            #expect(filled == [HTTPField("h7", "ab"), HTTPField("h255", "[1,2]")])
         } else {
             #expect(bench.deadLetters().first?.message.hasSuffix("256 distinct JSON paths.") == true)
         }

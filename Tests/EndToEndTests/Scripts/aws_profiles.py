@@ -6,11 +6,10 @@ import re
 import subprocess
 
 import boto3
-from botocore.exceptions import BotoCoreError
-
 import cluster
 import harness
 import webhook
+from botocore.exceptions import BotoCoreError
 
 hook = webhook.Webhook()
 hook.status = 403
@@ -57,7 +56,7 @@ def by_botocore():
 
 
 def by_busbar():
-    result = subprocess.run([cluster.BUSBAR, "tail", "--profile", "dev"], capture_output=True, timeout=30)
+    result = subprocess.run([cluster.BUSBAR, "tail", "--profile", "dev"], check=False, capture_output=True, timeout=30)
     harness.equal(result.returncode, 1, result.stderr)
     if not hook.requests:
         return None

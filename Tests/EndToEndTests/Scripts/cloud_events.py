@@ -116,7 +116,7 @@ file = pathlib.Path(harness.WORK, "export")
 file.write_text(until("the event is archived", lambda: second.run("archive", "export", "all")))
 copy = events.create_archive(ArchiveName="copy", EventSourceArn=bus_arn(B, "default"))["ArchiveArn"]
 second.run("archive", "import", "copy", str(file))
-for name, source in dict(all=archive, copy=copy).items():
+for name, source in {"all": archive, "copy": copy}.items():
     events.start_replay(
         ReplayName=name, EventSourceArn=source, EventStartTime=time.time() - 3600, EventEndTime=time.time() + 120,
         Destination={"Arn": bus_arn(B, "default")},
@@ -125,9 +125,9 @@ for name, source in dict(all=archive, copy=copy).items():
 
 part("a tail shows the usual envelope")
 first.client("events", A).create_event_bus(Name="watched")
-tail = subprocess.Popen(
+tail = webhook.spawn(
     [cluster.BUSBAR, "tail", "watched", "--count", "1", "-o", "json", "--admin", first.admin_url],
-    stdout=subprocess.PIPE, preexec_fn=cluster._end_with_parent,
+    stdout=subprocess.PIPE,
 )
 until("the tail ends", lambda: send("watched", bus="watched") and tail.poll() is not None)
 equal(list(json.load(tail.stdout)), FIELDS)

@@ -5,13 +5,24 @@ import os
 import pathlib
 import re
 import socket
-import subprocess
 import sys
 
 import cluster
 import harness
 import webhook
-from harness import REGION, A, B, bus_arn, check, entry, equal, part, put, receive, until
+from harness import (
+    REGION,
+    A,
+    B,
+    bus_arn,
+    check,
+    entry,
+    equal,
+    part,
+    put,
+    receive,
+    until,
+)
 
 work = pathlib.Path(harness.WORK)
 log = work / "proxy.log"
@@ -28,7 +39,7 @@ def start_proxy(password=PASSWORD):
     log.write_text("")
     settings = work / "proxy.conf"
     settings.write_text(f'Listen 127.0.0.1\nPort {port}\nMaxClients 50\nLogFile "{log}"\nLogLevel Info\nBasicAuth ann {password}\n')
-    process = subprocess.Popen([sys.argv[1], "-d", "-c", settings], preexec_fn=cluster._end_with_parent)
+    process = webhook.spawn([sys.argv[1], "-d", "-c", settings])
     until("the proxy listens", lambda: "Accepting connections" in log.read_text())
     return process
 
@@ -102,19 +113,19 @@ webhook.route(events, A, "secure", f"https://localhost:{secure.port}/")
 webhook.route(events, A, "plain", f"http://localhost:{plain.port}/", RetryPolicy={"MaximumRetryAttempts": 0})
 cluster.route(events, A, "default", "service", f"arn:aws:sns:{REGION}:{A}:topic", '{"source":["service"]}')
 cluster.route(events, A, "default", "function", FUNCTION, '{"source":["function"]}')
-for name, server in dict(secure=secure, plain=plain, service=service, function=function).items():
+for name, server in {"secure": secure, "plain": plain, "service": service, "function": function}.items():
     sent, request = send(name), server.take("/")
     check(sent in request["body"] and "proxy-authorization" not in map(str.lower, request["headers"]), request)
     equal(set(tunnels(server.port)), {"127.0.0.1" if server in (secure, plain) else "localhost"}, name)
 
 part("a worker")
 bootstrap = pathlib.Path(__file__).parents[3] / "deploy/examples/bootstrap.sh"
-for name, options in dict(flag=["--proxy", URL], variable=["--proxy-from-environment"], direct=[]).items():
+for name, options in {"flag": ["--proxy", URL], "variable": ["--proxy-from-environment"], "direct": []}.items():
     before = len(tunnels(centre.ports["api"]))
-    worker = subprocess.Popen(
+    worker = webhook.spawn(
         [cluster.BUSBAR, "function", "run", "--name", name, "--endpoint", f"http://127.0.0.1:{centre.ports['api']}", *options,
          "--handler", f"tee {name}", "--", "sh", bootstrap],
-        env=dict(webhook.credentials(B), http_proxy=URL, no_proxy=""), cwd=work, preexec_fn=cluster._end_with_parent,
+        env=dict(webhook.credentials(B), http_proxy=URL, no_proxy=""), cwd=work,
     )
     events = centre.client("events", B)
     cluster.route(events, B, "default", "work", f"arn:aws:lambda:{REGION}:{B}:function:{name}", '{"source":["work"]}')

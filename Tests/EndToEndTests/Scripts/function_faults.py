@@ -3,7 +3,6 @@
 import base64
 import json
 import pathlib
-import subprocess
 import sys
 
 import cluster
@@ -43,10 +42,10 @@ events.put_targets(Rule="r", Targets=[{
 
 def start(*options):
     with open(work / "worker.log", "w") as log:
-        return subprocess.Popen(
+        return webhook.spawn(
             [cluster.BUSBAR, "function", "run", "--name", "f", "--endpoint", f"http://127.0.0.1:{node.ports['api']}", *options,
              "--", sys.executable, "-c", RUNTIME],
-            env=webhook.credentials(A), cwd=work, stderr=log, preexec_fn=cluster._end_with_parent,
+            env=webhook.credentials(A), cwd=work, stderr=log,
         )
 
 

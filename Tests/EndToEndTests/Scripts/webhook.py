@@ -1,8 +1,9 @@
-"""An HTTP server on loopback that records requests, and rules that send to it."""
+"""What the tests of outgoing calls share: a server that records requests, rules that send to it, and commands."""
 
 import json
 import os
 import ssl
+import subprocess
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
@@ -62,3 +63,8 @@ def credentials(account):
         os.environ, AWS_ACCESS_KEY_ID=f"AKIATEST{account}", AWS_SECRET_ACCESS_KEY=f"a-secret-of-forty-characters-{account}",
         AWS_REGION=harness.REGION, HOME=harness.WORK,
     )
+
+
+def spawn(command, **options):
+    """Starts a program that ends with this script."""
+    return subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *command], **options)
