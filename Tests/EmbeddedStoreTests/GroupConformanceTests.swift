@@ -201,4 +201,38 @@ struct GroupConformanceTests {
         try test.purge(4)
         try checkEmpty(test, [.visible, .message, .age, .content, .count])
     }
+
+    @Test(arguments: StoreKind.allCases, [1, 2, 3] as [UInt64])
+    func messagesAheadOfOneInFlightAreReceivedAgain(kind: StoreKind, held: UInt64) throws {
+        let test = try StoreUnderTest(kind)
+        try send(test, messages([1, 2, 3], group: 7))
+        #expect(try test.receive(4, now: 5, hiddenUntil: 20).messages.count == 3)
+        #expect(try test.changeVisibility(4, key(held), now: 6, visibleAt: 90))
+        try send(test, messages([4], group: 7) + messages([5], group: 8))
+        #expect(try test.receive(4, now: 20, limit: 1, hiddenUntil: 99).messages.map(\.key.major) == [5])
+        try test.reopen()
+        #expect(try test.receive(4, now: 21, hiddenUntil: 90).messages.map(\.key.major) == Array(1..<held))
+        #expect(try test.receive(4, now: 22, hiddenUntil: 90).messages.isEmpty)
+        #expect(try test.receive(4, now: 90, hiddenUntil: 99).messages.map(\.key.major) == [1, 2, 3, 4])
+    }
+
+    /// The retry of a delivery has a lower key than the messages that overtook it.
+    @Test(arguments: StoreKind.allCases)
+    func aLateMessageWaitsForThoseInFlight(kind: StoreKind) throws {
+        let test = try StoreUnderTest(kind)
+        try send(test, messages([2], group: 7))
+        #expect(try test.receive(4, now: 5, hiddenUntil: 20).messages.count == 1)
+        try send(test, messages([1], group: 7))
+        #expect(try test.receive(4, now: 6, hiddenUntil: 20).messages.isEmpty)
+    }
+
+    @Test func aGroupWithUnknownKeysInFlightStaysLocked() {
+        var row = GroupRow()
+        row.received.insert(key(2), isInFlight: false)
+        row.received.insert(key(3), isInFlight: true)
+        row.inFlight = 1
+        #expect(row.encoded.withUnsafeBytes { GroupRow($0) }?.returnedAhead == [key(2)])
+        row.inFlight = 2
+        #expect(row.returnedAhead.isEmpty)
+    }
 }

@@ -12,6 +12,7 @@ struct MemoryGroups {
         var delayed = 0
         /// When the last delayed message becomes visible.
         var delayedUntil = Timestamp.zero
+        var received: ReceivedKeys = ReceivedKeys()
 
         var isEmpty: Bool { waiting.count + inFlight == 0 }
         var isReady: Bool { waiting.count > 0 && (!isOrdered || inFlight == 0) }
@@ -20,6 +21,8 @@ struct MemoryGroups {
     private var groups: [UInt64: Group] = [:]
     /// The groups that are ready, by their turns.
     private var turns = OrderedMap<UInt64, UInt64>()
+    /// The messages that are visible again ahead of those in flight, by group.
+    private var returned: OrderedMap<UInt64, [MessageKey]> = OrderedMap()
     private var lastTurn: UInt64 = 0
     /// The turn of the messages without a group, which are served like one group.
     private(set) var ungroupedTurn: UInt64 = 0
@@ -28,6 +31,9 @@ struct MemoryGroups {
     var next: (turn: UInt64, number: UInt64, isOrdered: Bool)? {
         turns.first(1).first.map { ($0.key, $0.value, groups[$0.value]?.isOrdered ?? false) }
     }
+
+    /// The messages that a receive takes when no group is ready.
+    var nextReturned: [MessageKey]? { returned.first(1).first?.value }
 
     func first(of group: UInt64) -> MessageKey? { groups[group]?.waiting.firstKey }
 
@@ -43,6 +49,10 @@ struct MemoryGroups {
             guard let message, let group = message.group else { continue }
             var state = groups[group.number] ?? Group()
             state.isOrdered = group.isOrdered
+            state.received.remove(key)
+            if isAdded, group.isOrdered, message.firstReceivedAt != nil {
+                state.received.insert(key, isInFlight: message.visibleAt != .ready)
+            }
             if message.visibleAt == .ready {
                 state.waiting.set(isAdded ? () : nil, for: key)
             } else if message.firstReceivedAt != nil {
@@ -80,6 +90,8 @@ struct MemoryGroups {
             group.turn = lastTurn
         }
         turns.set(group.isReady ? number : nil, for: group.turn)
+        let ahead = group.received.ahead(ofInFlight: group.inFlight)
+        returned.set(ahead.isEmpty ? nil : ahead, for: number)
         if group.isEmpty { group.turn = 0 }
         groups[number] = group.isEmpty && group.delayed == 0 ? nil : group
     }

@@ -64,6 +64,10 @@ extension MemoryStoreState {
             } else if let group {
                 takeTurn(of: group.number, isOrdered: group.isOrdered, &receiving)
                 groups[queue]?.pass(group.number)
+            } else if let keys = groups[queue]?.nextReturned {
+                for key in keys where receiving.isOpen {
+                    if let message = queues[queue]?[key] { take(message, key, &receiving) }
+                }
             } else {
                 break
             }

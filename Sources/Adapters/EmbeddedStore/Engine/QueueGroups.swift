@@ -11,6 +11,8 @@ struct QueueGroups {
         var writtenTurn: UInt64?
         /// Whether the database has a row of the group.
         var isWritten = false
+        /// Whether the database has the mark ``GroupKeys/returned(_:_:)``.
+        var isMarked: Bool = false
         var isDirty = false
     }
 
@@ -23,6 +25,8 @@ struct QueueGroups {
         var firstTurn: UInt64 = 0
         /// No deduplication is older; the highest number when there is none.
         var firstDeduplication: UInt64 = 0
+        /// Covers the numbers of all groups with the mark ``GroupKeys/returned(_:_:)``; nil if there are none.
+        var marked: ClosedRange<UInt64>? = 0...UInt64.max
         fileprivate var groups: [UInt64: Group] = [:]
         fileprivate var dirty: [UInt64] = []
         fileprivate var isDirty = false
@@ -60,6 +64,7 @@ struct QueueGroups {
         if let row {
             group.row = row
             group.isWritten = true
+            group.isMarked = !row.returnedAhead.isEmpty
             group.writtenTurn = row.isReady ? row.turn : nil
         }
         queues[queue, default: Queue()].groups[number] = group
@@ -107,6 +112,8 @@ struct QueueGroups {
     }
 
     mutating func advance(_ queue: UInt64, firstTurn: UInt64) { queues[queue]?.firstTurn = firstTurn }
+
+    mutating func advance(_ queue: UInt64, marked: ClosedRange<UInt64>?) { queues[queue]?.marked = marked }
 
     mutating func advance(_ queue: UInt64, firstDeduplication: UInt64) {
         queues[queue]?.firstDeduplication = firstDeduplication
@@ -160,6 +167,15 @@ struct QueueGroups {
                 }
                 group.writtenTurn = turn
             }
+            let isMarked = !group.row.returnedAhead.isEmpty
+            if isMarked {
+                batch.put(.visible, GroupKeys.returned(queue, number), [])
+                let known = state.marked ?? number...number
+                state.marked = min(known.lowerBound, number)...max(known.upperBound, number)
+            } else if group.isMarked {
+                batch.remove(.visible, GroupKeys.returned(queue, number))
+            }
+            group.isMarked = isMarked
             if group.row.isKept {
                 batch.put(.message, GroupKeys.group(queue, number), group.row.encoded)
             } else if group.isWritten {

@@ -49,6 +49,7 @@ extension RocksEngine {
         var walk = QueueWalk(queue, queues[queue], try database)
         if groups.isUsed(queue) {
             try takeInTurn(&receiving, &walk)
+            try takeReturned(&receiving)
         } else {
             while receiving.isOpen, walk.head != nil { try takeNext(&receiving, &walk) }
         }
@@ -107,6 +108,31 @@ extension RocksEngine {
         }
         try turns.check()
         groups.advance(queue, firstTurn: turns.isValid ? RowKey.word(1, of: turns.key) : .max)
+    }
+
+    /// Takes the messages of ordered groups that are visible again ahead of those in flight.
+    private func takeReturned(_ receiving: inout QueueReceiving) throws(StoreError) {
+        let queue = receiving.queue
+        guard receiving.isOpen, let range = groups[queue].marked else { return }
+        let marks = try database.rows(
+            .visible,
+            from: GroupKeys.returned(queue, range.lowerBound),
+            before: RowKey(GroupKeys.turns(queue), .max, range.upperBound, .max)
+        )
+        while marks.isValid, receiving.isOpen {
+            let number = RowKey.word(2, of: marks.key)
+            let keys = try group(number, of: queue).returnedAhead
+            if keys.isEmpty { batch.remove(.visible, GroupKeys.returned(queue, number)) }
+            for key in keys where receiving.isOpen {
+                let message = QueuedKey(queue: queue, key: key)
+                let (row, content) = try read(message)
+                try take(message, row, content, &receiving)
+            }
+            marks.next()
+        }
+        try marks.check()
+        // A group that has more is marked again when its row is written.
+        groups.advance(queue, marked: marks.isValid ? RowKey.word(2, of: marks.key)...range.upperBound : nil)
     }
 
     /// Takes one message of a group. Takes more if they must be in order, or if nobody else has some.

@@ -48,6 +48,7 @@ extension RocksEngine {
         guard !isDelayed || group.isOrdered else { return }
         _ = try self.group(group.number, of: message.queue)
         groups.change(group.number, of: message.queue) { state in
+            if row.firstReceivedAt != nil { state.received.remove(message.key) }
             if isVisible {
                 state.waiting -= min(1, state.waiting)
             } else if isDelayed {

@@ -115,6 +115,7 @@ final class QueueRebuild {
             if !row.isEmpty { row.turn = lastTurn }
             batch.put(.message, GroupKeys.group(queue, number), row.encoded)
             if row.isReady { batch.put(.visible, GroupKeys.turn(queue, row.turn), RowKey(number).bytes) }
+            if !row.returnedAhead.isEmpty { batch.put(.visible, GroupKeys.returned(queue, number), []) }
             try writer.writeIfLarge()
         }
         try writer.each(.message, of: GroupKeys.turns(queue)) { key, value in

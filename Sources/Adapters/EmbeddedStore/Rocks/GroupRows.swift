@@ -16,10 +16,13 @@ struct GroupRow: Equatable {
     var delayed: UInt64 = 0
     /// When the last delayed message becomes visible.
     var delayedUntil = Timestamp.zero
+    /// Stored at the end of the row. Release 0.1.0 skips the keys, and drops them when it changes the group.
+    var received: ReceivedKeys = ReceivedKeys()
 
     private static let byteCount = 41
-    /// Only a group with delayed messages has the last two numbers.
+    /// Only a group with delayed or received messages has the last two numbers.
     private static let delayedByteCount = 57
+    private static let bytesPerKey: Int = 17
 
     init() {}
 
@@ -38,25 +41,37 @@ struct GroupRow: Equatable {
             self.delayed = delayed
             self.delayedUntil = Timestamp(milliseconds: delayedUntil)
         }
+        while let flag = reader.take(UInt8.self), let major = reader.take(UInt64.self),
+            let minor = reader.take(UInt64.self)
+        {
+            received.insert(MessageKey(major: major, minor: minor), isInFlight: flag == 1)
+        }
     }
 
     var encoded: [UInt8] {
-        [UInt8](unsafeUninitializedCapacity: Self.delayedByteCount) { buffer, count in
+        let size = Self.delayedByteCount + received.count * Self.bytesPerKey
+        return [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
             guard let start = buffer.baseAddress else { return }
             var writer = RawWriter(UnsafeMutableRawPointer(start))
             writer.put(UInt8(isOrdered ? 1 : 0))
             for number in [waiting, inFlight, turn, first.major, first.minor] { writer.put(number) }
             count = Self.byteCount
-            guard delayed > 0 else { return }
+            guard delayed > 0 || received.count > 0 else { return }
             writer.put(delayed)
             writer.put(delayedUntil.milliseconds)
-            count = Self.delayedByteCount
+            for (index, key) in (received.inFlight + received.returned).enumerated() {
+                writer.put(UInt8(index < received.inFlight.count ? 1 : 0))
+                writer.put(key.major)
+                writer.put(key.minor)
+            }
+            count = size
         }
     }
 
     /// Counts a message. Only an ordered group counts delayed ones.
     mutating func add(_ key: MessageKey, _ message: MessageRow, of group: MessageGroup) {
         isOrdered = group.isOrdered
+        if isOrdered, message.firstReceivedAt != nil { received.insert(key, isInFlight: message.visibleAt != .ready) }
         if message.visibleAt == .ready {
             waiting += 1
             first = min(first, key)
@@ -76,6 +91,9 @@ struct GroupRow: Equatable {
 
     /// Whether a receive may take messages of the group.
     var isReady: Bool { waiting > 0 && (!isOrdered || inFlight == 0) }
+
+    /// The messages that a receive may take although the group is not ready.
+    var returnedAhead: [MessageKey] { received.ahead(ofInFlight: Int(clamping: inFlight)) }
 }
 
 /// The message that a queue remembers for a deduplication.
@@ -137,6 +155,10 @@ enum GroupKeys {
 
     /// In the family `visible`: the number of the group that has this turn. Only groups that are ready have one.
     static func turn(_ queue: UInt64, _ turn: UInt64) -> RowKey { RowKey(turns(queue), turn) }
+
+    /// In the family `visible`: nothing. Marks a group with ``GroupRow/returnedAhead``. The key sorts after all turns, where release
+    /// 0.1.0 neither reads nor updates it, so a mark may be stale.
+    static func returned(_ queue: UInt64, _ number: UInt64) -> RowKey { RowKey(turns(queue), .max, number) }
 
     /// In the family `message`: ``DeduplicationRow``.
     static func deduplication(_ queue: UInt64, _ digest: WordPair) -> RowKey {
