@@ -72,7 +72,7 @@ import Testing
         #expect(found.count { $0.hasPrefix("once") } == 300)
         // The account stands still for a few seconds, so no minute is left out.
         let ticks = found.filter { $0.hasPrefix("tick") }
-        #expect((62...64).contains(ticks.count), "\(ticks.count)")
+        #expect((63...65).contains(ticks.count), "\(ticks.count)")
         #expect(Set(ticks.map { $0.suffix(4) }).count == 1, "the intervals go on as before")
     }
 

@@ -112,8 +112,7 @@ struct DrawnSchedule {
         var times: [Int] = []
         switch kind {
         case .rate(let interval):
-            let first = start ?? created + interval
-            times = Array(stride(from: first, to: minutes.upperBound, by: interval))
+            return stride(from: start ?? created, to: minutes.upperBound, by: interval).filter { $0 <= end ?? .max }
         case .at(let minute): times = [shown[minute]].compactMap { $0 }
         case .cron(let inHour, let hours, let days):
             for day in (minutes.lowerBound / 1_440 - 1)...(minutes.upperBound / 1_440)

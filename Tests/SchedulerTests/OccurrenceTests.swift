@@ -14,16 +14,16 @@ import Testing
         scene.create("at", "at(2026-01-01T00:03:00)")
         scene.create("disabled", "rate(1 minute)") { $0.isEnabled = false }
         scene.advance(minutes: 10)
-        #expect(scene.minutes(of: "rate") == [2, 4, 6, 8, 10])
+        #expect(scene.minutes(of: "rate") == [0, 2, 4, 6, 8, 10])
         #expect(scene.minutes(of: "cron") == [5])
         #expect(scene.minutes(of: "at") == [3])
-        #expect(scene.records.count == 7)
+        #expect(scene.records.count == 8)
         let ids = Set(scene.records.map(\.id))
-        #expect(ids.count == 7)
+        #expect(ids.count == 8)
         #expect(ids.allSatisfy { $0.count == 16 && $0.allSatisfy { $0.isNumber || $0.isLowercase } })
         #expect(scene.records.allSatisfy { $0.delay == nil })
-        #expect(scene.released == 7)
-        #expect(scene.driver.statistics.taken == 7)
+        #expect(scene.released == 8)
+        #expect(scene.driver.statistics.taken == 8)
         #expect(scene.driver.count(of: scene.account) == 4)
     }
 
@@ -36,13 +36,13 @@ import Testing
             $0.end = ScheduleScene.beginning + .seconds(180)
             $0.isTemporary = true
         }
-        #expect(scene.records.map(\.minute) == [-1_440, -1_440])
-        #expect(scene.records.map(\.delay) == [86_400, 86_400])
+        #expect(scene.records.map(\.minute) == [-1_440, -1_440, 0])
+        #expect(scene.records.map(\.delay) == [86_400, 86_400, nil])
         #expect(scene.read("past") != nil)
         #expect(scene.read("gone") == nil)
         #expect(scene.read("short") != nil)
         scene.advance(minutes: 10)
-        #expect(scene.minutes(of: "short") == [1, 2, 3])
+        #expect(scene.minutes(of: "short") == [0, 1, 2, 3])
         #expect(scene.read("short") == nil)
         #expect(scene.driver.count(of: scene.account) == 1)
         // A change of anything but the time does not repeat it.
@@ -56,7 +56,7 @@ import Testing
         let scene = ScheduleScene()
         scene.create("start", "rate(4 minutes)") { $0.start = ScheduleScene.beginning + .seconds(600) }
         scene.create("now", "rate(1 hour)") { $0.start = ScheduleScene.beginning + .seconds(-60) }
-        scene.create("early", "rate(10 minutes)")
+        scene.create("early", "rate(10 minutes)") { $0.isEnabled = false }
         scene.create("kept", "rate(10 minutes)")
         scene.advance(minutes: 5)
         scene.update("early", "rate(10 minutes)")
@@ -65,8 +65,8 @@ import Testing
         scene.advance(minutes: 9)
         #expect(scene.minutes(of: "start") == [10, 14, 18, 22])
         #expect(scene.minutes(of: "now") == [-1])
-        #expect(scene.minutes(of: "early") == [15])
-        #expect(scene.minutes(of: "kept") == [10, 20])
+        #expect(scene.minutes(of: "early") == [5, 15])
+        #expect(scene.minutes(of: "kept") == [0, 10, 20])
         scene.advance(minutes: 38)
         #expect(scene.minutes(of: "now") == [-1, 59])
     }
@@ -141,7 +141,7 @@ import Testing
         scene.advance(minutes: 65)
         scene.setClock(forwardBy: .seconds(-3_600))
         scene.advance(minutes: 70)
-        #expect(scene.minutes(of: "often") == [10, 20, 30, 40, 50, 60, 70])
+        #expect(scene.minutes(of: "often") == [0, 10, 20, 30, 40, 50, 60, 70])
     }
 
     /// The latest time of the wrong year happens once, and everything goes on when the clock is right again.
@@ -161,7 +161,7 @@ import Testing
         scene.advance(minutes: 109)
         #expect(scene.minutes(of: "hourly") == [60, 525_660, 120, 180])
         #expect(scene.minutes(of: "short") == [60, 300, 120, 180])
-        #expect(scene.minutes(of: "new") == [120, 150, 180])
+        #expect(scene.minutes(of: "new") == [525_690, 120, 150, 180])
         scene.advance(minutes: 200)
         #expect(scene.minutes(of: "short") == [60, 300, 120, 180, 240])
         #expect(scene.read("short") == nil)
@@ -219,5 +219,29 @@ import Testing
         let ahead = scene(until: 475, ZoneTransitions(initialOffset: 7_200, transitions: []))
         #expect(ahead.minutes(of: "nine") == [420, 1_860])
         #expect(ahead.records.first?.delay ?? 0 >= 55 * 60)
+    }
+
+    @Test func onlyANewScheduleRunsItsRateAtOnce() {
+        let scene = ScheduleScene()
+        scene.create("s", "rate(6 hours)")
+        scene.setRule("r", "rate(6 hours)")
+        scene.advance(minutes: 1)
+        scene.restart()
+        scene.update("s", "rate(6 hours)") { $0.isEnabled = false }
+        scene.update("s", "rate(6 hours)")
+        scene.advance(minutes: 360)
+        #expect(scene.minutes(of: "s") == [0, 360])
+        #expect(scene.minutes(of: "r") == [360])
+    }
+
+    @Test func namesAreStoredInUpperCaseAndReadBackAsGiven() {
+        let (scene, expression) = (ScheduleScene(), "cron(5 0 ? jan Thu *)")
+        scene.create("s", expression)
+        scene.restart()
+        scene.advance(minutes: 6)
+        #expect(scene.minutes(of: "s") == [5] && scene.read("s")?.expression == expression)
+        var record = JSONObject()
+        record[expression: "e"] = expression
+        #expect(record["e"] == "cron(5 0 ? JAN THU *)")
     }
 }

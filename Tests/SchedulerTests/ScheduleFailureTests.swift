@@ -8,6 +8,8 @@ import Testing
 
 /// Nothing is lost, nothing happens twice, and nobody waits for others when something fails.
 @Suite struct ScheduleFailureTests {
+    private let everyMinute = "cron(* * * * ? *)"
+
     /// The machine stops after any number of answers of the store, and starts at once.
     @Test func survivesAStopAtEveryStep() {
         for answers in 0...40 {
@@ -19,7 +21,7 @@ import Testing
             scene.shard.advance(by: .seconds(30))
             scene.restart()
             scene.advance(minutes: 1)
-            for name in ["a", "b", "c"] { #expect(scene.minutes(of: name) == [1, 2], "after \(answers) answers") }
+            for name in ["a", "b", "c"] { #expect(scene.minutes(of: name) == [0, 1, 2], "after \(answers) answers") }
             #expect(scene.minutes(of: "once") == [1], "after \(answers) answers")
             #expect(scene.read("once") == nil, "after \(answers) answers")
         }
@@ -27,8 +29,8 @@ import Testing
 
     @Test func triesAgainWhenNothingCanTakeOccurrences() {
         let scene = ScheduleScene()
-        scene.create("a", "rate(1 minute)")
-        scene.create("b", "rate(1 minute)")
+        scene.create("a", everyMinute)
+        scene.create("b", everyMinute)
         scene.outcome = { $0.address.name == "a" ? .later("busy") : .taken }
         scene.advance(minutes: 5)
         #expect(scene.minutes(of: "a").isEmpty)
@@ -42,7 +44,7 @@ import Testing
 
     @Test func goesOnBehindRefusedOccurrences() {
         let scene = ScheduleScene()
-        scene.create("a", "rate(1 minute)")
+        scene.create("a", everyMinute)
         scene.outcome = { $0.time == ScheduleScene.beginning + .seconds(120) ? .refused("too large") : .taken }
         scene.advance(minutes: 3)
         #expect(scene.minutes(of: "a") == [1, 3])
@@ -52,7 +54,7 @@ import Testing
 
     @Test func aCorruptScheduleStopsNoOther() {
         let scene = ScheduleScene()
-        for name in ["a", "b", "c"] { scene.create(name, "rate(1 minute)") }
+        for name in ["a", "b", "c"] { scene.create(name, everyMinute) }
         scene.store.configuration(prefix: "schedule/") { result in
             scene.store.faults.corruptKeys = Set(((try? result.get()) ?? []).map(\.key).filter { $0.hasSuffix("/b") })
         }
@@ -62,7 +64,7 @@ import Testing
 
     @Test func losesNothingWhileTheStoreFails() {
         let scene = ScheduleScene()
-        scene.create("a", "rate(1 minute)")
+        scene.create("a", everyMinute)
         scene.advance(minutes: 1)
         scene.store.faults.isFailing = true
         scene.advance(minutes: 3)
@@ -74,7 +76,7 @@ import Testing
     /// The occurrence is on disk, but the driver cannot note it. Owners get an error in the meantime.
     @Test func notesAnOccurrenceLater() {
         let scene = ScheduleScene()
-        scene.create("a", "rate(1 minute)")
+        scene.create("a", everyMinute)
         scene.hold = { [unowned scene] write in
             write()
             scene.store.faults.isFull = true
@@ -99,14 +101,14 @@ import Testing
     /// A change waits until the occurrence that is under way has been noted.
     @Test func ordersChangesAndOccurrences() {
         let scene = ScheduleScene()
-        scene.create("a", "rate(1 minute)") { $0.members = ["Description": "old"] }
-        scene.create("b", "rate(1 minute)")
+        scene.create("a", everyMinute) { $0.members = ["Description": "old"] }
+        scene.create("b", everyMinute)
         var held: [() -> Void] = []
         scene.hold = { held.append($0) }
         scene.advance(minutes: 1)
         #expect(held.count == 1)
 
-        var schedule = Schedule(expression: "rate(1 minute)", created: scene.shard.now)
+        var schedule = Schedule(expression: everyMinute, created: scene.shard.now)
         schedule.members = ["Description": "new"]
         var done: [String] = []
         scene.driver.update(schedule, at: scene.address("a"), token: nil) { _ in done.append("update") }
@@ -125,7 +127,7 @@ import Testing
 
     @Test func runsNothingAfterTheEnd() {
         let scene = ScheduleScene()
-        scene.create("a", "rate(1 minute)")
+        scene.create("a", everyMinute)
         scene.advance(minutes: 1)
         scene.driver.stop()
         scene.advance(minutes: 2)
@@ -136,11 +138,11 @@ import Testing
 
     @Test func passesOverPausedAccounts() {
         let scene = ScheduleScene()
-        scene.create("mine", "rate(1 minute)")
-        scene.create("theirs", "rate(1 minute)", of: scene.other)
+        scene.create("mine", everyMinute)
+        scene.create("theirs", everyMinute, of: scene.other)
         for number in 0..<1_500 { scene.create("s\(number)", "at(2026-01-01T00:02:00)") }
         scene.paused = [scene.account]
-        #expect(scene.create("new", "rate(1 minute)") == .moving)
+        #expect(scene.create("new", everyMinute) == .moving)
         let entries = scene.keys("schedule-due/").filter { $0.contains("mine") }
         scene.advance(minutes: 3)
         #expect(scene.minutes(of: "mine").isEmpty)
@@ -227,7 +229,7 @@ import Testing
     @Test func runsFewLargeSchedulesTogether() {
         let scene = ScheduleScene()
         let text = JSONValue.string(String(repeating: "x", count: 200_000))
-        for number in 0..<20 { scene.create("s\(number)", "rate(1 minute)") { $0.members = ["Target": text] } }
+        for number in 0..<20 { scene.create("s\(number)", everyMinute) { $0.members = ["Target": text] } }
         scene.advance(minutes: 1)
         scene.restart(after: .seconds(60))
         #expect(scene.records.count == 40)
@@ -248,7 +250,7 @@ import Testing
 
     @Test func removesStaleEntries() {
         let scene = ScheduleScene()
-        scene.create("a", "rate(3 minutes)")
+        scene.create("a", "cron(3 * * * ? *)")
         let time = Hexadecimal.text(UInt64((ScheduleScene.beginning + .seconds(60)).milliseconds))
         let changes = ["a", "ghost"].map { name in
             let key = "schedule-due/\(time)/\(scene.region)/\(scene.account)/default/\(name)"

@@ -89,7 +89,7 @@ import Testing
             second.shard.run()
             second.advance(minutes: 2)
             let minutes = first.minutes(of: "s") + second.minutes(of: "s")
-            #expect(minutes == [1, 2, 3, 4, 5, 6], "killed after \(answers) answers")
+            #expect(minutes == [0, 1, 2, 3, 4, 5, 6], "killed after \(answers) answers")
         }
     }
 

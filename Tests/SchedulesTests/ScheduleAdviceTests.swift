@@ -43,10 +43,7 @@ import Testing
             "Day-of-month and day-of-week cannot both select days: exactly one of them must be ?. Write two schedules: "
                 + "cron(0 9 1 * ? *) and cron(0 9 ? * MON *)"
         ),
-        (
-            "cron(0 9 ? * mon-fri *)",
-            "Names are in upper case: MON-FRI, not mon-fri. Write: cron(0 9 ? * MON-FRI *)"
-        ), ("@daily", "@daily is not known here. Write: cron(0 0 * * ? *)"),
+        ("@daily", "@daily is not known here. Write: cron(0 0 * * ? *)"),
         (
             "rate(1 minutes)",
             "The unit of a rate is singular for 1 and plural for every other number. Write: rate(1 minute)"
@@ -68,7 +65,6 @@ import Testing
         ("cron(0 9 ? * ? *)", "Day-of-month and day-of-week cannot both be ?", "cron(0 9 * * ? *)"),
         ("cron(0 9 1 * * *)", "Day-of-month and day-of-week cannot both select", "cron(0 9 1 * ? *)"),
         ("cron(0 9 * * MON *)", "Day-of-month and day-of-week cannot both select", "cron(0 9 ? * MON *)"),
-        ("cron(0 9 1 jan ? *)", "Names are in upper case: JAN, not jan", "cron(0 9 1 JAN ? *)"),
         ("cron(0 9 ? * MONDAY *)", "day-of-week cannot be 'MONDAY'", "cron(0 9 ? * MON *)"),
         ("cron(0 9 ? * 0 *)", "day-of-week takes 1 to 7 or SUN to SAT, not 0", "cron(0 9 ? * SUN *)"),
         ("cron(0 9 * * 0)", "cron needs six fields", "cron(0 9 ? * SUN *)"),

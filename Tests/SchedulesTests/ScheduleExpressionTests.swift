@@ -88,7 +88,7 @@ import Testing
         "cron(0 1 ? * 2#1,3 *)", "cron(0 1 ? * */2 *)", "cron(0 1 ? * MON/2 *)", "cron(0 1 ? * MONDAY *)",
         "cron(0 1 ? * 8L *)",
         "cron(0 1 ? JANUARY MON *)", "cron(0 1 1#1 * ? *)", "cron(0 1 ? 1#2 MON *)", "cron(0 1 ?,1 * ? *)",
-        "cron(é 1 1 * ? *)", "cron(0 1 ? * mon-fri *)", "cron(0 1 ? * Mon *)", "cron(0 1 1 jan ? *)",
+        "cron(é 1 1 * ? *)",
     ])
     func refusesCron(text: String) {
         for dialect in [ScheduleDialect.rule, .scheduler] { #expect(refusal(text, dialect) != nil) }
@@ -162,5 +162,13 @@ import Testing
         #expect(rate.next(after: .distantFuture, anchor: anchor) == nil)
         #expect(rate.next(after: .distantFuture, anchor: at(.min)) == nil)
         #expect(rate.next(after: at(.min), anchor: at(.max)) == nil)
+    }
+
+    @Test(arguments: ["feb Tue-thu", "Jul,dec wed", "* mon#2", "jan-Jun/2 friL"])
+    func namesMayHaveAnyCase(fields: String) throws {
+        for dialect in [ScheduleDialect.rule, .scheduler] {
+            let expected = try ScheduleExpression("cron(30 6 ? \(fields.uppercased()) *)", dialect: dialect)
+            #expect(try ScheduleExpression("cron(30 6 ? \(fields) *)", dialect: dialect) == expected)
+        }
     }
 }

@@ -53,7 +53,6 @@ extension CronField {
         guard !words.isEmpty else { return nil }
         guard !names.isEmpty else { return "\(name) cannot be '\(item)': it takes numbers from \(low) to \(high)" }
         let known = words.allSatisfy { word in names.contains { "\($0)" == word.uppercased() } }
-        if known, item != item.uppercased() { return "Names are in upper case: \(item.uppercased()), not \(item)" }
         return known ? nil : "\(name) cannot be '\(item)': it takes \(values)"
     }
 

@@ -70,10 +70,11 @@ struct CronField {
         return (first, last)
     }
 
-    /// A number, or a name in upper case.
+    /// A number, or a name in any letter case.
     func value(_ text: ArraySlice<UInt8>) -> Int? {
         if let number = Digits.value(text) { return number >= low && number <= high ? number : nil }
-        let place = names.firstIndex { name in name.withUTF8Buffer { $0.elementsEqual(text) } }
+        let upper = text.map { (0x61...0x7A).contains($0) ? $0 - 0x20 : $0 }
+        let place = names.firstIndex { name in name.withUTF8Buffer { $0.elementsEqual(upper) } }
         return place.map { $0 + low }
     }
 }

@@ -74,6 +74,10 @@ final class ScheduleCalendar {
                 anchor = start + .milliseconds(-rate.milliseconds)
             } else if let last = happened.stretches.last(where: { $0.last <= now.milliseconds })?.last {
                 anchor = Timestamp(milliseconds: last)
+            } else if !path.isRule, former?.schedule.isEnabled != true, happened.isEmpty {
+                // Unlike a rule, a schedule does not wait for its first interval (spec: patterns §8.6).
+                anchor = now + .milliseconds(-rate.milliseconds)
+                after = now + .milliseconds(-1)
             }
             times = try self.times(of: schedule, anchor: anchor, path: path)
             if let start = schedule.start, start <= now, now - start < Self.lateStart,

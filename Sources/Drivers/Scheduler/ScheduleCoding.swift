@@ -4,7 +4,9 @@ import SansIO
 extension Schedule {
     /// The schedule as JSON. Members with their usual values are left out.
     var encoded: [UInt8] {
-        var object: JSONObject = ["expression": .string(expression), "created": .integer(created.milliseconds)]
+        var object = JSONObject()
+        object[expression: "expression"] = expression
+        object["created"] = .integer(created.milliseconds)
         func add(_ key: String, _ value: JSONValue) { object.members.append(.init(key: key, value: value)) }
         if zone != "UTC" { add("zone", .string(zone)) }
         if let start { add("start", .integer(start.milliseconds)) }
@@ -22,16 +24,9 @@ extension Schedule {
         guard let object = (try? JSONValue(parsing: bytes, maximumDepth: Quotas.maximumJSONDepth + 8))?.object else {
             return nil
         }
-        var expression: String?
-        var created: Timestamp?
-        for member in object.members {
-            switch member.key {
-            case "expression": expression = member.value.string
-            case "created": created = member.value.time
-            default: break
-            }
+        guard let expression = object[expression: "expression"], let created = object["created"]?.time else {
+            return nil
         }
-        guard let expression, let created else { return nil }
         self.init(expression: expression, created: created)
         for member in object.members {
             switch member.key {

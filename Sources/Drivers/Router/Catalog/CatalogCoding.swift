@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import Scheduler
 
 /// The JSON form of catalog entities in the store.
 package enum CatalogCoding {
@@ -41,7 +42,7 @@ package enum CatalogCoding {
             "createdBy": .string(rule.createdBy.description),
         ]
         object["pattern"] = rule.pattern.map(JSONValue.string)
-        object["schedule"] = rule.schedule.map(JSONValue.string)
+        object[expression: "schedule"] = rule.schedule
         object["description"] = rule.description.map(JSONValue.string)
         object["roleArn"] = rule.roleARN.map(JSONValue.string)
         object["managedBy"] = rule.managedBy.map(JSONValue.string)
@@ -57,7 +58,7 @@ package enum CatalogCoding {
         var rule = Rule(name: name, createdBy: createdBy)
         rule.state = state
         rule.pattern = object["pattern"]?.string
-        rule.schedule = object["schedule"]?.string
+        rule.schedule = object[expression: "schedule"]
         rule.description = object["description"]?.string
         rule.roleARN = object["roleArn"]?.string
         rule.managedBy = object["managedBy"]?.string
