@@ -98,11 +98,4 @@ import Testing
         #expect(failure().contains("belongs to a node that runs"))
         #expect(failure(log: bench.folder.path).contains("has no log of a cell"))
     }
-
-    @Test func timesAreInUTC() {
-        #expect(RestoreCommand.time("1970-01-01T00:17:00Z") == .init(milliseconds: 1_020_000))
-        for text in ["", "1970-01-01", "1970-01-01T00:17:00", "1970-13-01T00:17:00Z", "1970-01-01T00:17:00+01:00"] {
-            #expect(RestoreCommand.time(text) == nil)
-        }
-    }
 }

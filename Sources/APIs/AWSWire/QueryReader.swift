@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 
 /// Reads members out of the form fields of the query protocol, whose names are paths such as `Entries.1.Id`
 /// (spec: control §1.5).
@@ -124,18 +125,13 @@ extension WireShape {
 
     /// Seconds since 1970. A text that is no time stays one, for the operation to refuse.
     private static func time(_ text: String) -> JSONValue {
-        let head = Array(text.utf8.prefix(19))
-        guard let seconds = CivilTime(head.span, form: "0000-11-22T33:44:55")?.secondsSince1970 else {
-            return literal(text)
-        }
-        var rest = text.utf8.dropFirst(19)
-        if rest.first == UInt8(ascii: ".") { rest = rest.dropFirst().drop { (0x30...0x39).contains($0) } }
-        return rest.elementsEqual("Z".utf8) || rest.elementsEqual("+00:00".utf8) ? .integer(seconds) : .string(text)
+        Timestamp(rfc3339: text).map { .integer($0.seconds) } ?? literal(text)
     }
 
-    /// A number or a truth value; any other text stays one, for the operation to refuse.
+    /// A number, or a boolean in any letter case; any other text stays one, for the operation to refuse.
     private static func literal(_ text: String) -> JSONValue {
-        guard text.utf8.count <= 32, let value = try? JSONValue(parsing: text), value.double != nil || value.bool != nil
+        guard text.utf8.count <= 32, let value = try? JSONValue(parsing: text.lowercased()),
+            value.double != nil || value.bool != nil
         else { return .string(text) }
         return value
     }

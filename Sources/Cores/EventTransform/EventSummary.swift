@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 
 /// The value of `<aws.events.event>`: the envelope without its detail (spec: patterns §4.4).
 enum EventSummary {
@@ -39,8 +40,8 @@ enum EventSummary {
         output.append("}")
     }
 
-    /// The milliseconds since the epoch of `"YYYY-MM-DDTHH:MM:SSZ"` with its quotes (spec: patterns §1.1).
+    /// The milliseconds since the epoch of an RFC 3339 time with its quotes (spec: patterns §1.1).
     static func milliseconds(_ quoted: ArraySlice<UInt8>) -> Int? {
-        CivilTime(quoted.span, form: "\"0000-11-22T33:44:55Z\"")?.secondsSince1970.map { $0 * 1_000 }
+        Timestamp(rfc3339: quoted.dropFirst().dropLast()).map { Int($0.milliseconds) }
     }
 }

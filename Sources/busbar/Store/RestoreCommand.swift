@@ -42,8 +42,8 @@ struct RestoreCommand: AsyncParsableCommand {
         }
         guard let until else { return }
         guard log != nil else { throw ValidationError("--until needs the log of the cell: add --log") }
-        guard Self.time(until) != nil else {
-            throw ValidationError("--until must be a time in UTC like 2026-12-22T10:04:00Z")
+        guard Timestamp(rfc3339: until) != nil else {
+            throw ValidationError("--until must be an RFC 3339 time like 2026-12-22T10:04:00Z")
         }
     }
 
@@ -54,7 +54,7 @@ struct RestoreCommand: AsyncParsableCommand {
             throw BackupCommand.Failure(description: text)
         }
         let lines = try BackupCommand.attempt { () throws(StoreError) in
-            try Self.restore(backup, to: directory, log: log, until: until.flatMap(Self.time))
+            try Self.restore(backup, to: directory, log: log, until: until.flatMap { Timestamp(rfc3339: $0) })
         }
         CellDirectory.noteReplacedStore(in: directory)
         for line in lines { print(line) }
@@ -82,13 +82,6 @@ struct RestoreCommand: AsyncParsableCommand {
         guard let reach else { return [line] }
         let last = "The last changes from the log are of \(CivilTime(reach.time).iso8601)."
         return [line, reach.isEnd ? last + " The log has no later ones." : last]
-    }
-
-    /// Reads a time like `2026-12-22T10:04:00Z`; nil for anything else.
-    static func time(_ text: String) -> Timestamp? {
-        let bytes = Array(text.utf8)
-        let time = CivilTime(bytes.span, form: "0000-11-22T33:44:55Z")
-        return time?.secondsSince1970.map { Timestamp(milliseconds: Int64($0) * 1000) }
     }
 
     /// Reads only `data`, because other files that the configuration names may still be missing.

@@ -23,7 +23,7 @@ struct ScheduleCommand: AsyncParsableCommand {
             abstract: "Print the next times of a schedule expression, or what is wrong with it.",
             discussion: """
                 Needs no node. Times are written 2030-12-31, 2030-12-31T23:59 or 2030-12-31T23:59:00, on the clocks of the \
-                time zone, or with Z at the end in UTC.
+                time zone, with Z at the end in UTC, or as in RFC 3339 with an offset.
                 """
         )
 
@@ -88,6 +88,7 @@ struct ScheduleCommand: AsyncParsableCommand {
         }
 
         private static func time(_ text: String, _ option: String, in zone: ZoneTransitions) throws -> Timestamp {
+            if let time = Timestamp(rfc3339: text) { return time }
             let isUTC = text.hasSuffix("Z")
             let bytes = Array(text.utf8.dropLast(isUTC ? 1 : 0))
             let forms: [StaticString] = ["0000-11-22T33:44:55", "0000-11-22T33:44", "0000-11-22"]

@@ -69,7 +69,8 @@ struct TailCommand: AsyncParsableCommand {
     /// An event for a person: time, source, detail type and detail.
     static func text(_ event: String) -> String {
         guard let object = (try? JSONValue(parsing: Array(event.utf8)))?.object else { return line(event) }
-        let time = object["time"]?.string.map { String($0.dropFirst(11).prefix(8)) } ?? "--:--:--"
+        let instant = object["time"]?.string.flatMap { Timestamp(rfc3339: $0) }
+        let time = instant.map { String(CivilTime($0).iso8601.dropFirst(11).prefix(8)) } ?? "--:--:--"
         let source = ShortText.cut(object["source"]?.string ?? "-", to: 60)
         let type = ShortText.cut(object["detail-type"]?.string ?? "-", to: 60)
         let detail = TerminalText.escaped((object["detail"] ?? .object([:])).text)

@@ -41,6 +41,23 @@ package struct EnvelopeFacts {
         self.account = account
     }
 
+    /// Explains why ``init(_:from:)`` has refused a text.
+    package static func fault(in text: [UInt8]) -> String {
+        let parsed: JSONValue
+        do throws(JSONError) { parsed = try JSONValue(parsing: text) } catch { return "it is not JSON (\(error))" }
+        guard let event = parsed.object else { return "it is not a JSON object" }
+        var seen: Set<String> = []
+        if let repeated = event.members.first(where: { !seen.insert($0.key).inserted }) {
+            return "the field \(JSONValue.string(String(repeated.key.unicodeScalars.prefix(64))).text) appears twice"
+        }
+        for name in ["id", "detail-type", "source", "account", "time", "region", "detail"] {
+            guard let value = event[name] else { return "the field \"\(name)\" is missing" }
+            if name == "detail", value.object == nil { return "the field \"detail\" must be an object" }
+            if name != "detail", value.string == nil { return "the field \"\(name)\" must be a string" }
+        }
+        return "the field \"account\" must have 12 digits"
+    }
+
     private static func account(_ envelope: [UInt8], _ token: JSONToken) -> AccountID? {
         if token.hasEscapes { return AccountID(token.text(in: envelope)) }
         guard token.range.count == 12 else { return nil }

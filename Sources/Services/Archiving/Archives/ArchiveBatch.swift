@@ -96,8 +96,7 @@ final class ArchiveBatch {
         }
         guard let range = found?.range else { return nil }
         let text = Array(event[range])
-        guard let seconds = CivilTime(text.span, form: "0000-11-22T33:44:55Z")?.secondsSince1970 else { return nil }
-        let time = Timestamp(milliseconds: Int64(seconds) * 1_000)
+        guard let time = Timestamp(rfc3339: text[...]) else { return nil }
         last = (Array(#""time":""#.utf8) + text + [UInt8(ascii: "\"")], range.lowerBound - 8 - start, time)
         return time
     }

@@ -53,13 +53,11 @@ extension EventRouter {
         }
         var events: [ArchivedEvent] = []
         for (index, line) in lines.enumerated() where !line.allSatisfy({ $0 == 0x20 || $0 == 0x0D || $0 == 0x09 }) {
-            guard let event = ArchivedEvent(importing: Array(line)) else {
-                let text =
-                    "Line \(first + index) has no event as an event bus delivers it: one JSON object with id, "
-                    + "detail-type, source, account, time, region and detail."
-                return completion(.failure(ImportFault(text: text)))
+            do throws(ImportFault) {
+                events.append(try ArchivedEvent(importing: Array(line)))
+            } catch {
+                return completion(.failure(ImportFault(text: "Line \(first + index) has no event: \(error.text).")))
             }
-            events.append(event)
         }
         guard !events.isEmpty else { return completion(.success(0)) }
         if let refusal = refusalOfImport(address) { return completion(.failure(refusal)) }
@@ -82,18 +80,21 @@ extension EventRouter {
 }
 
 extension ArchivedEvent {
-    /// Reads an event; nil unless the text is one. The name of an earlier replay is left out, because archives have none.
-    init?(importing text: [UInt8]) {
-        guard text.count <= Quotas.maximumEventBytes, EnvelopeFacts(text) != nil else { return nil }
-        var time: Timestamp?
-        EnvelopeMember.visitTexts(of: text) { member, value in
-            guard member == .time else { return true }
-            let digits = Array(text[value.range])
-            let seconds = CivilTime(digits.span, form: "0000-11-22T33:44:55Z")?.secondsSince1970
-            time = seconds.map { Timestamp(milliseconds: Int64($0) * 1_000) }
-            return false
+    /// Reads an event. The name of an earlier replay is left out, because archives have none.
+    init(importing text: [UInt8]) throws(EventRouter.ImportFault) {
+        guard text.count <= Quotas.maximumEventBytes else {
+            throw .init(text: "it is longer than \(Quotas.maximumEventBytes) bytes")
         }
-        guard let time else { return nil }
+        guard EnvelopeFacts(text) != nil else { throw .init(text: EnvelopeFacts.fault(in: text)) }
+        var given = ""
+        EnvelopeMember.visitTexts(of: text) { member, value in
+            if member == .time { given = value.text(in: text) }
+            return member != .time
+        }
+        guard let time = Timestamp(rfc3339: given) else {
+            let shown = JSONValue.string(String(given.unicodeScalars.prefix(64))).text
+            throw .init(text: "the field \"time\" must be an RFC 3339 time such as 2026-03-04T05:06:07Z, not \(shown)")
+        }
         self.init(time: time, envelope: EnvelopeRewriting.removingReplayName(text))
     }
 }
