@@ -122,6 +122,7 @@ extension TargetDispatcher: DeliveryDispatcher {
     {
         guard !isMoving(key), target(key)?.gather(records, sequences) == true else { return false }
         record(.delivered(count: records.count, retried: 0), target: key)
+        context.history?.note(gathered: sequences, by: key) { place(key) }
         return true
     }
 

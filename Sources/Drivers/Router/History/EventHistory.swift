@@ -234,6 +234,13 @@ extension EventHistory {
         if delivered.count > 0, !failures.isEmpty { failures[target] = nil }
     }
 
+    /// Records deliveries that a target has taken without an attempt.
+    func note(gathered sequences: ArraySlice<UInt64>, by target: UInt64, place: () -> String) {
+        var delivered = Delivered(target: target, began: clock.now, milliseconds: 0)
+        for sequence in sequences { note(sequence, in: &delivered, place) }
+        if delivered.isOpen { events.end() }
+    }
+
     private struct Delivered {
         var target: UInt64
         var began: Timestamp

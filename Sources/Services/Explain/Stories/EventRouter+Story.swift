@@ -320,7 +320,8 @@ extension EventStory.TargetPart {
             notes.append("\(EventStory.text(end.at)) given up: \(end.reason)")
         case .discarded:
             outcome = .discarded
-            notes.append("\(EventStory.text(end.at)) discarded: \(end.reason)")
+            let reason = isArchive ? "the archive was deleted, or had no room" : end.reason
+            notes.append("\(EventStory.text(end.at)) discarded: \(reason)")
         }
         guard code.isEmpty, let colon = end.failure.firstIndex(of: ":") else { return }
         code = String(end.failure[..<colon])

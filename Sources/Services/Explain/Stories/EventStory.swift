@@ -95,6 +95,8 @@ public struct EventStory: Sendable, Equatable {
         public var id: String
         /// The ARN.
         public var arn: String
+        /// Whether this is the target of an archive's managed rule, whose ARN has no account and no resource.
+        var isArchive: Bool { ARN(arn).map { $0.service == "events" && $0.account.isEmpty } ?? false }
         /// What became of the delivery.
         public var outcome = Outcome.unknown
         /// The attempts that the history has.

@@ -187,6 +187,8 @@ extension StoryCause {
         _ rule: EventStory.RulePart,
         _ arrival: EventStory.Arrival
     ) -> (Int, Cause) {
+        // An archive is never the reason why another target did not get the event.
+        if target.isArchive { return (10, archiving(target, rule)) }
         switch target.outcome {
         case .deadLettered, .dropped:
             var cause = failure(of: target, rule, arrival)
@@ -221,6 +223,17 @@ extension StoryCause {
             let text =
                 "Rule \(rule.name) matched, but the history has no outcome of the delivery to \(short(target.arn))."
             return (6, Cause(kind: .lost, text: text, advice: "look at the target. Nothing waits for it any more."))
+        }
+    }
+
+    private func archiving(_ target: EventStory.TargetPart, _ rule: EventStory.RulePart) -> Cause {
+        let archive = "The archive of rule \(rule.name)"
+        return switch target.outcome {
+        case .delivered: Cause(kind: .delivered, text: "\(archive) has taken the event.")
+        case .waiting: Cause(kind: .underWay, text: "\(archive) has not taken the event yet.")
+        case .unknown: Cause(kind: .unknown, text: "\(archive) matched, but the history has no outcome.")
+        case .deadLettered, .dropped, .discarded:
+            Cause(kind: .targetRefused, text: "\(archive) did not take the event.")
         }
     }
 
