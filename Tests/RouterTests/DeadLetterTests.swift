@@ -225,6 +225,8 @@ import Testing
         scene.shard.advance(by: RouterScene.untilOne)
         #expect(messages("dead") == 1)
         scene.createQueue("work")
+        let group = try #require(try page(.count).groups.first)
+        #expect(group.target == arn("work") && group.reason == "NO_RESOURCE")
         #expect(try page(.redrive).done == 1)
         scene.shard.advance(by: .seconds(1))
         #expect(scene.drain("work").count == 1 && messages("dead") == 0)

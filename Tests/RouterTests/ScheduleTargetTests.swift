@@ -78,13 +78,17 @@ import Testing
         let dead = scene.createQueue("dead")
         let missing = "arn:aws:sqs:us-east-1:111122223333:none"
         let letters: JSONObject = ["Arn": .string(dead)]
-        scene.createSchedule("s", missing, ["Input": #"{"a":1}"#, "DeadLetterConfig": .object(letters)])
+        scene.createSchedule("s", missing, ["Input": "ping", "DeadLetterConfig": .object(letters)])
         scene.shard.advance(by: RouterScene.untilOne)
         let letter = try #require(scene.drain("dead").first)
-        #expect(String(decoding: letter.content.body, as: UTF8.self) == #"{"a":1}"#)
-        #expect(letter.attribute("ERROR_CODE") == "NO_RESOURCE")
+        #expect(
+            String(decoding: letter.content.body, as: UTF8.self)
+                == #"{"MessageBody":"ping","QueueUrl":"/111122223333/none"}"#
+        )
+        #expect(letter.attribute("ERROR_CODE") == "AWS.SimpleQueueService.NonExistentQueue")
+        #expect(letter.attribute("RETRY_ATTEMPTS") == "0")
         #expect(letter.attribute("SCHEDULE_ARN") == scene.schedule("s").arn)
-        #expect(letter.attribute("TARGET_ARN") == missing)
+        #expect(letter.attribute("TARGET_ARN") == "arn:aws:scheduler:::aws-sdk:sqs:sendMessage")
         #expect(letter.attribute("SCHEDULED_TIME") == "2026-01-15T13:00:00Z")
         #expect(letter.attribute("EXECUTION_ID")?.utf8.count == 16)
         #expect(letter.attribute("IS_PAYLOAD_TRUNCATED") == "false")
@@ -132,5 +136,20 @@ import Testing
         #expect(
             scene.scheduleFault(bus, ["EventBridgeParameters": .object(own), "DeadLetterConfig": .object(fifo)]) != nil
         )
+    }
+
+    @Test(arguments: [
+        ("sns", "t", "sns:publish", #"{"Message":"x","TopicArn":"@"}"#),
+        ("lambda", "function:f", "lambda:invoke", #"{"FunctionName":"@","InvocationType":"Event","Payload":"x"}"#),
+        ("states", "stateMachine:m", "sfn:startExecution", #"{"Input":"x","StateMachineArn":"@"}"#),
+        ("kinesis", "stream/s", "kinesis:putRecord", #"{"Data":"x","StreamName":"s"}"#),
+        ("firehose", "deliverystream/s", "firehose:putRecord", #"{"DeliveryStreamName":"s","Record":{"Data":"x"}}"#),
+        ("events", "event-bus/b", "eventbridge:putEvents", #"{"Entries":[{"Detail":"x","EventBusName":"@"}]}"#),
+    ])
+    func deadLettersShowTheRequest(service: String, resource: String, operation: String, body: String) throws {
+        let arn = "arn:aws:\(service):us-east-1:111122223333:\(resource)"
+        let request = try #require(TemplatedRequest(Target(key: 1, id: "", arn: arn, definition: [:]), payload: [0x78]))
+        #expect(request.targetARN == "arn:aws:scheduler:::aws-sdk:\(operation)")
+        #expect(JSONValue.object(request.fields).text == body.replacing("@", with: arn))
     }
 }

@@ -106,10 +106,10 @@ part("what the targets got")
 bodies = {receive(sqs, work)["Body"] for _ in range(2)}
 equal(bodies, {json.dumps({"by": schedule_arn("once")}), "from an operation"})
 letter = receive(sqs, dead)
-equal(letter["Body"], "precious")
+equal(json.loads(letter["Body"]), {"MessageBody": "precious", "QueueUrl": f"/{A}/nowhere"})
 attributes = {key: value["StringValue"] for key, value in letter["MessageAttributes"].items()}
 equal(attributes["SCHEDULE_ARN"], schedule_arn("lost"))
-equal(attributes["TARGET_ARN"], queue_arn(A, "nowhere"))
+equal(attributes["TARGET_ARN"], "arn:aws:scheduler:::aws-sdk:sqs:sendMessage")
 check(attributes["ERROR_CODE"] and attributes["EXECUTION_ID"] and attributes["SCHEDULED_TIME"], attributes)
 
 

@@ -15,11 +15,13 @@ public struct StoredLetter: Sendable {
     public var rule: String
     /// The ARN of the target.
     public var target: String
-    /// `ERROR_CODE`.
+    /// `ERROR_CODE` as the letters of rules have it.
     public var code: String
+    /// The attribute `ERROR_CODE` itself, which for a schedule may be the code of the target's service.
+    let attributeCode: String
     /// `ERROR_MESSAGE`.
     public var message: String
-    /// `RETRY_ATTEMPTS`; nil for a failure that was not retried.
+    /// `RETRY_ATTEMPTS`; nil for a rule's failure that was not retried.
     public var retries: Int?
     /// The event, as far as the letter has it.
     public var event: [UInt8]?
@@ -43,24 +45,22 @@ public struct StoredLetter: Sendable {
             case "ERROR_MESSAGE": text = value
             case "RETRY_ATTEMPTS": retries = Int(value)
             case "EXECUTION_ID": id = value
-            case "SCHEDULED_TIME": time = Self.time(value)
+            case "SCHEDULED_TIME": time = Timestamp(rfc3339: value)
             case "LATE_BY_SECONDS": delay = Int(value) ?? 0
             default: break
             }
         }
         guard !rule.isEmpty, !target.isEmpty else { return nil }
+        attributeCode = code
+        if time != nil, let failure = content.keptDelivery.flatMap({ KeptFailure($0) }) {
+            (target, code) = (failure.target, failure.code)
+        }
         (key, sentAt, isReceived) = (message.key, message.sentAt, message.isReceived)
         (self.rule, self.target, self.code, self.message, self.retries) = (rule, target, code, text, retries)
         execution = time.map { (id, $0, delay > 0 ? .seconds(delay) : nil) }
         body = content.body
         kept = content.keptDelivery.flatMap { [body] in KeptDelivery($0, beside: body) }
         event = kept?.event.envelope ?? (EnvelopeFacts(body) == nil ? nil : body)
-    }
-
-    private static func time(_ text: String) -> Timestamp? {
-        let bytes = Array(text.utf8.dropLast())
-        let seconds = CivilTime(bytes.span, form: "0000-11-22T33:44:55")?.secondsSince1970
-        return seconds.map { Timestamp(milliseconds: Int64($0) * 1_000) }
     }
 
     /// Whether the letter is of a schedule and not of a rule.
@@ -84,7 +84,7 @@ public struct LetterChoice: Sendable {
     public init() {}
 
     func includes(_ letter: StoredLetter) -> Bool {
-        if let reason, reason != letter.code { return false }
+        if let reason, reason != letter.code, reason != letter.attributeCode { return false }
         if let target, !Self.isNamed(letter.target, target) { return false }
         if let rule, !Self.isNamed(letter.rule, rule) { return false }
         return before.map { letter.sentAt < $0 } ?? true

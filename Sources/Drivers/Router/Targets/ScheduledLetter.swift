@@ -19,17 +19,20 @@ extension RuleTarget {
         limit: Int?
     ) -> QueueDelivery {
         let failure = letter.failure
+        let input = failure.body?[...] ?? occurrence.fill(payload, attempt: letter.attempt.attempts + 1)
+        let request = TemplatedRequest(revision.target, payload: input)
+        let targetARN = request?.targetARN ?? revision.target.arn
+        var body = request.map { JSONValue.object($0.fields).bytes[...] } ?? input
         var attributes: [(name: String, value: String)] = [
-            ("SCHEDULE_ARN", occurrence.schedule), ("TARGET_ARN", revision.target.arn),
+            ("SCHEDULE_ARN", occurrence.schedule), ("TARGET_ARN", targetARN),
             ("SCHEDULED_TIME", occurrence.timeText), ("EXECUTION_ID", occurrence.id),
-            ("LATE_BY_SECONDS", String(occurrence.delay)), ("ERROR_CODE", failure.code),
-            ("ERROR_MESSAGE", failure.message),
+            ("LATE_BY_SECONDS", String(occurrence.delay)),
+            ("ERROR_CODE", TemplatedRequest.errorCode(failure.code, of: targetARN)),
+            ("ERROR_MESSAGE", failure.message), ("RETRY_ATTEMPTS", String(letter.retries)),
         ]
         if let exhausted = letter.exhausted {
             attributes.append(("EXHAUSTED_RETRY_CONDITION", exhausted.rawValue))
-            attributes.append(("RETRY_ATTEMPTS", String(letter.retries)))
         }
-        var body = failure.body?[...] ?? occurrence.fill(payload, attempt: letter.attempt.attempts + 1)
         let truncated = "IS_PAYLOAD_TRUNCATED"
         // Each attribute counts with its name, its type and its value.
         let others = attributes.reduce(truncated.utf8.count + 11) { $0 + $1.name.utf8.count + 6 + $1.value.utf8.count }
@@ -46,7 +49,8 @@ extension RuleTarget {
             payload: body,
             attributes: attributes,
             traceHeader: nil,
-            acceptedAt: letter.attempt.acceptedAt
+            acceptedAt: letter.attempt.acceptedAt,
+            keptDelivery: KeptFailure(target: revision.target.arn, code: failure.code).encoded
         )
     }
 
