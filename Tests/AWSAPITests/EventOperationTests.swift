@@ -217,4 +217,13 @@ import Testing
         #expect(names == (100..<125).map { "r\($0)" })
         #expect(scene.events("ListRules", #"{"NextToken":"zz"}"#).code == "ValidationException")
     }
+
+    @Test(arguments: ["prefix", "suffix"]) func anythingButCannotIgnoreTheCaseOfAnAffix(affix: String) {
+        let pattern = #"{"city":[{"anything-but":{"\#(affix)":{"equals-ignore-case":"burg"}}}]}"#
+        let input = JSONValue.object(["EventPattern": .string(pattern), "Event": "{}"])
+        let response = APIScene().events("TestEventPattern", input.text)
+        let reason = "Value of anything-but must be an array or single string/number value."
+        #expect(response.code == "InvalidEventPatternException")
+        #expect(response.message?.hasPrefix("Event pattern is not valid. Reason: \(reason)\n at ") == true)
+    }
 }

@@ -1,5 +1,7 @@
 /// Reads the operand of `anything-but` (spec: patterns §2.10, §3.3 E38-E48).
 enum ExclusionParser {
+    private static let invalidOperand: String = "Value of anything-but must be an array or single string/number value."
+
     /// Reads the exclusion; the current token is the name `anything-but`.
     static func exclusion(_ tokens: inout PatternTokenizer) throws(PatternError) -> ValueMatcher.Exclusion {
         switch try tokens.next() {
@@ -8,7 +10,7 @@ enum ExclusionParser {
         case .arrayStart: return try literals(&tokens)
         case .objectStart: return try nested(&tokens)
         default:
-            throw tokens.error("Value of anything-but must be an array or single string/number value.")
+            throw tokens.error(invalidOperand)
         }
     }
 
@@ -63,6 +65,8 @@ enum ExclusionParser {
             }
             // The service fails on an empty list. A refusal helps the user more.
             guard !strings.isEmpty else { throw tokens.error("Empty arrays are not allowed") }
+        case .objectStart where isAffix:
+            throw tokens.error(invalidOperand)
         default:
             throw tokens.error(mistyped)
         }
