@@ -51,10 +51,20 @@ public struct PolicyDocument: Sendable, Equatable {
     ///   - attachment: what the policy is attached to.
     /// - Throws: ``PolicyError`` with the place of the first fault.
     public init(parsing text: String, attachment: Attachment = .resource) throws(PolicyError) {
+        try self.init(parsing: text, attachment: attachment, requiresARNs: true)
+    }
+
+    /// Parses the policy of a queue, whose resources need not be ARNs (spec: control §13.2).
+    package init(parsingQueuePolicy text: String) throws(PolicyError) {
+        try self.init(parsing: text, attachment: .resource, requiresARNs: false)
+    }
+
+    private init(parsing text: String, attachment: Attachment, requiresARNs: Bool) throws(PolicyError) {
         // Editors of Windows begin a file with a byte-order mark, and the tools of AWS send it along.
         let hasMark = text.unicodeScalars.first == "\u{FEFF}"
         let text = hasMark ? String(text.unicodeScalars.dropFirst()) : text
         var parser = PolicyParser(text: Array(text.utf8), attachment: attachment)
+        parser.requiresARNs = requiresARNs
         try parser.parse()
         self.text = text
         self.attachment = attachment

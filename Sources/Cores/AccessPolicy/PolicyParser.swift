@@ -8,6 +8,8 @@ struct PolicyParser {
     private(set) var id: String?
     private(set) var statements: [PolicyStatement] = []
     private(set) var layout = PolicyDocument.Layout()
+    /// Whether a resource must be an ARN or `*`.
+    var requiresARNs: Bool = true
 
     init(text: [UInt8], attachment: PolicyDocument.Attachment) {
         self.text = text
@@ -143,7 +145,7 @@ struct PolicyParser {
                     throw error(.invalidAction(item.text), at: item.offset)
                 }
             } else {
-                guard isStar || item.text.utf8.starts(with: "arn:".utf8) else {
+                guard isStar || item.text.utf8.starts(with: "arn:".utf8) || (!requiresARNs && !item.text.isEmpty) else {
                     throw error(.invalidResource(item.text), at: item.offset)
                 }
             }

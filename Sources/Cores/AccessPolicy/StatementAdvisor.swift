@@ -22,7 +22,9 @@ struct StatementAdvisor {
             if isUnknown { warnings.append(.unknownAction(action, meant: meant)) }
         }
         for resource in statement.resources.values {
-            warnings += arnWarnings(resource) + variableWarnings(resource)
+            let canMatch = zip(resource.utf8.prefix { !Self.isWildcard($0) }, "arn:".utf8).allSatisfy { $0 == $1 }
+            warnings += canMatch ? arnWarnings(resource) : [.impossibleARN(resource)]
+            warnings += variableWarnings(resource)
         }
         if !hasActionForResource { warnings.append(.noActionForResource) }
         for condition in statement.conditions {

@@ -231,7 +231,8 @@ public final class PolicyDecider: AccessDecider {
         if let entry = compiled.find(key, cost: cost) { return entry }
         let entry: Entry
         do throws(PolicyError) {
-            entry = .policy(CompiledPolicy(try PolicyDocument(parsing: policy)))
+            // The syntax for queues is the widest. Other policies were checked when they were set.
+            entry = .policy(CompiledPolicy(try PolicyDocument(parsingQueuePolicy: policy)))
         } catch {
             onUnreadablePolicy(error.description)
             entry = .unreadable
@@ -384,7 +385,7 @@ extension PolicyDecider {
     /// What is wrong with a text as the policy of a resource; nil when it is valid.
     public func fault(inPolicy text: String) -> String? {
         do throws(PolicyError) {
-            _ = try PolicyDocument(parsing: text)
+            _ = try PolicyDocument(parsingQueuePolicy: text)
             return nil
         } catch {
             return error.description
@@ -398,7 +399,7 @@ extension PolicyDecider {
                 "the policy is longer than \(Self.maximumAdvisedBytes) bytes, and was not checked for likely mistakes"
             ]
         }
-        return (try? PolicyDocument(parsing: text))?.advice.map(\.description) ?? []
+        return (try? PolicyDocument(parsingQueuePolicy: text))?.advice.map(\.description) ?? []
     }
 }
 

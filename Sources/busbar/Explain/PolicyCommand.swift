@@ -13,12 +13,13 @@ struct PolicyCommand: AsyncParsableCommand {
 
     enum Kind: String, ExpressibleByArgument, CaseIterable {
         case resource
+        case queue
         case identity
         case trust
 
         var attachment: PolicyDocument.Attachment {
             switch self {
-            case .resource: .resource
+            case .resource, .queue: .resource
             case .identity: .identity
             case .trust: .trust
             }
@@ -36,6 +37,7 @@ struct PolicyCommand: AsyncParsableCommand {
     static func parse(_ file: String, _ kind: Kind) throws -> PolicyDocument {
         let text = try read(file)
         do throws(PolicyError) {
+            if kind == .queue { return try PolicyDocument(parsingQueuePolicy: text) }
             return try PolicyDocument(parsing: text, attachment: kind.attachment)
         } catch {
             throw ValidationError("\(file): \(error)")
@@ -51,7 +53,7 @@ struct PolicyCommand: AsyncParsableCommand {
         @Argument(help: "The file that holds the policy.")
         var file: String
 
-        @Option(help: "What the policy is for: resource (a bus or a queue), identity or trust.")
+        @Option(help: "What the policy is for: resource, queue (whose resources need not be ARNs), identity or trust.")
         var kind = Kind.resource
 
         func run() async throws {

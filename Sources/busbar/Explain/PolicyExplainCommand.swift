@@ -112,7 +112,7 @@ extension PolicyCommand {
             }
             let identity = try identityPolicy.map { CompiledPolicy(try PolicyCommand.parse($0, .identity)) }
             let policies = ApplicablePolicies(
-                resource: try policy.map { CompiledPolicy(try PolicyCommand.parse($0, .resource)) },
+                resource: try policy.map { CompiledPolicy(try PolicyCommand.parse($0, .queue)) },
                 resourceAccount: try owner(caller),
                 identity: identity.isEmpty ? .none : .policies(identity),
                 permissionsBoundary: try boundary.map { CompiledPolicy(try PolicyCommand.parse($0, .identity)) }
