@@ -52,7 +52,9 @@ final class APIScene {
         front = APIFront(keys: keys, clock: shard, digest: WeakDigest(), seed: 5)
         front.ledger = router.ledger
         front.serve(EventService(router: router))
-        front.serve(QueueService(driver: router.queues, access: decider, digest: WeakDigest()))
+        let queues = QueueService(driver: router.queues, access: decider, digest: WeakDigest())
+        queues.isStrict = isStrict
+        front.serve(queues)
         front.serve(IdentityService())
         front.serve(MetricService(router: router))
         router.start { _ in }
@@ -90,12 +92,14 @@ final class APIScene {
         service: String = "sqs",
         path: String = "/",
         method: String = "POST",
+        accept: String? = nil,
         as account: Character = "a"
     ) -> Answer {
         var request = plain("", method == "POST" ? fields : "")
         request.method = method
         request.target = method == "POST" ? path : "\(path)?\(fields)"
         request.headers.removeAll { $0.name == "x-amz-target" || $0.name == "content-type" }
+        if let accept { request.headers.append(HTTPField("accept", accept)) }
         if method == "POST" {
             request.headers.append(HTTPField("content-type", "application/x-www-form-urlencoded; charset=utf-8"))
         }

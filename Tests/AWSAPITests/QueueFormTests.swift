@@ -36,7 +36,7 @@ import Testing
             )
         )
         let none = scene.form("Action=GetQueueAttributes&QueueUrl=\(url)")
-        #expect(none.text.contains("<GetQueueAttributesResult></GetQueueAttributesResult>"))
+        #expect(none.text.contains("<GetQueueAttributesResult/>"))
         #expect(
             scene.form("Action=ListQueueTags&QueueUrl=\(url)").text.contains(
                 "<ListQueueTagsResult><Tag><Key>team</Key><Value>a&amp;b c</Value></Tag></ListQueueTagsResult>"
@@ -53,7 +53,7 @@ import Testing
         #expect(elements("QueueUrl", scene.form("Action=ListQueues&MaxResults=10")) == [url])
         let deleted = scene.form("Action=DeleteQueue&QueueUrl=\(url)")
         #expect(!deleted.text.contains("DeleteQueueResult"), "an operation without output has no result element")
-        #expect(scene.form("Action=ListQueues").text.contains("<ListQueuesResult></ListQueuesResult>"))
+        #expect(scene.form("Action=ListQueues").text.contains("<ListQueuesResult/>"))
     }
 
     @Test func messagesHaveTheNamesOfForms() {
@@ -86,7 +86,7 @@ import Testing
         #expect(scene.form(change).status == 200)
         #expect(scene.form("Action=DeleteMessage&QueueUrl=\(url)&ReceiptHandle=\(handle)").status == 200)
         let empty = scene.form("Action=ReceiveMessage&QueueUrl=\(url)&WaitTimeSeconds=0")
-        #expect(empty.text.contains("<ReceiveMessageResult></ReceiveMessageResult>"))
+        #expect(empty.text.contains("<ReceiveMessageResult/>"))
     }
 
     @Test func batchesAnswerEntryByEntry() {
@@ -162,7 +162,7 @@ import Testing
             missing.text.hasPrefix(
                 "<ErrorResponse xmlns=\"http://queue.amazonaws.com/doc/2012-11-05/\"><Error><Type>Sender</Type>"
                     + "<Code>AWS.SimpleQueueService.NonExistentQueue</Code>"
-                    + "<Message>The specified queue does not exist for this wsdl version.</Message></Error><RequestId>"
+                    + "<Message>The specified queue does not exist for this wsdl version.</Message><Detail/></Error><RequestId>"
             )
         )
         scene.form("Action=CreateQueue&QueueName=q")
@@ -211,5 +211,40 @@ import Testing
         let scene = APIScene()
         let many = (1...2_001).map { "Attribute.\($0).Name=a" }.joined(separator: "&")
         #expect(elements("Message", scene.form(many)) == ["The request has more than 2000 fields."])
+    }
+
+    @Test func acceptSelectsJSON() {
+        let scene = APIScene()
+        scene.form("Action=CreateQueue&QueueName=q")
+        func result(_ action: String, _ fields: String = "") -> JSONObject? {
+            let response = scene.form("Action=\(action)&QueueUrl=q\(fields)", accept: "application/json")
+            #expect(response.headers.contains(HTTPField("content-type", "application/json")))
+            return response.body["\(action)Response"]?.object?["\(action)Result"]?.object
+        }
+        #expect(result("ReceiveMessage")?["messages"]?.isNull == true)
+        #expect(result("SendMessage", "&MessageBody=hi")?["MessageId"] != nil)
+        #expect(result("ReceiveMessage")?["messages"]?.array?.first?.object?["Body"] == "hi")
+        #expect(result("ListQueues")?["queueUrls"] == .array([.string(url)]))
+        let attributes = result("GetQueueAttributes", "&AttributeName.1=DelaySeconds")?["Attributes"]
+        #expect(attributes?.text == #"[{"Name":"DelaySeconds","Value":"0"}]"#)
+        let error = scene.form("Action=SendMessage&QueueUrl=q", accept: "Application/JSON, */*").body["Error"]?.object
+        #expect(error?["Code"] == "MissingParameter")
+        #expect(error?["Message"] == "The request must contain the parameter MessageBody.")
+        #expect(scene.form("Action=ListQueues", accept: "text/xml, application/json").text.hasPrefix("<"))
+    }
+
+    @Test(arguments: [false, true], ["ListQueues", "CreateQueue", "Dance"])
+    func aQueueURLRefusesOtherActions(isStrict: Bool, action: String) {
+        let scene = APIScene(isStrict: isStrict)
+        let response = scene.form("Action=\(action)&QueueName=q", path: "/111122223333/q")
+        let isRefused = isStrict || action == "Dance"
+        #expect(elements("Code", response) == (isRefused ? ["InvalidAction"] : []))
+        #expect(response.text.contains("The action \(action) is not valid for this endpoint.") == isRefused)
+        #expect(scene.form("Action=ListQueues").status == 200)
+    }
+
+    @Test func aQueueURLNeedsAnAction() {
+        let response = APIScene().form("", path: "/111122223333/q", method: "GET", accept: "application/json")
+        #expect(response.status == 404 && response.text == "<UnknownOperationException/>")
     }
 }

@@ -182,7 +182,7 @@ import Testing
         try bench.call("SetQueueAttributes", ["QueueUrl": .string(url), "Attributes": ["KmsMasterKeyId": ""]])
         let attributes = try bench.attributes(url)
         #expect(attributes["KmsDataKeyReusePeriodSeconds"] == nil)
-        #expect(attributes["SqsManagedSseEnabled"] == "true")
+        #expect(attributes["SqsManagedSseEnabled"] == "false")
     }
 
     @Test func wrongTypesAreSerializationErrors() throws {

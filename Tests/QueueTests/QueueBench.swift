@@ -163,7 +163,7 @@ final class QueueBench {
 
     func attributes(_ url: String, _ names: [JSONValue] = ["All"]) throws -> JSONObject {
         let output = try call("GetQueueAttributes", ["QueueUrl": .string(url), "AttributeNames": .array(names)])
-        return try #require(output["Attributes"]?.object)
+        return output["Attributes"]?.object ?? [:]
     }
 }
 

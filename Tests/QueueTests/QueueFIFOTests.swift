@@ -171,10 +171,11 @@ import Testing
         let (bench, url) = try make(["VisibilityTimeout": "30"])
         for body in ["1", "2", "3"] { try send(bench, body, to: url) }
         let attempt: JSONObject = ["MaxNumberOfMessages": 2, "ReceiveRequestAttemptId": "x"]
-        #expect(try bench.receive(url, attempt).map { $0["Body"] } == ["1", "2"])
+        let first = try bench.receive(url, attempt)
         bench.advance(.seconds(20))
         let again = try bench.receive(url, attempt)
         #expect(again.map { $0["Body"] } == ["1", "2"])
+        #expect(again == first, "the receipt handles are the same")
         bench.advance(.seconds(20))
         #expect(try bodies(bench, url).isEmpty, "the timeout begins again")
         try bench.call(
@@ -251,5 +252,60 @@ import Testing
         try bench.send("quiet", to: url, ["MessageGroupId": "quiet"])
         #expect(try bodies(bench, url, 2) == ["noisy0", "quiet"])
         #expect(try bodies(bench, url, 3) == ["noisy1", "noisy2", "noisy3"], "a message in flight blocks nobody")
+    }
+
+    @Test func aRepeatedReceiveDoesNotUndoAChangeOfVisibility() throws {
+        let (bench, url) = try make()
+        try send(bench, "1", to: url)
+        let attempt: JSONObject = ["ReceiveRequestAttemptId": "x"]
+        let handle = try #require(try bench.receive(url, attempt).first?["ReceiptHandle"])
+        for _ in 0..<2 {
+            bench.advance(.seconds(1))
+            #expect(try bench.receive(url, attempt).first?["ReceiptHandle"] == handle)
+        }
+        try bench.call(
+            "ChangeMessageVisibility",
+            ["QueueUrl": .string(url), "ReceiptHandle": handle, "VisibilityTimeout": 99]
+        )
+        #expect(try bench.receive(url, attempt).isEmpty)
+        bench.advance(.seconds(60))
+        #expect(try bodies(bench, url).isEmpty)
+    }
+
+    @Test func aLongPollGetsAMessageThatReturnsAheadOfOneInFlight() throws {
+        let (bench, url) = try make(["VisibilityTimeout": "5"])
+        for body in ["A", "B", "C"] { try send(bench, body, to: url) }
+        let input: JSONObject = ["QueueUrl": .string(url), "MaxNumberOfMessages": 10, "WaitTimeSeconds": 20]
+        let handle = try #require(try bench.receive(url, input)[1]["ReceiptHandle"])
+        try bench.call(
+            "ChangeMessageVisibility",
+            ["QueueUrl": .string(url), "ReceiptHandle": handle, "VisibilityTimeout": 99]
+        )
+        let waiting = try bench.start("ReceiveMessage", input)
+        bench.advance(.seconds(6))
+        #expect(waiting.bodies == ["A"])
+    }
+
+    @Test(arguments: [false, true], [false, true])
+    func anIncompleteEntryFailsTheBatchOnlyIfStrict(isStrict: Bool, hasGroup: Bool) throws {
+        let (bench, url) = try make()
+        bench.service.isStrict = isStrict
+        let valid: JSONValue = ["Id": "a", "MessageBody": "1", "MessageGroupId": "g", "MessageDeduplicationId": "1"]
+        let other: JSONValue = [
+            "Id": "b", "MessageBody": "2", hasGroup ? "MessageGroupId" : "MessageDeduplicationId": "x",
+        ]
+        let input: JSONObject = ["QueueUrl": .string(url), "Entries": [valid, other]]
+        let text =
+            hasGroup
+            ? "The queue should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly"
+            : "The request must contain the parameter MessageGroupId."
+        if isStrict {
+            #expect(try bench.fail("SendMessageBatch", input) == AWSError(.invalidParameterValue, text))
+        } else {
+            #expect(
+                try bench.call("SendMessageBatch", input)["Failed"]?.array?.first?.object?["Message"]?.string == text
+            )
+        }
+        #expect(try bodies(bench, url) == (isStrict ? [] : ["1"]))
     }
 }

@@ -58,6 +58,7 @@ public final class APIFront: HTTPRequestHandler {
     private var keyCache = SigningKeyCache()
     package var generator: SeededGenerator
     package private(set) var services = ServiceDirectory()
+    package let ignoredFields: IgnoredFieldWarnings = IgnoredFieldWarnings()
     private let turns: CallTurns
     package let inputs: ParsedInputs = ParsedInputs()
     /// Whether calls wait for those of other accounts, or for the disk.
@@ -95,7 +96,7 @@ public final class APIFront: HTTPRequestHandler {
 
     /// Adds a service, or replaces the one of the same name.
     public func serve(_ service: any APIService) {
-        services.add(service)
+        services.add(service, warnings: ignoredFields)
     }
 
     /// Takes one request and sees to it that `reply` is answered exactly once.
@@ -345,7 +346,12 @@ public final class APIFront: HTTPRequestHandler {
             if let pass { usage.precedence.end(pass) }
             switch result {
             case .success(let output):
-                let response = exchange.route.wire.response(output, of: called, requestID: exchange.requestID)
+                let response = exchange.route.wire.response(
+                    output,
+                    of: called,
+                    to: exchange.request,
+                    requestID: exchange.requestID
+                )
                 observer(service.model.name, called.name, response.status, nil)
                 turns.noteResponse(bytes: response.body.count, of: usage)
                 send(response, to: exchange, result)

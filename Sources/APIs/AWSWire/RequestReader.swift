@@ -37,6 +37,11 @@ struct RequestReader {
         let form = request.body.isEmpty ? request.query : request.body[...]
         let fields = try FormField.parse(form, limit: query.maximumFields)
         let name = fields.last { $0.name == "Action" }?.value ?? ""
+        if service.model.operations[name] == nil || query.rootOnlyActions.contains(name), query.isResource(request.path)
+        {
+            guard !name.isEmpty else { throw QueryProtocol.missingAction }
+            throw AWSError(.invalidAction, "The action \(name) is not valid for this endpoint.")
+        }
         guard let operation = service.model.operations[name] else {
             throw AWSError(.invalidAction, "The action \(name) is not valid for this web service.")
         }

@@ -19,12 +19,13 @@ package final class ServedService {
     package let model: ServiceModel
     let paths: PathTree
 
-    init(_ service: any APIService) {
+    init(_ service: any APIService, warnings: IgnoredFieldWarnings?) {
         self.service = service
         var model = service.model
         for name in model.operations.keys {
             if let rule = AuditRule.declared(name, in: model.audit) { model.operations[name]?.audit = rule }
         }
+        warnings?.watch(&model)
         self.model = model
         paths = PathTree(model.operations)
     }
@@ -59,8 +60,8 @@ package struct ServiceDirectory {
     private(set) var customRoutes: [CustomRoute] = []
 
     /// Adds a service, or replaces the one of the same name.
-    mutating func add(_ service: any APIService) {
-        let served = ServedService(service)
+    mutating func add(_ service: any APIService, warnings: IgnoredFieldWarnings? = nil) {
+        let served = ServedService(service, warnings: warnings)
         bySigningName[served.model.signingName] = served
         customRoutes = all.flatMap(\.model.customRoutes)
         for wire in served.model.protocols {
@@ -87,6 +88,7 @@ package struct ServiceDirectory {
             )
         }
         let isForm = request.isForm
+        if !isForm, request.method == "GET", let route = resourceRoute(request.path, signingName) { return route }
         guard let signingName else { return ServiceRoute(wire: Self.plain(isForm)) }
         // The letter case of a scope counts, but the check of the signature tells that.
         guard let served = bySigningName[signingName] ?? bySigningName[signingName.lowercased()] else {
@@ -104,6 +106,16 @@ package struct ServiceDirectory {
             return ServiceRoute(service: served, wire: wire)
         }
         return Self.refusal("The service \(served.model.name) does not speak the query protocol.", true)
+    }
+
+    /// Refuses a request without an action if its path is that of a resource, such as a queue.
+    private func resourceRoute(_ path: Substring, _ signingName: String?) -> ServiceRoute? {
+        for served in all where signingName ?? served.model.signingName == served.model.signingName {
+            for case .query(let query) in served.model.protocols where query.isResource(path) {
+                return ServiceRoute(service: served, wire: .query(query), refusal: QueryProtocol.missingAction)
+            }
+        }
+        return nil
     }
 
     private static func refusal(_ text: String, _ isXML: Bool) -> ServiceRoute {

@@ -26,6 +26,8 @@ public struct ServiceModel {
     public var operations: [String: ServiceOperation]
     /// What the audit log records of each operation, except those that only read.
     package var audit: [String: AuditRule] = [:]
+    /// The request fields that are accepted and have no effect.
+    package var ignoredFields: [IgnoredField] = []
     /// Requests that the service takes in a protocol of its own.
     package var customRoutes: [CustomRoute] = []
 
@@ -47,10 +49,15 @@ public struct ServiceModel {
     }
 
     /// This model with operations, and with what the audit log records of them.
-    package func serving(_ operations: [String: ServiceOperation], audit: [String: AuditRule] = [:]) -> ServiceModel {
+    package func serving(
+        _ operations: [String: ServiceOperation],
+        audit: [String: AuditRule] = [:],
+        ignoring ignoredFields: [IgnoredField] = []
+    ) -> ServiceModel {
         var model: ServiceModel = self
         model.operations = operations
         model.audit = audit
+        model.ignoredFields = ignoredFields
         return model
     }
 }
@@ -169,12 +176,21 @@ public struct WireMember: Sendable {
     public var wireName: String
     /// The form of its value.
     public var shape: WireShape
+    /// The name in the query protocol's JSON responses, if it is not ``name``.
+    private(set) var queryJSONName: String?
 
     /// Creates a member; the wire name is the name unless given.
     public init(_ name: String, as wireName: String? = nil, _ shape: WireShape = .text) {
         self.name = name
         self.wireName = wireName ?? name
         self.shape = shape
+    }
+
+    /// This field with another name in the query protocol's JSON responses.
+    package func inQueryJSON(_ name: String) -> WireMember {
+        var field: WireMember = self
+        field.queryJSONName = name
+        return field
     }
 }
 

@@ -26,10 +26,15 @@ public enum WireProtocol: Sendable {
     }
 
     /// The answer to a call that succeeded.
-    func response(_ output: JSONObject?, of call: NamedOperation, requestID: String) -> HTTPResponse {
+    func response(_ output: JSONObject?, of call: NamedOperation, to request: HTTPRequest, requestID: String)
+        -> HTTPResponse
+    {
         switch self {
         case .json(let version, _, _):
             return Self.response(200, "application/x-amz-json-\(version)", requestID, Self.body(output))
+        case .query(let query) where query.offersJSON && request.prefersJSON:
+            let body = QueryJSON.document(output, of: call, requestID: requestID)
+            return Self.response(200, "application/json", requestID, Self.body(body))
         case .query(let query):
             var xml = XMLWriter()
             xml.append(output, of: call, namespace: query.namespace, requestID: requestID)
@@ -65,9 +70,14 @@ public enum WireProtocol: Sendable {
             var response = Self.cbor(status, requestID, writer.bytes)
             response.headers += Self.queryError(error, request)
             return response
+        case .query where error.kind == QueryProtocol.missingAction.kind:
+            return Self.response(status, "text/xml", requestID, Array("<\(error.kind.code)/>".utf8))
+        case .query(let query) where query.offersJSON && request.prefersJSON:
+            let body = QueryJSON.document(error, requestID: requestID)
+            return Self.response(status, "application/json", requestID, Self.body(body))
         case .query(let query):
             var xml = XMLWriter()
-            xml.append(error, namespace: query.namespace, requestID: requestID)
+            xml.append(error, in: query, requestID: requestID)
             return Self.response(status, "text/xml", requestID, xml.bytes)
         case .restJSON:
             var members: JSONObject = ["Message": message]
@@ -114,10 +124,29 @@ public struct QueryProtocol: Sendable {
     public var pathMember: String?
     /// The most fields that a request may have.
     public var maximumFields: Int = 200
+    /// Whether `Accept: application/json` selects JSON responses.
+    package var offersJSON: Bool = false
+    /// Whether errors have an empty `Detail` element.
+    package var hasErrorDetail: Bool = false
+    /// The actions that are refused at the URL of a resource.
+    package var rootOnlyActions: Set<String> = []
+
+    /// The error for a request to the URL of a resource without an action (spec: control §13.1).
+    static let missingAction: AWSError = AWSError(
+        AWSErrorKind("UnknownOperationException", status: 404),
+        "The request has no Action."
+    )
 
     package init(namespace: String, pathMember: String? = nil, maximumFields: Int = 200) {
         self.namespace = namespace
         self.pathMember = pathMember
         self.maximumFields = maximumFields
+    }
+
+    /// Whether a path is that of a resource of the service: `/ACCOUNT/NAME`.
+    func isResource(_ path: Substring) -> Bool {
+        guard pathMember != nil else { return false }
+        let parts = path.split(separator: "/", maxSplits: 2)
+        return parts.count == 2 && AccountID(parts[0]) != nil
     }
 }

@@ -15,12 +15,13 @@ struct XMLWriter {
     }
 
     /// Appends the answer to a call that failed.
-    mutating func append(_ error: AWSError, namespace: String, requestID: String) {
-        document("ErrorResponse", namespace) { xml in
+    mutating func append(_ error: AWSError, in query: QueryProtocol, requestID: String) {
+        document("ErrorResponse", query.namespace) { xml in
             xml.element("Error") { xml in
                 xml.append(error.kind.fault.rawValue, as: "Type")
                 xml.append(error.kind.queryCode, as: "Code")
                 xml.append(error.kind.queryMessage ?? error.message, as: "Message")
+                if query.hasErrorDetail { xml.append("", as: "Detail") }
             }
             xml.append(requestID, as: "RequestId")
         }
@@ -54,7 +55,9 @@ struct XMLWriter {
 
     private mutating func element(_ name: String, _ content: (inout XMLWriter) -> Void) {
         bytes.append(contentsOf: "<\(name)>".utf8)
+        let start = bytes.count
         content(&self)
+        guard bytes.count > start else { return bytes.insert(UInt8(ascii: "/"), at: start - 1) }
         bytes.append(contentsOf: "</\(name)>".utf8)
     }
 

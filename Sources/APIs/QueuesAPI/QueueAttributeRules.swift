@@ -25,6 +25,8 @@ enum QueueAttributeRules {
     /// Attributes that the empty string removes.
     private static let removable = ["KmsMasterKeyId", "Policy", "RedriveAllowPolicy", "RedrivePolicy"]
 
+    private static let booleans: [String] = ["ContentBasedDeduplication", "FifoQueue", "SqsManagedSseEnabled"]
+
     private static let maximumRedriveBytes: Int = 16 << 10
 
     private static let ranges: [(name: String, range: ClosedRange<Int>)] = [
@@ -50,9 +52,15 @@ enum QueueAttributeRules {
         return AWSError(.invalidAttributeValue, reason.map { "\(text) Reason: \($0)" } ?? text)
     }
 
+    /// The `Attributes` of a request, with booleans in lower case.
+    static func attributes(in input: QueueInput) throws(AWSError) -> [(key: String, value: String)]? {
+        try input.pairs("Attributes")?.map { ($0.key, contains(booleans, $0.key) ? $0.value.lowercased() : $0.value) }
+    }
+
     /// Checks attributes one by one and turns them into changes.
     static func changes(
         _ given: [(key: String, value: String)],
+        of present: QueueAttributes,
         isFIFO: Bool,
         fault faultInPolicy: (String) -> String?
     ) throws(AWSError) -> [QueueAttributeChange] {
@@ -65,23 +73,33 @@ enum QueueAttributeRules {
             }
             changes.append((name, value.isEmpty ? nil : value))
         }
+        try QueueFIFORules.check(changes, of: present)
+        return try changes + encryptionChanges(impliedBy: given, of: present)
+    }
+
+    private static func encryptionChanges(
+        impliedBy given: [(key: String, value: String)],
+        of present: QueueAttributes
+    ) throws(AWSError) -> [QueueAttributeChange] {
+        var changes: [QueueAttributeChange] = []
         let key = given.first { $0.key == "KmsMasterKeyId" }?.value
         let kms = key.map { !$0.isEmpty } ?? false
         let managed = given.contains { $0.key == "SqsManagedSseEnabled" && $0.value == "true" }
         if kms, managed {
             throw AWSError(
                 .invalidAttributeName,
-                "You can use one type of server-side encryption (SSE) at one time: a KMS key or SQS-managed keys."
+                "You can use one type of server-side encryption (SSE) at one time. "
+                    + "You can either enable KMS SSE or SQS SSE."
             )
         }
         // Without a key, nothing is left whose reuse could have a period.
-        if key?.isEmpty == true || managed, !given.contains(where: { $0.key == "KmsDataKeyReusePeriodSeconds" }) {
+        let period = given.first { $0.key == "KmsDataKeyReusePeriodSeconds" }?.value
+        if key?.isEmpty == true || managed, period == nil || period == "300" {
             changes.append(("KmsDataKeyReusePeriodSeconds", nil))
         }
         if managed { changes.append(("KmsMasterKeyId", nil)) }
-        if kms, !given.contains(where: { $0.key == "SqsManagedSseEnabled" }) {
-            changes.append(("SqsManagedSseEnabled", nil))
-        }
+        // Removing a key does not turn the managed encryption back on.
+        if !managed, kms || present["KmsMasterKeyId"] != nil { changes.append(("SqsManagedSseEnabled", "false")) }
         return changes
     }
 

@@ -26,7 +26,7 @@ enum QueueFIFORules {
     /// Checks one of the attributes that only FIFO queues have.
     static func check(_ name: String, _ value: String, isFIFO: Bool) throws(AWSError) {
         guard isFIFO else {
-            guard name == "FifoQueue" else {
+            guard name == "FifoQueue" || name == "ContentBasedDeduplication" else {
                 throw AWSError(
                     .invalidAttributeName,
                     "You can specify the \(name) only when FifoQueue is set to true."
@@ -36,7 +36,8 @@ enum QueueFIFORules {
         }
         let values: [String]
         switch name {
-        case "FifoQueue": values = ["true"]
+        case "FifoQueue" where value == "false":
+            throw QueueAttributeRules.invalid(name, "Modifying queue type is not supported.")
         case "DeduplicationScope": values = ["messageGroup", "queue"]
         case "FifoThroughputLimit": values = ["perMessageGroupId", "perQueue"]
         default: values = ["false", "true"]
@@ -61,6 +62,11 @@ struct QueueGroupRules {
     let attributes: QueueAttributes
     let digest: any SigV4Digest
 
+    static let missingGroup: AWSError = QueueInput.missing("MessageGroupId")
+    static let missingDeduplicationID: AWSError = AWSError(
+        .invalidParameterValue,
+        "The queue should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly"
+    )
     private static let otherType = "The request include parameter that is not valid for this queue type."
 
     /// Checks the group and the deduplication id of a message, and completes the message with them.
@@ -70,17 +76,13 @@ struct QueueGroupRules {
             guard let given else { return }
             throw QueueInput.invalid(given, "MessageDeduplicationId", Self.otherType)
         }
-        guard let group = message.groupID else { throw QueueInput.missing("MessageGroupId") }
+        guard let group = message.groupID else { throw Self.missingGroup }
         if let delay = message.delay, delay > .zero {
             throw QueueInput.invalid(delay.milliseconds / 1_000, "DelaySeconds", Self.otherType)
         }
         message.delay = nil
         guard let id = given ?? (attributes.deduplicatesByContent ? Self.text(hash(message.body)) : nil) else {
-            throw AWSError(
-                .invalidParameterValue,
-                "The queue should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided "
-                    + "explicitly"
-            )
+            throw Self.missingDeduplicationID
         }
         message.deduplicationID = id
         // The zero byte, which no id contains, separates the group.
@@ -97,7 +99,7 @@ struct QueueGroupRules {
             throw QueueInput.invalid(
                 text,
                 name,
-                "Can only include alphanumeric and punctuation characters. 1 to 128 in length."
+                "\(name) can only include alphanumeric and punctuation characters. 1 to 128 in length."
             )
         }
         return text

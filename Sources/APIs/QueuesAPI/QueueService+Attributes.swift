@@ -25,11 +25,17 @@ extension QueueService {
     }
 
     func setQueueAttributes(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
-        guard let given = try QueueInput(call.input).pairs("Attributes") else { throw QueueInput.missing("Attributes") }
+        guard let given = try QueueAttributeRules.attributes(in: QueueInput(call.input)) else {
+            throw QueueInput.missing("Attributes")
+        }
         let queue = try queue(of: call, for: .setQueueAttributes)
         let isFIFO = queue.attributes.isFIFO
-        let changes = try QueueAttributeRules.changes(given, isFIFO: isFIFO, fault: access.fault(inPolicy:))
-        try QueueFIFORules.check(changes, of: queue.attributes)
+        let changes = try QueueAttributeRules.changes(
+            given,
+            of: queue.attributes,
+            isFIFO: isFIFO,
+            fault: access.fault(inPolicy:)
+        )
         try checkRedrive(changes, of: queue.key)
         driver.update(queue.key, attributes: changes) { [self] result in
             if case .success = result { tellDoubts(changes, of: queue.key) }
@@ -52,6 +58,6 @@ extension QueueService {
             }
             if let value { attributes[name] = .string(value) }
         }
-        return ["Attributes": .object(attributes)]
+        return attributes.members.isEmpty ? [:] : ["Attributes": .object(attributes)]
     }
 }

@@ -8,7 +8,7 @@ extension QueueService {
     func createQueue(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
         let input = QueueInput(call.input)
         let name = try input.required("QueueName")
-        let given = try input.pairs("Attributes") ?? []
+        let given = try QueueAttributeRules.attributes(in: input) ?? []
         let tags = (try input.pairs("tags") ?? []).map { Tag(key: $0.key, value: $0.value) }
         try Self.check(queueName: name, given)
         let key = QueueKey(region: call.region, account: call.caller.account, name: name)
@@ -20,8 +20,12 @@ extension QueueService {
             try authorise(call, .tagQueue, resolved, context: requested)
         }
         let isFIFO = Self.asksForFIFO(given)
-        let changes = try QueueAttributeRules.changes(given, isFIFO: isFIFO, fault: access.fault(inPolicy:))
-        try QueueFIFORules.check(changes, of: QueueAttributes())
+        let changes = try QueueAttributeRules.changes(
+            given,
+            of: QueueAttributes(),
+            isFIFO: isFIFO,
+            fault: access.fault(inPolicy:)
+        )
         try checkRedrive(changes, of: key)
         try Self.check(tags: tags)
         // Empty values go along, because all are compared with those of an existing queue.
@@ -118,11 +122,11 @@ extension QueueService {
         guard let target = QueueKey(policy.deadLetterTarget), let queue = driver.queue(target) else {
             throw QueueInput.invalid(text, "RedrivePolicy", "Dead letter target does not exist.")
         }
-        guard target.account == key.account, target.region == key.region, target != key else {
+        guard target.account == key.account, target.region == key.region else {
             throw QueueInput.invalid(
                 text,
                 "RedrivePolicy",
-                "Dead letter target must be another queue of the same account and region."
+                "Dead letter target must be a queue of the same account and region."
             )
         }
         guard queue.attributes.isFIFO == QueueFIFORules.isName(key.name) else {

@@ -1,25 +1,29 @@
 import AWSWire
 
 extension QueueService {
-    private static let protocols: [WireProtocol] = [
-        .json(version: "1.0", targetPrefix: "AmazonSQS", isQueryCompatible: true),
-        .query(
-            QueryProtocol(
-                namespace: "http://queue.amazonaws.com/doc/2012-11-05/",
-                pathMember: "QueueUrl",
-                maximumFields: 2_000
-            )
-        ),
-    ]
+    private static func protocols(isStrict: Bool) -> [WireProtocol] {
+        var query = QueryProtocol(
+            namespace: "http://queue.amazonaws.com/doc/2012-11-05/",
+            pathMember: "QueueUrl",
+            maximumFields: 2_000
+        )
+        query.offersJSON = true
+        query.hasErrorDetail = true
+        if isStrict { query.rootOnlyActions = ["CreateQueue", "ListQueues"] }
+        return [.json(version: "1.0", targetPrefix: "AmazonSQS", isQueryCompatible: true), .query(query)]
+    }
 
     /// The names and protocols of the service, without its operations.
     public static var outline: ServiceModel {
-        ServiceModel(name: "sqs", protocols: protocols, throttling: .queueThrottled)
+        ServiceModel(name: "sqs", protocols: protocols(isStrict: false), throttling: .queueThrottled)
     }
 
     /// The service as data.
     public var model: ServiceModel {
-        Self.outline.serving(catalogOperations.merging(messageOperations) { $1 }, audit: AuditRule.queues)
+        var model: ServiceModel = Self.outline
+        model.protocols = Self.protocols(isStrict: isStrict)
+        let operations = catalogOperations.merging(messageOperations) { $1 }
+        return model.serving(operations, audit: AuditRule.queues, ignoring: IgnoredField.queues)
     }
 
     private var catalogOperations: [String: ServiceOperation] {
@@ -72,7 +76,10 @@ extension QueueService {
                     WireMember("MessageSystemAttributeNames", as: "MessageSystemAttributeName", .list(.text)),
                     WireMember("MaxNumberOfMessages", .literal), WireMember("WaitTimeSeconds", .literal),
                 ],
-                output: [WireMember("Messages", as: "Message", .list(.structure([.attributes, .messageAttributes])))]
+                output: [
+                    WireMember("Messages", as: "Message", .list(.structure([.attributes, .messageAttributes])))
+                        .inQueryJSON("messages")
+                ]
             ),
             "DeleteMessage": operation(deleteMessage),
             "DeleteMessageBatch": batch("DeleteMessageBatch", deleteMessageBatch, []),
@@ -135,7 +142,8 @@ extension WireMember {
     ]
 
     private static func attributes(_ name: String, as wireName: String) -> WireMember {
-        WireMember(name, as: wireName, .map(.structure([]), key: "Name", value: "Value"))
+        let lists = ["StringListValue", "BinaryListValue"].map { WireMember($0 + "s", as: $0, .structure([])) }
+        return WireMember(name, as: wireName, .map(.structure(lists), key: "Name", value: "Value"))
     }
 
     fileprivate static func tags(_ name: String) -> WireMember {
@@ -143,6 +151,6 @@ extension WireMember {
     }
 
     fileprivate static func urls(_ name: String) -> WireMember {
-        WireMember(name, as: "QueueUrl", .list(.text))
+        WireMember(name, as: "QueueUrl", .list(.text)).inQueryJSON("queueUrls")
     }
 }

@@ -28,7 +28,7 @@ extension QueueService {
             target = key
         }
         switch driver.startMove(from: source, to: target, rate: rate, refusal: refusalToSend(call)) {
-        case .success(let task): reply(.success(["TaskHandle": .string(Self.handle(of: task))]))
+        case .success(let task): reply(.success(["TaskHandle": .string(QueueTaskHandle.text(of: task))]))
         case .failure(let fault): reply(.failure(Self.error(fault)))
         }
     }
@@ -56,15 +56,16 @@ extension QueueService {
     }
 
     func cancelMessageMoveTask(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
-        let handle = try QueueInput(call.input).required("TaskHandle")
-        guard let bytes = Base64.decode(handle.utf8.span), let id = MessageID(String(decoding: bytes, as: UTF8.self))
-        else {
+        guard let handle = QueueTaskHandle(try QueueInput(call.input).required("TaskHandle")) else {
             throw AWSError(.invalidParameterValue, "Value for parameter TaskHandle is invalid.")
         }
+        let named = handle.sourceARN.flatMap { ARN($0) }.flatMap { QueueKey($0) }
+        if handle.sourceARN != nil, named.flatMap(driver.queue) == nil { throw Self.noSuchResource("SourceArn") }
         let noSuchTask = AWSError(.queueResourceNotFound, "Task does not exist.")
-        guard let task = driver.move(id: id), let source = QueueKey(task.source) else { throw noSuchTask }
+        guard let task = driver.move(id: handle.id), let source = QueueKey(task.source), named ?? source == source
+        else { throw noSuchTask }
         try authorise(call, .cancelMessageMoveTask, Resolved(source, in: driver))
-        guard let cancelled = driver.cancelMove(id: id) else { throw noSuchTask }
+        guard let cancelled = driver.cancelMove(id: handle.id) else { throw noSuchTask }
         reply(.success(["ApproximateNumberOfMessagesMoved": .integer(cancelled.moved)]))
     }
 
@@ -84,10 +85,6 @@ extension QueueService {
             .queueResourceNotFound,
             "The resource that you specified for the \(member) parameter doesn't exist."
         )
-    }
-
-    private static func handle(of task: QueueMoveTask) -> String {
-        Base64.encode(Array(task.id.description.utf8))
     }
 
     private static func error(_ fault: QueueMoveFault) -> AWSError {
@@ -118,7 +115,7 @@ extension QueueService {
             "ApproximateNumberOfMessagesToMove": .integer(task.toMove),
             "StartedTimestamp": .integer(task.startedAt.milliseconds),
         ]
-        if task.status == .running { members["TaskHandle"] = .string(handle(of: task)) }
+        if task.status == .running { members["TaskHandle"] = .string(QueueTaskHandle.text(of: task)) }
         if let destination = task.destination { members["DestinationArn"] = .string(destination.description) }
         if let rate = task.rate { members["MaxNumberOfMessagesPerSecond"] = .integer(rate) }
         if let failure = task.failure { members["FailureReason"] = .string(failure) }

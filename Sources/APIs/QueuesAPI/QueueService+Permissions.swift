@@ -24,7 +24,8 @@ extension QueueService {
         let label = try QueueInput(call.input).required("Label")
         try editPolicy(of: queue, reply) { (policy) throws(AWSError) in
             guard policy.contains(label) else {
-                throw QueueInput.invalid(label, "Label", "can't find label on existing policy.")
+                let reason = policy.statements.isEmpty ? "can't find label." : "can't find label on existing policy."
+                throw QueueInput.invalid(label, "Label", reason)
             }
             policy.statements.removeAll { QueuePolicyText.has($0, label) }
         }
@@ -119,7 +120,7 @@ private struct QueuePolicyText {
     init(_ text: String?, of queue: QueueKey) {
         document =
             text.flatMap { (try? JSONValue(parsing: $0))?.object }
-            ?? ["Version": "2012-10-17", "Id": .string("\(queue)/SQSDefaultPolicy")]
+            ?? ["Version": "2008-10-17", "Id": .string("\(queue)/SQSDefaultPolicy")]
         let present = document["Statement"]
         statements = present?.array ?? present.map { [$0] } ?? []
     }

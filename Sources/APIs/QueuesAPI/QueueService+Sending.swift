@@ -33,6 +33,9 @@ extension QueueService {
                 guard size <= rules.maximumBytes else { throw rules.tooLong(inBatch: true) }
                 messages.append((index, message))
             } catch {
+                if isStrict, error == QueueGroupRules.missingGroup || error == QueueGroupRules.missingDeduplicationID {
+                    throw AWSError(.invalidParameterValue, error.message)
+                }
                 try batch.fail(index, error)
             }
         }

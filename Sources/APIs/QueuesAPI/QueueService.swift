@@ -15,6 +15,8 @@ public final class QueueService: APIService {
     let access: any AccessDecider
     let quotas: Quotas
     let digest: any SigV4Digest
+    /// Whether requests that only AWS refuses are refused too. Set it before the service is served.
+    public var isStrict: Bool = false
     /// Is told of each new queue policy that probably does not do what its author wants.
     public var onDoubtfulPolicy: (_ queue: String, _ warning: String) -> Void = { _, _ in }
 
@@ -52,6 +54,10 @@ public final class QueueService: APIService {
 
     /// Reports what is doubtful about a new policy.
     func tellDoubts(_ changes: [QueueAttributeChange], of key: QueueKey) {
+        let redrive = changes.first { $0.name == "RedrivePolicy" }?.value.flatMap { RedrivePolicy($0) }
+        if let redrive, QueueKey(redrive.deadLetterTarget) == key {
+            onDoubtfulPolicy(key.description, "the RedrivePolicy names the queue itself, so it moves no messages")
+        }
         guard let text = changes.first(where: { $0.name == "Policy" })?.value, !text.isEmpty else { return }
         for warning in access.warnings(aboutPolicy: text) { onDoubtfulPolicy(key.description, warning) }
     }

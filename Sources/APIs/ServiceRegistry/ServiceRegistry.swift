@@ -40,6 +40,7 @@ package enum ServiceRegistry {
             quotas: router.catalog.state.quotas,
             digest: environment.digest
         )
+        api.isStrict = router.isStrict
         api.onDoubtfulPolicy = { router.notice(.doubtfulPolicy(resource: $0, warning: $1)) }
         return api
     }

@@ -11,8 +11,11 @@ struct ReceiveAttempts {
         var receiveCount: UInt32
     }
 
-    private struct Attempt {
+    struct Attempt {
+        /// The time of the first receive, which is part of the receipt handles.
         var at: Timestamp
+        /// A message with another deadline has had its visibility changed.
+        var hiddenUntil: Timestamp
         var receipts: [Receipt]
     }
 
@@ -23,31 +26,34 @@ struct ReceiveAttempts {
     private var attempts: [String: Attempt] = [:]
 
     /// What a receive with that id got; nil if there was none lately.
-    func receipts(of id: String, at now: Timestamp) -> [Receipt]? {
-        attempts[id].flatMap { now < $0.at + Self.period ? $0.receipts : nil }
+    func attempt(_ id: String, at now: Timestamp) -> Attempt? {
+        attempts[id].flatMap { now < $0.at + Self.period ? $0 : nil }
     }
 
-    mutating func note(_ id: String, _ receipts: [Receipt], at now: Timestamp) {
+    mutating func note(_ id: String, _ receipts: [Receipt], at now: Timestamp, hiddenUntil: Timestamp) {
         if attempts.count >= Self.limit { attempts = attempts.filter { now < $0.value.at + Self.period } }
         if attempts.count >= Self.limit, let oldest = attempts.min(by: { $0.value.at < $1.value.at }) {
             attempts[oldest.key] = nil
         }
-        attempts[id] = Attempt(at: now, receipts: receipts)
+        attempts[id] = Attempt(at: now, hiddenUntil: hiddenUntil, receipts: receipts)
     }
+
+    mutating func extend(_ id: String, until time: Timestamp) { attempts[id]?.hiddenUntil = time }
 
     mutating func forget(_ id: String) { attempts[id] = nil }
 }
 
 extension QueueDriver {
     /// Answers a receive of a FIFO queue that repeats an earlier one with the same messages, and hides them anew. Completes with
-    /// nil if one of them was deleted or became visible since.
+    /// nil if one of them was deleted, became visible or had its visibility changed since.
     func repeatReceive(
-        _ receipts: [ReceiveAttempts.Receipt],
+        _ id: String,
         from state: QueueState,
         hiddenFor timeout: Duration,
         completion: @escaping ([ReceivedQueueMessage]?) -> Void
     ) {
         let now = clock.now
+        guard let attempt = state.attempts.attempt(id, at: now) else { return completion(nil) }
         var messages: [ReceivedQueueMessage] = []
         func read(_ rest: ArraySlice<ReceiveAttempts.Receipt>) {
             guard let receipt = rest.first else {
@@ -60,13 +66,17 @@ extension QueueDriver {
                         visibleAt: now + timeout
                     ) { _ in }
                 }
+                state.attempts.extend(id, until: now + timeout)
                 return completion(messages)
             }
             let before = receipt.key.predecessor
             store.messages(queue: state.queue.number, after: before, limit: 1, bytes: 1) { [weak self] result in
+                // A concurrent repetition may have extended the deadline.
+                let deadlines = [attempt.hiddenUntil, state.attempts.attempt(id, at: now)?.hiddenUntil]
                 guard let self, case .success(let found) = result, let message = found.first,
                     message.key == receipt.key,
                     message.receiveCount == receipt.receiveCount, message.visibleAt > now,
+                    deadlines.contains(message.visibleAt),
                     let firstReceivedAt = message.firstReceivedAt,
                     let received = self.message(
                         from: ReceivedMessage(
@@ -77,14 +87,14 @@ extension QueueDriver {
                             content: message.content
                         ),
                         in: state,
-                        receivedAt: now
+                        receivedAt: attempt.at
                     )
                 else { return completion(nil) }
                 messages.append(received)
                 read(rest.dropFirst())
             }
         }
-        read(receipts[...])
+        read(attempt.receipts[...])
     }
 }
 

@@ -129,7 +129,7 @@ extension QueueDriver {
         waiting[waiter.number] = waiter
         if let attempt = request.attempt, state.queue.attributes.isFIFO {
             waiter.attempt = attempt
-            if let receipts = state.attempts.receipts(of: attempt, at: clock.now) {
+            if let receipts = state.attempts.attempt(attempt, at: clock.now)?.receipts {
                 repeatAttempt(attempt, receipts, for: waiter)
                 return token
             }
@@ -145,7 +145,7 @@ extension QueueDriver {
             if hasWaited, let fault = fault(resuming: waiter) {
                 return budget.release(bytes) { [self] in finish(waiter, .failure(fault)) }
             }
-            repeatReceive(receipts, from: state, hiddenFor: waiter.visibilityTimeout) { [self] messages in
+            repeatReceive(attempt, from: state, hiddenFor: waiter.visibilityTimeout) { [self] messages in
                 budget.release(bytes, resultBytes: messages == nil ? 0 : bytes) { [self] in
                     if let messages { return finish(waiter, .success(messages)) }
                     state.attempts.forget(attempt)
@@ -331,7 +331,12 @@ extension QueueDriver {
         } else if !messages.isEmpty || waiter.isExpired || waiter.wait <= .zero || isShutDown {
             if let attempt = waiter.attempt, !messages.isEmpty {
                 let receipts = messages.map { ReceiveAttempts.Receipt(key: $0.key, receiveCount: $0.receiveCount) }
-                state.attempts.note(attempt, receipts, at: receivedAt)
+                state.attempts.note(
+                    attempt,
+                    receipts,
+                    at: receivedAt,
+                    hiddenUntil: receivedAt + waiter.visibilityTimeout
+                )
             }
             finish(waiter, .success(messages))
         }

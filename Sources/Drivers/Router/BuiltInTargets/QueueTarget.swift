@@ -162,7 +162,7 @@ final class QueueTarget: TargetKind {
 extension DeliveryFailure {
     /// The path of `MessageGroupId` leads to something that is no group id.
     fileprivate static func invalidGroup(_ id: String) -> DeliveryFailure {
-        let reason = "Can only include alphanumeric and punctuation characters. 1 to 128 in length."
+        let reason = "MessageGroupId can only include alphanumeric and punctuation characters. 1 to 128 in length."
         return .permanent(
             "INVALID_PARAMETER",
             "Value \(id.prefix(200)) for parameter MessageGroupId is invalid. Reason: \(reason)"
