@@ -53,8 +53,10 @@ import Testing
     }
 
     @Test func everyKindHasARow() {
-        // Two tests below cover the first two. The third needs two cells: see `RemoteDenyTests`.
-        let others: [any TargetKind.Type] = [ArchiveTarget.self, OperationTarget.self, RemoteBusTarget.self]
+        // Tests below cover the first three. The last needs two cells: see `RemoteDenyTests`.
+        let others: [any TargetKind.Type] = [
+            ArchiveTarget.self, OperationTarget.self, PublishTarget.self, RemoteBusTarget.self,
+        ]
         let scene = DenyScene()
         defer { withExtendedLifetime(scene) {} }
         let covered = rows(scene).map { $0.kind } + others
@@ -121,6 +123,18 @@ import Testing
         scene.api.shard.advance(by: .seconds(90))
         #expect(scene.receive("dead").contains(denied))
         scene.root("sqs:GetQueueUrl", "'QueueName':'K'")
+    }
+
+    @Test(arguments: DenyScene.regions) func aDenyOnTheTopicStopsPublish(region: String) {
+        let scene = DenyScene(region)
+        let topic = scene.arn("sns", "n", of: DenyScene.external)
+        scene.deny("'Action':'sns:Publish','Resource':'\(topic)'")
+        let input = #"'Input':'{\'TopicArn\':\'\#(topic)\',\'Message\':\'m\'}'"#
+        let rest = "'RoleArn':'\(scene.role)','DeadLetterConfig':{'Arn':'\(scene.arn("sqs", "dead"))'}"
+        let target = "'Arn':'arn:aws:scheduler:::aws-sdk:sns:publish',\(input),\(rest)"
+        scene.root("scheduler:CreateSchedule", "'Name':'s',\(DenyScene.timing),'Target':{\(target)}")
+        scene.api.shard.advance(by: .seconds(30))
+        #expect(scene.receive("dead").contains(denied) && scene.client.sent.isEmpty)
     }
 
     @Test(arguments: [0, 1, 2]) func aDenyStopsDeadLetters(index: Int) {

@@ -19,7 +19,8 @@ extension APIFront: OperationPort {
         if find(name) != nil { return nil }
         guard let service = service(of: name) else {
             let all = services.all.filter { !Self.operations(of: $0).isEmpty }.map(\.model.signingName)
-            return "Busbar does not have the service \(name.service). Universal targets can use \(Self.list(all))."
+            return "Busbar does not have the service \(name.service). Universal targets can use \(Self.list(all)), "
+                + "and sns:publish."
         }
         if Self.reads(name.operation) { return "No schedule can use \(name.operation), because it only reads." }
         return "Busbar does not have the operation \(name.operation) of \(name.service). Universal targets can use "

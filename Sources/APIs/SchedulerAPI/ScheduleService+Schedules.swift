@@ -118,11 +118,6 @@ extension ScheduleService {
 
     /// Refuses a target to which nothing can be delivered (spec: patterns §8.7).
     private func check(_ target: JSONObject, of address: ScheduleAddress) throws(AWSError) {
-        if let operation = (target["Arn"]?.string).flatMap(ARN.init).flatMap(OperationName.init),
-            let text = router.operations?.refusal(of: operation)
-        {
-            throw .validation(text)
-        }
         do throws(TargetFault) {
             try router.checkScheduleTarget(target, of: address)
         } catch {

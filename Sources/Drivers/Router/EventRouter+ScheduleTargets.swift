@@ -15,10 +15,13 @@ extension EventRouter {
         guard let entry = targets.kinds.entry(for: arn) else {
             throw .unsupported("Busbar cannot call \(arn) yet.")
         }
-        if let gap = entry.missingConfiguration(arn, address.account) { throw .invalid(gap) }
-        try entry.kind.checkScheduled(
-            TargetRequest(definition: definition, id: "schedule", arn: arn, bus: BusAddress(address))
-        )
+        let request = TargetRequest(definition: definition, id: "schedule", arn: arn, bus: BusAddress(address))
+        let resource = try entry.kind.scheduledResource(of: request)
+        if let gap = entry.missingConfiguration(resource, address.account) { throw .invalid(gap) }
+        if !entry.kind.isExternal, let operation = OperationName(arn), let text = operations?.refusal(of: operation) {
+            throw .invalid(text)
+        }
+        try entry.kind.checkScheduled(request)
         if let input = definition["Input"]?.string {
             try Self.checkInput(input, as: entry.kind.scheduledInput(for: arn), for: arn)
         }

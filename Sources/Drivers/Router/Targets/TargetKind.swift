@@ -36,6 +36,9 @@ package protocol TargetKind: AnyObject {
     /// Checks a target of a schedule, in whose request `bus` is the default bus. A kind that schedules can have does so.
     static func checkScheduled(_ request: TargetRequest) throws(TargetFault)
 
+    /// The resource that a schedule's target delivers to: its ARN, unless `Input` names the resource.
+    static func scheduledResource(of request: TargetRequest) throws(TargetFault) -> ARN
+
     /// The format that the `Input` of a schedule must have.
     static func scheduledInput(for arn: ARN) -> InputFormat
 
@@ -88,6 +91,8 @@ extension TargetKind {
     package static func missingConfiguration(for arn: ARN, usedBy account: AccountID, backend: Backend) -> String? {
         nil
     }
+
+    package static func scheduledResource(of request: TargetRequest) throws(TargetFault) -> ARN { request.arn }
 
     package static func scheduledInput(for arn: ARN) -> InputFormat { .text }
 
