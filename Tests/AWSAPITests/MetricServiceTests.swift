@@ -185,6 +185,18 @@ import Testing
         #expect(call("GetMetricData", expression).message?.contains("cannot be evaluated") == true)
     }
 
+    @Test(arguments: [("111122223333", 1), ("444455556666", 0)])
+    func onlyTheCallersAccountHasValues(account: String, count: Int) {
+        prepare()
+        put(1)
+        let metric = #"{"Metric":{"Namespace":"AWS/Events","MetricName":"Invocations"},"Period":60,"Stat":"Sum"}"#
+        let query = #"{"Id":"a","AccountId":"\#(account)","MetricStat":\#(metric)}"#
+        let now = scene.shard.now.seconds
+        let input = #"{"MetricDataQueries":[\#(query)],"StartTime":\#(now - 900),"EndTime":\#(now + 60)}"#
+        let result = call("GetMetricData", input).body["MetricDataResults"]?.array?.first?.object
+        #expect(result?["Values"]?.array?.count == count)
+    }
+
     @Test func listMetricsFiltersByDimension() {
         prepare()
         put(1)
@@ -208,7 +220,7 @@ import Testing
         let form =
             "Action=GetMetricStatistics&Version=2010-08-01&Namespace=AWS%2FEvents&MetricName=FailedInvocations"
             + "&Dimensions.member.1.Name=RuleName&Dimensions.member.1.Value=my-rule&Period=60&Statistics.member.1=Sum"
-            + "&StartTime=2026-01-15T12%3A00%3A00Z&EndTime=2026-01-15T13%3A00%3A00.5Z"
+            + "&StartTime=2026-01-15T14%3A00%3A00%2B02%3A00&EndTime=2026-01-15T13%3A00%3A00.5Z"
         let answer = scene.form(form, service: "monitoring")
         let point =
             "<Datapoints><member><Timestamp>2026-01-15T12:34:00Z</Timestamp><Sum>2.0</Sum><Unit>Count</Unit></member>"

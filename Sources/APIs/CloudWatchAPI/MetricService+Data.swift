@@ -58,7 +58,10 @@ private struct MetricQuery {
         }
         let stat = try input.required("MetricStat", input.object("MetricStat"))
         let metric = try stat.required("Metric", stat.object("Metric"))
-        selection = try MetricSelection(metric, unit: stat, period: stat.period(), of: call)
+        var selection = try MetricSelection(metric, unit: stat, period: stat.period(), of: call)
+        // No account shares its metrics with another.
+        if let owner = try input.string("AccountId"), owner != call.caller.account.description { selection.found = nil }
+        self.selection = selection
         statistic = try stat.statistic(stat.required("Stat", stat.string("Stat")), "Stat")
         label = try input.string("Label", longest: 2_048) ?? selection.name
         returnsData = try input.bool("ReturnData") ?? true

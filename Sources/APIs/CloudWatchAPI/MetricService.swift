@@ -30,7 +30,7 @@ public final class MetricService: APIService {
 
     /// The service as data.
     public var model: ServiceModel {
-        Self.outline.serving([
+        let operations: [String: ServiceOperation] = [
             "GetMetricStatistics": operation(
                 getMetricStatistics,
                 input: [.dimensions, .start, .end, .period, .texts("Statistics"), .texts("ExtendedStatistics")],
@@ -41,7 +41,7 @@ public final class MetricService: APIService {
                 input: [
                     WireMember("MetricDataQueries", .list(.structure(WireMember.query), isFlattened: false)),
                     .start,
-                    .end, WireMember("MaxDatapoints", .literal),
+                    .end, WireMember("MaxDatapoints", .literal), WireMember("LabelOptions", .structure([])),
                 ],
                 output: [WireMember("MetricDataResults", .list(.structure(WireMember.result), isFlattened: false))]
             ),
@@ -50,7 +50,8 @@ public final class MetricService: APIService {
                 input: [.dimensions, WireMember("IncludeLinkedAccounts", .literal)],
                 output: [WireMember("Metrics", .list(.structure([.dimensions]), isFlattened: false))]
             ),
-        ])
+        ]
+        return Self.outline.serving(operations, ignoring: IgnoredField.metrics)
     }
 
     /// Makes an operation that runs only if the caller's policies allow it (spec: control §8.4).

@@ -41,7 +41,7 @@ public final class EventService: APIService {
 
     /// The service as data.
     public var model: ServiceModel {
-        Self.outline.serving(operations, audit: AuditRule.events)
+        Self.outline.serving(operations, audit: AuditRule.events, ignoring: IgnoredField.events)
     }
 
     /// Adds an operation that answers at once or throws.

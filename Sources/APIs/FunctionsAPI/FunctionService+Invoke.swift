@@ -25,6 +25,9 @@ extension FunctionService {
                 WireMember("InvocationType", as: "x-amz-invocation-type"),
                 WireMember("ClientContext", as: "x-amz-client-context"),
                 WireMember("TraceHeader", as: "x-amzn-trace-id"),
+                WireMember("LogType", as: "x-amz-log-type"),
+                WireMember("DurableExecutionName", as: "x-amz-durable-execution-name"),
+                WireMember("TenantId", as: "x-amz-tenant-id"),
             ],
             payload: payload
         )

@@ -23,7 +23,10 @@ public final class FunctionService: APIService {
         add("GetFunction", RESTBinding("GET", function, query: qualifier)) { [unowned self] call throws(AWSError) in
             try getFunction(call)
         }
-        let page = [WireMember("Marker"), WireMember("MaxItems", .literal)]
+        let page = [
+            WireMember("Marker"), WireMember("MaxItems", .literal), WireMember("FunctionVersion"),
+            WireMember("MasterRegion"),
+        ]
         let list = RESTBinding("GET", "/2015-03-31/functions", query: page)
         add("ListFunctions", list) { [unowned self] call throws(AWSError) in try listFunctions(call) }
         addChange("DeleteFunction", RESTBinding("DELETE", function, query: qualifier, status: 204)) {
@@ -38,7 +41,7 @@ public final class FunctionService: APIService {
 
     /// The service as data.
     public var model: ServiceModel {
-        Self.outline.serving(operations, audit: AuditRule.functions)
+        Self.outline.serving(operations, audit: AuditRule.functions, ignoring: IgnoredField.functions)
     }
 
     /// Adds an operation that answers at once or throws.

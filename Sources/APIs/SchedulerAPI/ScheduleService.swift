@@ -31,7 +31,7 @@ public final class ScheduleService: APIService {
 
     /// The service as data.
     public var model: ServiceModel {
-        Self.outline.serving(operations, audit: AuditRule.schedules)
+        Self.outline.serving(operations, audit: AuditRule.schedules, ignoring: IgnoredField.schedules)
     }
 
     /// Adds an operation that either throws, or answers when it is done.

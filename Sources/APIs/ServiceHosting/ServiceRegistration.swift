@@ -1,4 +1,5 @@
 import AWSWire
+import EventModel
 import Router
 import Schedules
 import SigV4
@@ -51,6 +52,14 @@ extension [ServiceRegistration] {
         zones: any TimeZones = OnlyUTC()
     ) {
         let environment = APIEnvironment(router: router, digest: digest, zones: zones)
+        front.ignoredFields.report = { [weak router] warning in
+            let fields = [
+                "account": "\(warning.account)", "operation": warning.operation, "field": warning.field,
+                "consequence": warning.consequence,
+            ]
+            let message = "a request sets a field that has no effect"
+            router?.notice(.service(ServiceNotice(kind: "ignored \(warning.field)", .warning, message, fields: fields)))
+        }
         for api in compactMap({ $0.makeAPI(environment) }) { front.serve(api) }
     }
 }

@@ -1,0 +1,53 @@
+import EventModel
+import Foundation
+import MemoryPorts
+import Router
+import Testing
+
+@testable import AWSWire
+
+@Suite struct IgnoredFieldTests {
+    /// `request_fields.py` compares the same file with botocore's models and with the documentation.
+    @Test func theServicesDeclareTheFieldsOfTheInventory() throws {
+        let tests = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
+        let text = try String(contentsOfFile: tests.path + "/EndToEndTests/Scripts/request_fields.txt", encoding: .utf8)
+        var inventory: [String: Set<String>] = [:]
+        for line in text.split(separator: "\n") where !line.hasPrefix("#") {
+            let words = line.split(separator: " ")
+            inventory[String(words[0]), default: []].formUnion(
+                words.filter { $0.first == "~" }.map { String($0.dropFirst()) }
+            )
+        }
+        let scene = DenyScene()
+        for model in scene.api.front.services.all.map(\.model) {
+            for (name, operation) in model.operations
+            where name != "TailEvents" && operation.rest?.path.hasPrefix("/busbar/") != true {
+                let declared = model.ignoredFields.filter { $0.operations.contains(name) }.map(\.path)
+                let listed = inventory.removeValue(forKey: "\(model.name):\(name)")
+                #expect(listed == Set(declared), "\(model.name):\(name)")
+            }
+        }
+        #expect(inventory.isEmpty)
+    }
+
+    @Test func aSuccessfulCallWarnsOnceAnHour() {
+        let scene = DenyScene()
+        var fields: [String] = []
+        scene.router.notice = {
+            if case .service(let notice) = $0, let field = notice.fields["field"] { fields.append(field) }
+        }
+        scene.root("events:UpdateEventBus", "'Name':'b','LogConfig':{'Level':'OFF'},'KmsKeyIdentifier':''")
+        #expect(!scene.error("events:UpdateEventBus", "'Name':'none','KmsKeyIdentifier':'k'").isEmpty)
+        #expect(fields.isEmpty)
+        for _ in 0..<3 {
+            scene.root("events:UpdateEventBus", "'Name':'b','LogConfig':{'Level':'INFO'}")
+            scene.api.shard.advance(by: .seconds(1_800))
+        }
+        #expect(fields == ["LogConfig", "LogConfig"])
+        scene.root("events:UpdateConnection", "'Name':'c',\(DenyScene.apiKey)")
+        #expect(fields.count == 2)
+        let basic = "'AuthParameters':{'BasicAuthParameters':{'Username':'u','Password':'p'}}"
+        scene.root("events:UpdateConnection", "'Name':'c','AuthorizationType':'API_KEY',\(basic)")
+        #expect(fields.last == "AuthParameters")
+    }
+}
