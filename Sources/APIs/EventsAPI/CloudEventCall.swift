@@ -110,7 +110,7 @@ package struct CloudEventCall {
                 "DetailType": .string(event["type"] ?? ""), "Detail": .string(Self.detail(event.data)),
             ]
             if let text = event["time"] {
-                guard let time = InternetTime.parse(text) else {
+                guard let time = Timestamp(rfc3339: text) else {
                     throw .validation("The attribute time is no time of RFC 3339.")
                 }
                 entry["Time"] = time.jsonSeconds
@@ -131,40 +131,5 @@ package struct CloudEventCall {
         let first = data.first { $0 > 0x20 }
         let text = String(decoding: data, as: UTF8.self)
         return first == UInt8(ascii: "{") ? text : #"{"data":\#(text)}"#
-    }
-}
-
-/// Reads times of RFC 3339, such as `2026-01-15T12:34:56.789+01:00`.
-enum InternetTime {
-    static func parse(_ text: String) -> Timestamp? {
-        let bytes = Array(text.utf8)
-        guard bytes.count >= 20 else { return nil }
-        let date = Array(bytes[..<19])
-        guard let time = CivilTime(date.span, form: "0000-11-22?33:44:55"), "Tt ".utf8.contains(bytes[10]),
-            let seconds = time.secondsSince1970
-        else { return nil }
-        var rest = bytes[19...]
-        var milliseconds = 0
-        if rest.first == UInt8(ascii: ".") {
-            let digits = rest.dropFirst().prefix { $0 >= 0x30 && $0 <= 0x39 }
-            guard !digits.isEmpty else { return nil }
-            for place in 0..<3 {
-                milliseconds =
-                    milliseconds * 10 + (place < digits.count ? Int(digits[digits.startIndex + place]) - 0x30 : 0)
-            }
-            rest = rest.dropFirst(1 + digits.count)
-        }
-        guard let offset = offset(Array(rest)) else { return nil }
-        return Timestamp(milliseconds: Int64(seconds - offset) * 1_000 + Int64(milliseconds))
-    }
-
-    /// The seconds that a zone is ahead of UTC: `Z` or `+hh:mm`.
-    private static func offset(_ text: [UInt8]) -> Int? {
-        if text == [UInt8(ascii: "Z")] || text == [UInt8(ascii: "z")] { return 0 }
-        guard text.count == 6, text[0] == UInt8(ascii: "+") || text[0] == UInt8(ascii: "-"),
-            let zone = CivilTime(Array(text[1...]).span, form: "33:44"), zone.hour < 24, zone.minute < 60
-        else { return nil }
-        let seconds = zone.hour * 3_600 + zone.minute * 60
-        return text[0] == UInt8(ascii: "-") ? -seconds : seconds
     }
 }

@@ -3,6 +3,7 @@ import EventModel
 import Foundation
 import Glibc
 import NodeSettings
+import SansIO
 
 struct TailCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

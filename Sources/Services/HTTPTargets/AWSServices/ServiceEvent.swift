@@ -87,16 +87,12 @@ struct ServiceEvent {
         return .success(["timestamp": .integer(milliseconds), "message": .string(message)])
     }
 
-    /// A time in milliseconds: a number, or a text like `2026-01-31T09:30:00Z`, also with milliseconds.
+    /// A time in milliseconds: a number, or an RFC 3339 text.
     private static func milliseconds(_ value: JSONValue?) -> Int? {
         if let number = value?.integer { return number }
         guard let text = value?.string else { return nil }
         if let number = Int(text) { return number }
-        for form: StaticString in ["0000-11-22T33:44:55Z", "0000-11-22T33:44:55.???Z"] {
-            guard let seconds = CivilTime(text.utf8.span, form: form)?.secondsSince1970 else { continue }
-            return seconds * 1_000 + (text.utf8.count > 20 ? Int(text.suffix(4).prefix(3)) ?? 0 : 0)
-        }
-        return nil
+        return Timestamp(rfc3339: text).map { Int($0.milliseconds) }
     }
 
     /// The entry for PutEvents: the event keeps everything but its id, account and region.
