@@ -1,6 +1,7 @@
 import AWSWire
 import EventModel
 import Queues
+import QueuesAPI
 import Testing
 
 /// FIFO queues as their clients see them (spec: control §13.2, §13.3).

@@ -11,6 +11,7 @@ extension EventRouter {
         durableServices.add(endpoints.connections)
         durableServices.add(endpoints.destinations)
         register(ServiceTarget.self, backend: external)
+        register(PublishTarget.self, backend: external)
         register(EndpointTarget.self, backend: endpoints)
     }
 

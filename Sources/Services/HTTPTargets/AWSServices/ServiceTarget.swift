@@ -16,7 +16,6 @@ final class ServiceTarget: HTTPTarget {
     let host: any TargetHost
     let calls: TargetCalls
     private let services: ExternalServices
-    private let arn: String
     /// Nil unless the ARN names exactly one resource. Its tags and policy are unknown here, so it is resolved once.
     private let resolved: Resolved<ARN>?
     /// The completions that wait for the log stream which a call creates.
@@ -32,8 +31,7 @@ final class ServiceTarget: HTTPTarget {
         self.host = host
         calls = TargetCalls(target, host: host, http: services.http)
         self.services = services
-        arn = target.revision.target.arn
-        resolved = ARN(arn).flatMap {
+        resolved = ARN(target.revision.target.arn).flatMap {
             Self.namesResource($0) ? host.resources.service($0, caller: target.account) : nil
         }
     }
@@ -49,11 +47,23 @@ final class ServiceTarget: HTTPTarget {
         var service: TargetService
         var requests: ServiceRequest
         var secrets: SecretTexts { requests.endpoint.secrets }
+
+        func judge(_ response: HTTPResponse, now: Timestamp) -> DeliveryOutcome? {
+            service.judge(response, secrets: secrets, now: now, renewsKey: requests.endpoint.signer.renewsKey)
+        }
     }
 
-    func way() -> Result<Way, DeliveryFailure> {
+    func way() -> Result<Way, DeliveryFailure> { Self.way(to: resolved, from: target, host: host, services: services) }
+
+    /// Finds the endpoint of a resource, and checks that the target may use it.
+    static func way(
+        to resolved: Resolved<ARN>?,
+        from target: RuleTarget,
+        host: any TargetHost,
+        services: ExternalServices
+    ) -> Result<Way, DeliveryFailure> {
         guard let resolved, let service = TargetService.of(resolved.address) else {
-            return .failure(.permanent("INVALID_PARAMETER", "\(self.arn) is no ARN of a target."))
+            return .failure(.permanent("INVALID_PARAMETER", "\(target.revision.target.arn) is no ARN of a target."))
         }
         let arn = resolved.address
         let gap = services.directory.gap(for: arn, usedBy: target.account)
@@ -106,7 +116,7 @@ final class ServiceTarget: HTTPTarget {
         var answer: [DeliveryOutcome?]?
         call.judge = { [self] response in
             answer = way.service.outcomes(of: count, in: response, secrets: way.secrets, now: host.clock.wall)
-            guard let answer else { return judge(response, by: way) }
+            guard let answer else { return way.judge(response, now: host.clock.wall) }
             // An entry that the service could not take now tells how much it bears.
             return answer.compactMap(\.self).first { $0.failure?.isRetryable == true } ?? .delivered
         }
@@ -153,11 +163,6 @@ final class ServiceTarget: HTTPTarget {
         return way.requests.call(operation, members, at: host.clock.wall)
     }
 
-    private func judge(_ response: HTTPResponse, by way: Way) -> DeliveryOutcome? {
-        let renewsKey = way.requests.endpoint.signer.renewsKey
-        return way.service.judge(response, secrets: way.secrets, now: host.clock.wall, renewsKey: renewsKey)
-    }
-
     /// Sends a call to a log group, and creates the log stream if it is missing.
     private func log(_ call: TargetCall, _ way: Way, _ completion: @escaping (DeliveryOutcome) -> Void) {
         calls.send(call) { [self] outcome in
@@ -185,7 +190,7 @@ final class ServiceTarget: HTTPTarget {
         guard var call = way.requests.call("CreateLogStream", members, at: host.clock.wall) else {
             return finish(.failed(.invalidURL(way.requests.url)))
         }
-        call.judge = { [self] in judge($0, by: way) }
+        call.judge = { [self] in way.judge($0, now: host.clock.wall) }
         calls.send(call, completion: finish)
     }
 
@@ -196,7 +201,7 @@ final class ServiceTarget: HTTPTarget {
 }
 
 extension DeliveryFailure {
-    fileprivate static func invalidURL(_ url: String) -> DeliveryFailure {
+    static func invalidURL(_ url: String) -> DeliveryFailure {
         .misconfigured("\(url) in `services` of the configuration is no URL.", code: "INVALID_PARAMETER")
     }
 }
@@ -257,7 +262,7 @@ extension ServiceTarget {
 
     /// Whether an ARN names a resource of a service. With other characters, such as a slash in a queue URL, the service could
     /// find another resource than the one that the policies were checked against.
-    private static func namesResource(_ arn: ARN) -> Bool {
+    static func namesResource(_ arn: ARN) -> Bool {
         guard let service = TargetService.of(arn), AccountID(arn.account) != nil, !arn.region.isEmpty,
             arn.resource.hasPrefix(service.resource)
         else { return false }
