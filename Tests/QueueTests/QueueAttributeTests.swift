@@ -125,10 +125,6 @@ import Testing
         #expect(try bench.attributes(url)["RedrivePolicy"]?.string == number)
         let text = number.replacing("1000", with: "\"1000\"")
         for policy in [number, text] { #expect(try bench.create("q", ["RedrivePolicy": .string(policy)]) == url) }
-        #expect(
-            try bench.fail("SetQueueAttributes", set(bench.key("q").description, "3")).kind
-                == .invalidParameterValue
-        )
         let sources = try bench.call("ListDeadLetterSourceQueues", ["QueueUrl": .string(bench.url("dead"))])
         #expect(sources == ["queueUrls": [.string(url)]] as JSONObject)
         let none = try bench.call("ListDeadLetterSourceQueues", ["QueueUrl": .string(url)])

@@ -24,7 +24,7 @@ import Testing
         let bench = try QueueBench()
         let url = try bench.create("q")
         let id = "arn:aws:sqs:eu-west-1:111122223333:q/SQSDefaultPolicy"
-        let start = #"{"Version":"2012-10-17","Id":"\#(id)","Statement":["#
+        let start = #"{"Version":"2008-10-17","Id":"\#(id)","Statement":["#
         // Both are on their way at the same time, and none is lost.
         let first = try bench.start("AddPermission", grant("one"), drain: false)
         let second = try bench.start("AddPermission", grant("two"))

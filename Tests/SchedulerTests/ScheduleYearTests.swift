@@ -106,6 +106,8 @@ private struct ClockJourney {
 
     /// Lets the time pass, and something happen every few days.
     mutating func travel(to minute: Int) {
+        // A rate happens at the moment of its creation.
+        segments.append(Segment(after: wall - 1, until: wall))
         // Occurrences are on full minutes, and everything else is between them.
         see(seconds: 30 + 86_400)
         while wall + 3 * 86_400 < minute * 60 {

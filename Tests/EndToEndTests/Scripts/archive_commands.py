@@ -6,7 +6,7 @@ import subprocess
 import cluster
 from harness import A, bus_arn, check, entry, equal, part, put, queue_arn, until
 
-node = cluster.Node("west", "west-1", [A], peers=False).start()
+node = cluster.Node("west", "west-1", [A]).start()
 events, sqs = node.client("events", A), node.client("sqs", A)
 events.create_archive(ArchiveName="all", EventSourceArn=bus_arn(A, "default"))
 EVENT = {"id": "1", "detail-type": "t", "source": "s", "account": A, "region": "us-east-1", "detail": {}}

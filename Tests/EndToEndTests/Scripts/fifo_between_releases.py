@@ -6,7 +6,7 @@ import sys
 import cluster
 from harness import A, equal
 
-node = cluster.Node("west", "west-1", [A], peers=False)
+node = cluster.Node("west", "west-1", [A])
 node.program = sys.argv[1]
 sqs = node.start().client("sqs", A)
 attributes = {"FifoQueue": "true", "ContentBasedDeduplication": "true", "VisibilityTimeout": "3600"}

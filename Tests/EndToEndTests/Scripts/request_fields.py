@@ -49,7 +49,7 @@ for operation, words in inventory.items():
             check(any({name, word[1:].split(".")[-1]} <= row for row in rows), "not documented", operation, word)
 
 part("warnings")
-node = cluster.Node("west", "west-1", [A], peers=False).start()
+node = cluster.Node("west", "west-1", [A]).start()
 events, sqs = node.client("events", A), node.client("sqs", A)
 events.create_event_bus(Name="b", LogConfig={"Level": "TRACE"})
 url = sqs.create_queue(QueueName="q", Attributes={"KmsMasterKeyId": "k", "SqsManagedSseEnabled": "False"})["QueueUrl"]
