@@ -31,6 +31,6 @@ import Testing
     @Test func disksThatLoseSynchronisedWritesAreCaught() {
         let seeds = TestScale.seeds(4, long: 20)
         let caught = seeds.filter { !run($0, disksLie: true).violations.isEmpty }
-        #expect(caught.count >= seeds.count / 4, "\(caught)")
+        #expect(caught.count >= seeds.count / 2, "\(caught)")
     }
 }

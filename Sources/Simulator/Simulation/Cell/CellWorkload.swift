@@ -82,6 +82,9 @@ public final class CellWorkload: Workload {
     public func rest() {
         period += 1
         disasters.end()
+        // Only a power failure reveals a lying disk, and the disasters may not have drawn one.
+        guard disksLie else { return }
+        for site in sites where site.machine.isUp { restart(site, after: .milliseconds(100), losingCache: true) }
     }
 
     private func work(_ period: Int) {
