@@ -106,6 +106,13 @@ extension SWIMInstance {
         timers.schedule(.join, at: clock.now + period + Int64.random(in: 0...(period / 2), using: &generator))
     }
 
+    /// Syncs with a node that is known from outside of gossip to take part.
+    public mutating func learned(of peer: PeerAddress, now: Timestamp) -> [MembershipAction] {
+        advance(to: now)
+        if !isLeaving { beginSync(with: peer) }
+        return takeActions()
+    }
+
     private func isPresent(at seed: NodeEndpoint) -> Bool {
         records.contains { $0.isPresent && $0.claim.description.peer == seed }
     }

@@ -32,7 +32,7 @@ extension PeerForwarder {
         let nodes = route?.cell == cell ? route?.nodes ?? [] : []
         if let session = choose(from: uplinks?.sessions(of: cell) ?? []) {
             session.ask(question(entry, session.peer), kind: .inquiry, timeout: timeout, completion: finish)
-        } else if let node = choose(from: nodes) {
+        } else if let node = follower?[cell]?.leader ?? choose(from: nodes) {
             let body = question(entry, node.identity)
             links.exchange(body, path: PeerPath.explain, with: node.address, timeout: timeout, completion: finish)
         } else {

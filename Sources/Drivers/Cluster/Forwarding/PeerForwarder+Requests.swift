@@ -78,7 +78,8 @@ extension PeerForwarder {
         {
             return .uplink(session)
         }
-        return choose(from: lane.nodes, for: request).map(Destination.node)
+        if let leader = lane.failover.cell?.leader, !request.failed.contains(leader.identity) { return .node(leader) }
+        return choose(from: lane.candidates, for: request).map(Destination.node)
     }
 
     private func choose<Candidate: PeerDestination>(
@@ -97,7 +98,8 @@ extension PeerForwarder {
     /// The destination of a node that was asked already, if it still exists.
     private func destination(to node: NodeIdentity, _ lane: Lane) -> Destination? {
         if let session = uplinks?.sessions(of: lane.cell).first(where: { $0.peer == node }) { return .uplink(session) }
-        return lane.nodes.first { $0.identity == node }.map(Destination.node)
+        if let leader = lane.failover.cell?.leader, leader.identity == node { return .node(leader) }
+        return lane.candidates.first { $0.identity == node }.map(Destination.node)
     }
 
     private func send(_ request: PeerRequest, _ destination: Destination) {
@@ -125,7 +127,15 @@ extension PeerForwarder {
     }
 
     private func completion(of request: PeerRequest) -> (Result<PeerReply, PeerLinkError>) -> Void {
-        { [self] in finish(request, $0) }
+        let lane = request.lane
+        guard lane.failover.cell != nil else { return { [self] in finish(request, $0) } }
+        lane.failover.lastTicket += 1
+        let ticket = lane.failover.lastTicket
+        lane.failover.inFlight[ticket] = request
+        return { [self] result in
+            // The request is gone if it was repeated at a new leader.
+            if let request = lane.failover.inFlight.removeValue(forKey: ticket) { finish(request, result) }
+        }
     }
 
     private func encode(_ request: inout PeerRequest, _ node: NodeIdentity) -> [UInt8] {
@@ -183,9 +193,14 @@ extension PeerForwarder {
         }
     }
 
-    private func finish(_ request: PeerRequest, _ result: Result<PeerReply, PeerLinkError>) {
+    /// Stops counting a request as in flight.
+    func release(_ request: PeerRequest) {
         if let node = request.node { table.ended(node) }
         request.lane.excessBytes -= request.excessBytes
+    }
+
+    private func finish(_ request: PeerRequest, _ result: Result<PeerReply, PeerLinkError>) {
+        release(request)
         switch result {
         case .failure(let error):
             if error.code == .timedOut {
@@ -228,15 +243,19 @@ extension PeerForwarder {
     /// and their owner retries them later with the same ids.
     private func retryAtAnotherNode(_ request: PeerRequest, _ failure: ForwardFailure) {
         guard !failure.mayHaveArrived, let node = request.node, request.failed.count + 1 < PeerRequest.attempts else {
-            return settle(request, failure)
+            return holdOrSettle(request, failure)
         }
         var again = request
         again.failed.append(node)
-        guard let destination = destination(for: again) else { return settle(request, failure) }
+        guard let destination = destination(for: again) else { return holdOrSettle(request, failure) }
         again = inTime(again)
         guard !again.items.isEmpty else { return }
         statistics.resent += 1
         send(again, destination)
+    }
+
+    private func holdOrSettle(_ request: PeerRequest, _ failure: ForwardFailure) {
+        if !hold(request, after: failure) { settle(request, failure) }
     }
 
     private func take(_ answer: VerdictFrame, _ identity: CertificateIdentity, _ request: PeerRequest) {
@@ -263,6 +282,8 @@ extension PeerForwarder {
         case .malformed, .tooLarge: takeApart(request, answer, identity)
         case .notServing:
             noteFailure(request)
+            // A lone node may have become a standby.
+            for node in request.lane.nodes where node.identity == request.node { follower?.refresh(node.endpoint) }
             let text = "The node does not serve now: \(answer.message)"
             retryAtAnotherNode(request, ForwardFailure(.refused, text, retryWithin: settings.notServingDelay))
         case .notANode: settle(request, ForwardFailure(.refused, answer.message))
@@ -271,7 +292,7 @@ extension PeerForwarder {
 
     /// Returns a request that is repeated without the events whose deadline has passed. Those fail, because nobody
     /// waits for their verdicts.
-    private func inTime(_ request: PeerRequest) -> PeerRequest {
+    func inTime(_ request: PeerRequest) -> PeerRequest {
         let now = clock.now
         guard request.items.contains(where: { $0.isLate(at: now) }) else { return request }
         var rest = request
@@ -334,6 +355,7 @@ extension PeerForwarder {
 
     private func settle(_ request: PeerRequest, _ verdicts: [PeerVerdict], _ scope: AccountScope) {
         request.lane.trouble = nil
+        request.lane.failover.failingSince = nil
         // Adjacent events usually have the same verdict, so they are counted together.
         var run: (kind: String, count: UInt64) = ("", 0)
         defer { count(run) }

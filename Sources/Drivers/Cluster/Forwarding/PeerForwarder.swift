@@ -62,6 +62,7 @@ public final class PeerForwarder {
         /// Whether an event was added since the last search for idle lanes.
         var isTouched = true
         var trouble: String?
+        var failover: LaneFailover = LaneFailover()
 
         init(_ cell: CellIdentity, _ settings: ForwarderSettings) {
             self.cell = cell
@@ -76,6 +77,8 @@ public final class PeerForwarder {
     public var origin: UInt64 = 0
     /// The uplinks that other cells hold open to this node; nil if it accepts none.
     public var uplinks: UplinkRegistry?
+    /// Learns the leaders of other cells. Its owner reports changes with ``cellChanged(_:)``.
+    public weak var follower: CellFollower?
     /// Returns the organization of an account of this cell, which receivers are told.
     public var organization: (AccountID) -> OrganizationPlace? = { _ in nil }
     /// Compresses requests for slow links; nil sends them uncompressed.
@@ -91,7 +94,10 @@ public final class PeerForwarder {
     var table = NodeTable()
     var scopes: AccountScopes
     var generator: SeededGenerator
-    private var lanes: [CellIdentity: Lane] = [:]
+    private(set) var lanes: [CellIdentity: Lane] = [:]
+    /// The latest routes to cells of several members.
+    private(set) var lastRoutes: [AccountID: (route: AccountRoute, usedAt: Timestamp)] = [:]
+    var routesExpectedUntil: Timestamp?
     private var isSweepScheduled = false
 
     /// Creates a forwarder.
@@ -148,12 +154,19 @@ public final class PeerForwarder {
         completion: @escaping BatchCompletion
     ) {
         guard !entries.isEmpty else { return }
+        let listed = directory.route(to: account)
+        let route = listed ?? lastRoute(to: account)
+        let edge = uplinks?.cell(hosting: account)
+        if edge == nil, route?.nodes.isEmpty ?? true {
+            let retry: () -> Void = { [weak self] in
+                self?.forward(entries, to: account, deadline: deadline, completion: completion)
+            }
+            if awaitRoute(retry) { return }
+        }
         statistics.events += UInt64(entries.count)
         let items = entries.enumerated().lazy.map { place, entry in
             Item(entry: entry, account: account, deadline: deadline, place: place, completion: completion)
         }
-        let route = directory.route(to: account)
-        let edge = uplinks?.cell(hosting: account)
         guard let cell = edge ?? route?.cell else {
             for item in items { fail(item, .noRoute(to: account)) }
             return
@@ -166,6 +179,8 @@ public final class PeerForwarder {
         }
         let lane = lane(to: cell)
         if let route, route.cell == cell {
+            if lane.nodes != route.nodes, !route.nodes.isEmpty { follower?.use(route: route.nodes, of: cell) }
+            if listed != nil, lane.failover.cell != nil { lastRoutes[account] = (route, clock.now) }
             lane.nodes = route.nodes
             if lane.sponsors != route.sponsors { lane.sponsors = route.sponsors }
         }
@@ -252,6 +267,7 @@ extension PeerForwarder {
     private func lane(to cell: CellIdentity) -> Lane {
         if let lane = lanes[cell] { return lane }
         let lane = Lane(cell, settings)
+        lane.failover.cell = follower?[cell]
         lanes[cell] = lane
         scheduleSweep()
         return lane
@@ -271,8 +287,11 @@ extension PeerForwarder {
     private func sweep() {
         lanes = lanes.filter { _, lane in
             defer { lane.isTouched = false }
-            return lane.isTouched || !lane.isIdle
+            if lane.isTouched || !lane.isIdle { return true }
+            follower?.use(route: nil, of: lane.cell)
+            return false
         }
+        lastRoutes = lastRoutes.filter { lastRoute(to: $0.key) != nil }
         table.forgetIdle(now: clock.now)
         if !lanes.isEmpty || !table.isEmpty { scheduleSweep() }
     }

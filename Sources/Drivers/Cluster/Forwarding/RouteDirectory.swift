@@ -28,23 +28,6 @@ public struct AccountRoute: Sendable, Equatable {
     }
 }
 
-/// A node that accepts connections.
-public struct PeerNode: Hashable, Sendable {
-    /// The identity that its certificate must prove.
-    public var identity: NodeIdentity
-    /// The address of its peer listener.
-    public var endpoint: NodeEndpoint
-
-    /// Creates a node.
-    public init(identity: NodeIdentity, endpoint: NodeEndpoint) {
-        self.identity = identity
-        self.endpoint = endpoint
-    }
-
-    /// The address for a ``PeerLinkPort``.
-    public var address: PeerAddress { PeerAddress(endpoint: endpoint, uri: identity.uri) }
-}
-
 /// A directory with configured routes.
 public final class StaticDirectory: RouteDirectory {
     /// The routes. A change applies from the next batch.

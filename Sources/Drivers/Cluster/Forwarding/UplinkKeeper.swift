@@ -16,6 +16,9 @@ import SansIO
 /// changes, a new uplink replaces the first one within ``renewalTime``, and nothing that is under way is lost. Any
 /// address that leads to the node may renew it, because the address that had the uplink may lead to another node by
 /// now, or may not accept connections any more.
+///
+/// A cell of several members needs one uplink, which only its leader accepts. The keeper adds the members that it is told of to its
+/// addresses, and leaves the standbys alone while that uplink is open.
 public final class UplinkKeeper {
     /// An uplink was opened or closed.
     public enum Change: Equatable, Sendable {
@@ -31,7 +34,7 @@ public final class UplinkKeeper {
         public var address: PeerAddress
         /// The node that the address led to last; nil before the first time.
         public var peer: NodeIdentity?
-        /// Whether that node has an uplink, by this address or another one.
+        /// Whether that node, or the leader of its cell, has an uplink, by this address or another one.
         public var isUp: Bool
         /// How long the node has not answered over the uplink; nil while it answers in time.
         public var silence: Duration?
@@ -71,6 +74,9 @@ public final class UplinkKeeper {
     public var onHosted: ([AccountID]) -> Void = { _ in }
     private var presented: EdgePresence?
     private var uplinks: [Uplink]
+    private var seeds: [PeerAddress]
+    /// The known cells of several members.
+    private var cells: [RemoteCell] = []
     private let links: any PeerLinkPort
     private let clock: any ClockPort
     private let trustDomain: String
@@ -124,6 +130,7 @@ public final class UplinkKeeper {
         accounts: @escaping () -> [AccountID]
     ) {
         uplinks = addresses.map(Uplink.init)
+        seeds = addresses
         self.trustDomain = trustDomain
         self.links = links
         self.clock = clock
@@ -152,7 +159,11 @@ public final class UplinkKeeper {
 
     /// Replaces the addresses to dial. The uplinks of addresses that remain stay open. What nodes have stated of their accounts
     /// ends if no address leads to them any more.
-    public func use(_ addresses: [PeerAddress]) {
+    public func use(_ seeds: [PeerAddress]) {
+        self.seeds = seeds
+        var endpoints = Set(seeds.map(\.endpoint))
+        let members = cells.filter { $0.seeds.contains { endpoints.contains($0.endpoint) } }.flatMap(\.members)
+        let addresses = seeds + members.filter { endpoints.insert($0.endpoint).inserted }.map(\.address)
         let former = uplinks
         guard !isStopped, addresses != former.map(\.address) else { return }
         uplinks = addresses.map { address in former.first { $0.address == address } ?? Uplink(address) }
@@ -193,11 +204,12 @@ public final class UplinkKeeper {
     /// The addresses with an open uplink, in the configured order.
     public var open: [PeerAddress] { uplinks.filter { $0.session != nil }.map(\.address) }
 
-    /// All addresses, in the configured order.
+    /// The configured addresses in their order, then the learned ones that have an uplink.
     public var states: [Status] {
-        uplinks.map { uplink in
-            let peer = uplink.session?.peer ?? uplink.peer
-            let session = uplink.session ?? uplinks.first { $0.session != nil && $0.session?.peer == peer }?.session
+        uplinks.filter { $0.session != nil || seeds.contains($0.address) }.map { uplink in
+            let peer = uplink.session?.peer ?? cell(of: uplink)?.node(at: uplink.address.endpoint) ?? uplink.peer
+            let shared = uplinks.first { $0.session != nil && $0.session?.peer == peer }?.session
+            let session = uplink.session ?? shared ?? cellSession(of: uplink)
             return Status(address: uplink.address, peer: peer, isUp: session != nil, silence: session?.silentFor)
         }
     }
@@ -211,6 +223,7 @@ public final class UplinkKeeper {
 
     private func open(_ uplink: Uplink) {
         guard !isStopped, !uplink.isAbandoned, uplink.session == nil else { return }
+        if cellSession(of: uplink)?.isRetired == false { return retry(uplink) }
         if let peer = uplink.peer, preferLast.contains(peer), hasUplink(of: peer),
             clock.now < uplink.dialled + Self.seldom
         {
@@ -328,6 +341,9 @@ public final class UplinkKeeper {
         let connected = Set(uplinks.compactMap { $0.session?.peer })
         let hosted = accounts.filter(scope.covers)
         let added = routes.set(session.peer, at: endpoint, hosting: hosted, connected: connected)
+        if cells.contains(where: { $0.identity == CellIdentity(of: session.peer) }) {
+            routes.forgetPredecessors(of: session.peer)
+        }
         if !added.isEmpty { onHosted(added) }
     }
 
@@ -368,7 +384,8 @@ public final class UplinkKeeper {
             // Other addresses led to the node without success only because this address had the uplink, so they may try
             // again at once. This does not apply after an uplink that did not last: a node that accepts and closes
             // uplinks would be dialled by each address in turn, without a pause.
-            for other in uplinks where other !== uplink && other.peer == peer && other.session == nil {
+            for other in uplinks where other !== uplink && other.session == nil {
+                guard other.peer == peer || cell(of: other)?.identity == CellIdentity(of: peer) else { continue }
                 other.failures = 0
                 retry(other)
             }
@@ -380,7 +397,7 @@ public final class UplinkKeeper {
         guard !isStopped, !uplink.isAbandoned else { return }
         // The replacement of an open uplink could not be opened.
         guard uplink.session == nil else { return watch(uplink) }
-        onChange(.down(uplink.address, reason: reason))
+        if !isStandby(uplink) { onChange(.down(uplink.address, reason: reason)) }
         retry(uplink)
         announceChangedPresence()
     }
@@ -399,5 +416,45 @@ public final class UplinkKeeper {
             uplink.retry = nil
             self?.open(uplink)
         }
+    }
+}
+
+/// Cells of several members.
+extension UplinkKeeper {
+    /// Takes what is known about other cells, and moves the uplinks of those that have a new leader.
+    public func follow(_ cells: [RemoteCell]) {
+        guard !isStopped else { return }
+        let known = self.cells.compactMap(\.leader)
+        self.cells = cells
+        use(seeds)
+        for cell in cells {
+            guard let leader = cell.leader, !known.contains(leader) else { continue }
+            // The uplink of a leader whose machine is lost would stay open for most of a minute.
+            for session in uplinks.compactMap(\.session) where CellIdentity(of: session.peer) == cell.identity {
+                if session.peer != leader.identity { session.close() }
+            }
+            for uplink in uplinks where cell.node(at: uplink.address.endpoint) == leader.identity {
+                uplink.failures = 0
+                open(uplink)
+            }
+        }
+    }
+
+    private func cell(of uplink: Uplink) -> RemoteCell? {
+        cells.first { $0.node(at: uplink.address.endpoint) != nil }
+    }
+
+    /// The uplink of the cell of several members that an address leads to.
+    private func cellSession(of uplink: Uplink) -> UplinkSession? {
+        guard let cell = cell(of: uplink) else { return nil }
+        return uplinks.compactMap(\.session).first { CellIdentity(of: $0.peer) == cell.identity }
+    }
+
+    /// Whether another member is known to lead, so that no uplink is expected at this address.
+    private func isStandby(_ uplink: Uplink) -> Bool {
+        guard let cell = cell(of: uplink), let leader = cell.leader?.identity ?? cellSession(of: uplink)?.peer else {
+            return false
+        }
+        return cell.node(at: uplink.address.endpoint) != leader
     }
 }

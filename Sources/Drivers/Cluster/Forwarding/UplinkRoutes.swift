@@ -84,6 +84,13 @@ public final class UplinkRoutes: RouteDirectory {
         for node in hosts.keys where !remaining.contains(node) { forget(node) }
     }
 
+    /// Forgets what the other members of a leader's cell have stated while they led.
+    func forgetPredecessors(of leader: NodeIdentity) {
+        for node in hosts.keys where node != leader && CellIdentity(of: node) == CellIdentity(of: leader) {
+            forget(node)
+        }
+    }
+
     private func forget(_ node: NodeIdentity) {
         guard let host = hosts.removeValue(forKey: node) else { return }
         routes = [:]

@@ -67,6 +67,12 @@ public final class MembershipDriver {
         perform(instance.started(seeds: seeds, now: clock.now, using: &generator))
     }
 
+    /// Exchanges views with the new leader of a cell at once. Only leaders take part in gossip, so it may know no other node.
+    public func meet(_ node: NodeIdentity, at endpoint: NodeEndpoint) {
+        guard isRunning else { return }
+        perform(instance.learned(of: PeerAddress(endpoint: endpoint, uri: node.uri), now: clock.now))
+    }
+
     /// Stops at once, without telling the other nodes.
     public func stop() {
         isRunning = false
