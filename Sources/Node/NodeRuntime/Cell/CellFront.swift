@@ -27,6 +27,8 @@ final class CellFront: HTTPRequestHandler {
     }
     /// Whether the member may answer now; see ``Replica/leaseEnd``.
     var mayAnswer: () -> Bool = { true }
+    /// The header field that tells workers of the other members.
+    var workerHints: HTTPField?
 
     let listener: Listener
     private let relay: CellRelay
@@ -198,6 +200,14 @@ private final class FrontReply: HTTPReply {
         guard !isAnswered else { return }
         isAnswered = true
         forgetEnd()
+        // Only an authorized worker gets this status.
+        guard target != "/", target.hasPrefix("/busbar/functions/"), response.status == 200,
+            let hints = front.workerHints
+        else {
+            return front.answer(self, response)
+        }
+        var response = response
+        response.headers.append(hints)
         front.answer(self, response)
     }
 

@@ -186,7 +186,8 @@ final class CellNode: Sendable {
         let (setup, driver, entrance) = (setup, driver, entrance)
         setup.log.info("handing over to another member")
         let limit = min(setup.configuration.stopTimeout, Self.longestRest)
-        async let left: Void = node.leaveCluster(within: limit)
+        // The first datagrams leave at once, and their receivers spread the news. The cell must not stand still meanwhile.
+        async let left: Void = node.leaveCluster(within: .zero)
         let rested = setup.shard.makePromise(of: Void.self)
         setup.shard.execute { entrance.value.hold(within: limit) { rested.succeed(()) } }
         _ = await rested.futureResult.completes(within: limit)

@@ -12,6 +12,8 @@ final class CellPeerHandler: HTTPStreamHandler {
     /// What this member remembers of events; nil if it has no history.
     var history: NodeHistory?
     var state: CellStateEndpoints?
+    /// Tells other nodes who the members are.
+    var rosters: (any HTTPRequestHandler)?
 
     private let setup: CellSetup
     private let driver: NIOLoopBound<CellDriver>
@@ -50,11 +52,14 @@ final class CellPeerHandler: HTTPStreamHandler {
 
     func handle(_ head: HTTPRequest, _ stream: any HTTPServerStream) {
         if head.target == CellChannels.path { return channels.handle(head, stream) }
-        guard let node = node as? any HTTPStreamHandler else { return stream.respond(Self.notServing) }
+        guard let node = node as? any HTTPStreamHandler else {
+            return stream.respond(HTTPResponse(status: 503, body: Array("this member is not the leader".utf8)))
+        }
         node.handle(head, stream)
     }
 
     func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
+        if request.target == PeerPath.roster, let rosters { return rosters.handle(request, reply) }
         guard request.target.hasPrefix("/cell/") else {
             guard let node else { return reply.send(Self.notServing) }
             return node.handle(request, reply)

@@ -24,6 +24,11 @@ final class ClusterNode {
     /// The uplinks from edges to this node.
     let uplinks: UplinkRegistry
     let receiver: PeerReceiver
+    let follower: CellFollower
+    /// Keeps what the follower learns across restarts; set before ``start()``.
+    var cache: RemoteCellCache?
+    /// The follower's requests stay open, so they have links that can close without waiting for them.
+    private let rosterLinks: PeerLinks
     /// The part of the node in gossip; nil until the socket is open, and without gossip.
     private(set) var gossip: GossipNode?
 
@@ -39,7 +44,8 @@ final class ClusterNode {
     private(set) var configuredCells: [NodeConfiguration.Cell]
     /// The accounts of the cells that this node dials, if it is an edge.
     let dialledAccounts = UplinkRoutes()
-    private var keeper: UplinkKeeper?
+    private(set) var keeper: UplinkKeeper?
+    private(set) var uplinkSeeds: [NodeEndpoint]
     /// The claim that this node announces in gossip if it is an edge.
     private var claim: EdgeClaim?
     /// Announces the edges whose uplinks end here.
@@ -78,6 +84,21 @@ final class ClusterNode {
         // Core cells dial each other and gossip over UDP, so they need direct routes anyway.
         let selector = configuration.role == .edge ? proxy.forConfiguredServers : nil
         links = PeerLinks(eventLoop: eventLoop, tls: tls, seed: random.next(), proxy: selector)
+        rosterLinks = PeerLinks(
+            eventLoop: eventLoop,
+            tls: tls,
+            settings: .rosters,
+            seed: random.next(),
+            proxy: selector
+        )
+        follower = CellFollower(
+            own: CellIdentity(of: identity),
+            trustDomain: configuration.trustDomain,
+            links: rosterLinks,
+            clock: router.clock,
+            seed: random.next()
+        )
+        uplinkSeeds = configuration.uplink?.seeds ?? []
         cells = StaticDirectory(configuration.routes)
         configuredCells = configuration.cells
         forwarder = PeerForwarder(
@@ -94,8 +115,14 @@ final class ClusterNode {
         uplinks.handler = receiver
         uplinks.accounts = { [router] in router.catalog.state.accounts.sorted() }
         forwarder.uplinks = uplinks
+        forwarder.follower = follower
         router.forwarder = forwarder
         router.describeCell = { [weak self] in self?.lines(on: $0) ?? [] }
+        observeUplinks()
+        try makeKeeper()
+    }
+
+    private func observeUplinks() {
         uplinks.onChange = { [weak self, log, router] change in
             switch change {
             case .up(let node, let accounts):
@@ -108,7 +135,6 @@ final class ClusterNode {
                 log.warning("an uplink that ended here is gone", metadata: ["peer": "\(node)"])
             }
         }
-        try makeKeeper()
     }
 
     /// The first accounts of a list, and the number of the others.
@@ -139,10 +165,12 @@ final class ClusterNode {
                 // The uplink is up again, and so are all cells that are reached through it.
                 if let self {
                     self.links.reconnectSoon()
+                    self.follower.refresh(address.endpoint)
                     self.router.retryForwards(to: self.knownAccounts)
                 }
                 log.notice("the uplink is up", metadata: ["address": "\(address.endpoint)"])
             case .down(let address, let reason):
+                self?.follower.refresh(address.endpoint)
                 log.warning(
                     "the uplink is down",
                     metadata: ["address": "\(address.endpoint)", "reason": "\(reason)"]
@@ -166,6 +194,7 @@ final class ClusterNode {
 
     func start() {
         keeper?.start()
+        startFollowing()
         clockWatch = watchClocks()
     }
 
@@ -209,6 +238,7 @@ final class ClusterNode {
             }
         }
         links.reconnectSoon(to: endpoints)
+        endpoints.sorted().forEach(follower.refresh)
     }
 
     /// The request handler of the peer listener on this event loop.
@@ -239,12 +269,15 @@ final class ClusterNode {
         configuredCells = cells
         let former = self.cells.routes
         self.cells.routes = changed.routes
+        follower.use(seeds: seeds)
         router.retryForwards(to: changed.routes.filter { former[$0.key] != $0.value }.keys.sorted())
     }
 
     /// Replaces the addresses that this edge dials.
     func dial(_ seeds: [NodeEndpoint]) {
         keeper?.use(seeds.map { PeerAddress(endpoint: $0, uri: nil) })
+        uplinkSeeds = seeds
+        follower.use(seeds: self.seeds)
     }
 
     /// Tells the other nodes that this node leaves; completes when they know, or after a short time.
@@ -256,7 +289,8 @@ final class ClusterNode {
     func stop(within limit: Duration) -> EventLoopFuture<Void> {
         keeper?.stop()
         gossip?.stop()
-        return links.close(within: limit)
+        follower.onChange = { _, _ in }
+        return links.close(within: limit).and(rosterLinks.close(within: .zero)).map { _ in }
     }
 }
 
@@ -309,6 +343,8 @@ private final class PeerEndpoints: HTTPRequestHandler {
     }
 
     func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
+        // A member of a cell serves this path before the request gets here.
+        if request.target == PeerPath.roster { return reply.send(HTTPResponse(status: 204)) }
         if let gossip = cluster.gossip, gossip.answer(request, reply) { return }
         cluster.receiver.handle(request, reply)
     }

@@ -45,7 +45,7 @@ extension ClusterNode {
             let names = Set(nodes.map { CellIdentity(of: $0.identity).description }).sorted()
             return .failure(MoveFault("several cells have the name \(name): \(names.joined(separator: " and "))"))
         }
-        return .success(node)
+        return .success(follower[CellIdentity(of: node.identity)]?.leader ?? node)
     }
 
     /// What an operator has to do after a move to the named cell: edges exchange events only with the cells that they dial.

@@ -3,6 +3,7 @@ import AccountMigration
 import Accounting
 import Archiving
 import Authorization
+import Cluster
 import EmbeddedStore
 import EventModel
 import Explain
@@ -151,7 +152,7 @@ final class NodeCore {
         log: Logger
     ) throws -> ClusterNode? {
         guard let cluster = configuration.cluster, let certificates else { return nil }
-        return try ClusterNode(
+        let node = try ClusterNode(
             cluster,
             proxy: configuration.proxy,
             certificates: certificates,
@@ -161,6 +162,10 @@ final class NodeCore {
             seed: seed,
             log: log
         )
+        let side = SideWork(eventLoop: eventLoop)
+        node.cache = RemoteCellCache(directory: configuration.dataDirectory, side: side, log: log)
+        if configuration.cellMembers != nil { node.forwarder.expectRoutes() }
+        return node
     }
 
     /// Replaces the accounts and principals that the node knows. Returns the former ones, because it takes long to free many.

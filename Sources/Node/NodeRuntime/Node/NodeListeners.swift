@@ -156,7 +156,7 @@ package struct NodeListeners: Sendable {
     /// peers tell when it has. So this listener closes after them.
     func closeInCell(within limit: Duration) async {
         await Self.close(servers, within: limit)
-        await Self.close([peers, admin, monitoring], within: Self.adminTimeout)
+        await Self.close([peers, admin, monitoring], within: Self.adminTimeout, endsWaits: true)
     }
 
     private static func close(_ servers: [HTTPServer?], within limit: Duration, endsWaits: Bool = false) async {
