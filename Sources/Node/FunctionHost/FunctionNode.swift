@@ -6,7 +6,7 @@ import SigV4
 import TLS
 import Transport
 
-/// The node that has the events of a function, for the workers on one event loop.
+/// The cell that has the events of a function, for the workers on one event loop.
 final class FunctionNode {
     struct Failure: Error, CustomStringConvertible {
         var description: String
@@ -14,13 +14,16 @@ final class FunctionNode {
         var status: Int?
 
         /// Whether the same request would fail again: the node refuses it.
-        var isPermanent: Bool { status.map { (400..<500).contains($0) && $0 != 429 } ?? false }
+        var isPermanent: Bool { status.map { (400..<500).contains($0) && $0 != 408 && $0 != 429 } ?? false }
     }
 
-    private let client: HTTPSClient
+    private let client: CellClient
     private let clock: EventLoopClock
     private let function: String
     private var signer: SigV4Signer
+    /// The retries that wait, by their numbers.
+    private var retries: [UInt64: () -> Void] = [:]
+    private var lastRetry: UInt64 = 0
     /// Bytes of an answer: an event in JSON, which may need two bytes for one.
     private static let maximumAnswerBytes = 16 << 20
 
@@ -37,7 +40,6 @@ final class FunctionNode {
         limits.maximumPendingBytes = 256 << 20
         limits.proxy = settings.proxy.forConfiguredServers
         let tls = try TLSContext.forClient(of: [settings.endpoint], authority: settings.authority)
-        client = HTTPSClient(eventLoop: eventLoop, tls: tls, settings: limits, seed: .random(in: 0...UInt64.max))
         clock = EventLoopClock(eventLoop: eventLoop)
         self.function = "\(settings.endpoint)/busbar/functions/\(function)"
         signer = SigV4Signer(
@@ -47,9 +49,22 @@ final class FunctionNode {
             region: settings.region,
             service: "lambda"
         )
-        guard HTTPClientRequest(method: "POST", url: self.function) != nil else {
+        guard HTTPClientRequest(method: "POST", url: self.function) != nil,
+            let client = CellClient(url: settings.endpoint, tls: tls, settings: limits, eventLoop: eventLoop)
+        else {
             throw AWSSettings.Missing(description: AWSSettings.wrongEndpoint)
         }
+        self.client = client
+        client.onRecovery = { [weak self] in
+            for number in self?.retries.keys.sorted() ?? [] { self?.retries.removeValue(forKey: number)?() }
+        }
+    }
+
+    /// Runs an action after a pause, or as soon as the cell responds again.
+    func retry(after pause: Duration, _ action: @escaping () -> Void) {
+        lastRetry += 1
+        retries[lastRetry] = action
+        _ = clock.schedule(after: pause) { [self, number = lastRetry] in retries.removeValue(forKey: number)?() }
     }
 
     /// Calls an operation for workers.
@@ -73,7 +88,7 @@ final class FunctionNode {
         )
         signer.sign(&signed, at: clock.now, digest: OpenSSLDigest())
         request.headers = signed.headers.filter { $0.name != "host" }
-        return client.send(request, timeout: timeout, maximumResponseBytes: Self.maximumAnswerBytes) { result in
+        return client.send(request, timeout: timeout) { result in
             completion(Self.read(result))
         }
     }
@@ -92,5 +107,5 @@ final class FunctionNode {
 
     func cancel(_ token: HTTPExchangeToken) { client.cancel(token) }
 
-    func close() -> EventLoopFuture<Void> { client.close(within: .seconds(1)) }
+    func close() -> EventLoopFuture<Void> { client.close() }
 }

@@ -225,8 +225,10 @@ extension FunctionWorker {
     /// Asks the node for an event, if the program wants one.
     private func ask() {
         guard asking != nil, task == nil, exchange == nil, !isStopping else { return }
+        // The first response names the other members of the cell, so it must not wait for an event.
+        let wait = isKnown ? Self.wait : 0
         var request = identified([
-            "TimeoutSeconds": .integer(job.timeout.components.seconds), "WaitSeconds": .integer(Self.wait),
+            "TimeoutSeconds": .integer(job.timeout.components.seconds), "WaitSeconds": .integer(wait),
         ])
         request["Handler"] = job.handler.map(JSONValue.string)
         exchange = node.call("next", request, timeout: .seconds(Self.wait + 10)) { [self] result in
@@ -240,7 +242,7 @@ extension FunctionWorker {
                 if failure.isPermanent, !isKnown { return giveUp("the node refuses the worker: \(failure)") }
                 failures += 1
                 if failures == 1 { job.say("no event from the node: \(failure)") }
-                _ = clock.schedule(after: Self.pause(after: failures)) { [self] in ask() }
+                node.retry(after: Self.pause(after: failures)) { [self] in ask() }
             }
         }
     }
@@ -292,7 +294,7 @@ extension FunctionWorker {
                     return report(["Error": .string(JSONValue.object(error).text)], done: done)
                 }
                 if !failure.isPermanent, clock.now < task.limit {
-                    _ = clock.schedule(after: .milliseconds(500)) { [self] in report(outcome, done: done) }
+                    node.retry(after: .milliseconds(500)) { [self] in report(outcome, done: done) }
                     return
                 }
                 job.say("the outcome of request \(task.id) is lost: \(failure)")

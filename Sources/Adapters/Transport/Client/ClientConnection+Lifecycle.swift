@@ -15,7 +15,7 @@ extension ClientConnection {
 
     private func dial() {
         guard phase == .connecting else { return }
-        let server = target.endpoint
+        let server = shard.connectTo ?? target.endpoint
         guard let dial = ProxyDial(to: server, for: target, shard: shard) else { return dialDirectly(server) }
         proxyDial = dial
         dial.start { [self] outcome in
@@ -43,7 +43,7 @@ extension ClientConnection {
             switch result {
             case .success(let channel): take(channel)
             case .failure(let error):
-                let text = "cannot connect to \(target.endpoint): \(ConnectFailure.words(error))"
+                let text = "cannot connect to \(server): \(ConnectFailure.words(error))"
                 failure = failure ?? ClientFailure(ConnectFailure.reason(error), text)
                 end()
             }

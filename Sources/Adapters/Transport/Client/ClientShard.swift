@@ -12,6 +12,8 @@ final class ClientShard {
     let connectTimeout: Duration
     /// Decides about each address before a connection to it is made; nil allows all.
     let isAllowed: (@Sendable (String) -> Bool)?
+    /// See ``HTTPSClient/connectTo``.
+    var connectTo: NodeEndpoint?
     /// Memory for decrypted bytes. Do not use it across a call that may use it, too.
     let readScratch: UnsafeMutableRawBufferPointer
     /// Memory for bytes before encryption, with the same rule.
