@@ -263,7 +263,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'An edge has no connection to the node in the label `address`, and gets no events from it.'
+          summary: 'An edge has no connection to the cell of the node in the label `address`, and gets no events from it.'
           description: 'Check the network of the edge. The log of the edge has the reason.'
           page: docs/edges.md
       - alert: BusbarEdgeSilent
@@ -275,7 +275,7 @@ groups:
           description: '`busbar_uplink_silent_seconds` names it. Look at its log.'
           page: docs/edges.md#how-other-nodes-see-an-edge
       - alert: BusbarNodeMissing
-        expr: 'busbar_membership_present < max_over_time(busbar_membership_present[1d])'
+        expr: 'busbar_membership_present < max_over_time(min_over_time(busbar_membership_present[5m])[1d:1m])'
         for: 10m
         labels: {severity: warning}
         annotations:

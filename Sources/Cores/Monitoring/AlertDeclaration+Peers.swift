@@ -100,7 +100,7 @@ extension AlertDeclaration {
             .warning,
             when: "busbar_uplink_up == 0",
             for: "10m",
-            "An edge has no connection to the node in the label `address`, and gets no events from it.",
+            "An edge has no connection to the cell of the node in the label `address`, and gets no events from it.",
             "Check the network of the edge. The log of the edge has the reason.",
             page: "edges.md"
         ),
@@ -116,7 +116,8 @@ extension AlertDeclaration {
         .init(
             "BusbarNodeMissing",
             .warning,
-            when: "busbar_membership_present < max_over_time(busbar_membership_present[1d])",
+            // After a failover, both leaders are present until the former one is found dead.
+            when: "busbar_membership_present < max_over_time(min_over_time(busbar_membership_present[5m])[1d:1m])",
             for: "10m",
             "The node sees fewer nodes than it did in the last day.",
             "`busbar cluster members` names the missing one. Start it, or check its network.",

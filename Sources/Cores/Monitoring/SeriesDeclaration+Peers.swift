@@ -13,7 +13,7 @@ extension SeriesDeclaration {
             "busbar_uplink_up",
             .gauge,
             labels: ["address"],
-            "Whether the node at an address that this edge dials has an uplink."
+            "Whether the node at an address that this edge dials, or the leader of its cell, has an uplink."
         ),
         .init("busbar_peer_frames_received_total", .counter, "Batches of other nodes."),
         .init("busbar_peer_frames_compressed_total", .counter, "Batches that came compressed."),

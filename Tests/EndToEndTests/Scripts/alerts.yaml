@@ -49,6 +49,15 @@ tests:
       - expr: count by (cell) (ALERTS{alertname="BusbarCellAtRisk", alertstate="firing"})
         eval_time: 10m
         exp_samples: [{labels: '{cell="three"}', value: 1}]
+  - name: two leaders of a cell that overlap in gossip are no missing node
+    interval: 1m
+    input_series:
+      - {series: 'busbar_membership_present{instance="failover"}', values: '2x9 3 2x30'}
+      - {series: 'busbar_membership_present{instance="loss"}', values: '3x9 2x30'}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="BusbarNodeMissing", alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="loss"}', value: 1}]
   - name: a first loss, an uplink that was silent for a short time, and a node that was never there are reported
     interval: 1m
     input_series:
