@@ -82,9 +82,6 @@ final class NodeCore {
         audit = NodeAudit(configuration, eventLoop: eventLoop, clock: cellClock, log: log)
         var random = SystemRandomNumberGenerator()
         decider = PolicyDecider(clock: cellClock)
-        decider.onUnreadablePolicy = { fault in
-            log.error("a stored policy cannot be read; it denies everything", metadata: ["fault": "\(fault)"])
-        }
         let zones = SystemTimeZones()
         router = EventRouter(
             accounts: Set(configuration.accounts.map(\.id)),
@@ -134,6 +131,9 @@ final class NodeCore {
     /// Counts API calls in the metrics and writes the router's notices to the log. Tells the router of the member's fitness.
     private func connectObservers(_ board: CellBoard?) {
         router.context.unfitCause = { board?.deliveryProblem?.rawValue }
+        decider.onUnreadablePolicy = { [log] fault in
+            log.error("a stored policy cannot be read; it denies everything", metadata: ["fault": "\(fault)"])
+        }
         front.observer = { [admin] service, operation, status, error in
             admin.count(service: service, operation: operation, status: status, error: error)
         }

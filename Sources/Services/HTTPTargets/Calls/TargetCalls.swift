@@ -105,7 +105,7 @@ extension DeliveryFailure {
 
     /// The node's own settings prevent the call. The delivery waits for the operator and loses no attempt.
     static func misconfigured(_ message: String, code: String = "NO_PERMISSIONS") -> DeliveryFailure {
-        DeliveryFailure(code: code, message: message, isRetryable: true, isOwn: true, retryAfter: .seconds(10))
+        .nodeProblem(code, message)
     }
 
     /// The router has no client; only in tests, or while the node starts.
