@@ -21,7 +21,9 @@ enum ClusterReader {
         let mayOnlyDial = role == .edge || reader.has("uplink")
         let section = reader.nested("peers")
         let member = configuration.cellMembers?.members.first { $0.name == configuration.node }
-        let peers = section.flatMap { Self.peers($0, member: member, mayOnlyDial: mayOnlyDial) }
+        let peers = section.flatMap {
+            Self.peers($0, member: member, mayOnlyDial: mayOnlyDial, gossips: reader.has("gossip"))
+        }
         // A wrong port is one mistake, not two.
         let isDialOnly = peers != nil && section?.has("port") == false
         let gossip = reader.nested("gossip").flatMap {
@@ -121,7 +123,8 @@ enum ClusterReader {
     private static func peers(
         _ reader: ConfigurationReader,
         member: CellSettings.Member?,
-        mayOnlyDial: Bool
+        mayOnlyDial: Bool,
+        gossips: Bool
     ) -> NodeConfiguration.Peers? {
         let host = reader.host("host") ?? "127.0.0.1"
         let port = reader.integer("port", in: 0...65_535)
@@ -132,7 +135,8 @@ enum ClusterReader {
         var advertiseHost = reader.advertisedHost("advertiseHost")
         if port != nil, !reader.has("advertiseHost"), ["0.0.0.0", "::"].contains(host) {
             advertiseHost = member?.endpoint.host
-            if member == nil { reader.miss("advertiseHost", "is missing: other nodes cannot dial \(host)") }
+            // Only gossip tells other nodes this address.
+            if member == nil, gossips { reader.miss("advertiseHost", "is missing: other nodes cannot dial \(host)") }
         }
         let advertisePort = reader.integer("advertisePort", in: 1...65_535)
         let files = ["certificate", "key", "roots"].map { reader.file($0, isRequired: true) }
