@@ -25,7 +25,8 @@ struct BackupCommand: AsyncParsableCommand {
             discussion: CommandScope.cell.help(
                 """
                 The node goes on working. It writes the directory itself, so it must be on the same host and may need the \
-                permission to write there. The directory gets its name when the backup is complete.
+                permission to write there. The directory gets its name when the backup is complete. In a cell, the \
+                leader writes it, on its own machine.
                 """
             )
         )
@@ -54,8 +55,10 @@ struct BackupCommand: AsyncParsableCommand {
             guard view["state"]?.string == "complete" else {
                 throw Failure(description: view["error"]?.string ?? "The node does not tell what became of the backup.")
             }
-            // The node may run elsewhere, behind a tunnel, or have a /tmp of its own.
-            guard access(path, F_OK) == 0 || errno != ENOENT else {
+            if let leader = view["leader"]?.string, try client.get("/cell")["node"]?.string != leader {
+                StandardStreams.say("The backup is on the machine of the leader, \(leader).")
+            } else if access(path, F_OK) != 0, errno == ENOENT {
+                // The node may run elsewhere, behind a tunnel, or have a /tmp of its own.
                 let reason = "It runs on another host, or systemd gives it other directories (PrivateTmp)."
                 throw Failure(description: "The node wrote \(path), which does not exist here. \(reason)")
             }

@@ -25,7 +25,8 @@ struct TenantCommand: AsyncParsableCommand {
     struct Add: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "add",
-            abstract: "Make an account with its first access key, and print what to hand over to the tenant."
+            abstract: "Make an account with its first access key, and print what to hand over to the tenant.",
+            discussion: CommandScope.cell.help()
         )
 
         @Argument(help: "The account's twelve digits.")
@@ -106,7 +107,8 @@ struct TenantCommand: AsyncParsableCommand {
     struct Remove: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "remove",
-            abstract: "Remove an account with its users, roles and access keys."
+            abstract: "Remove an account with its users, roles and access keys.",
+            discussion: CommandScope.cell.help()
         )
 
         @Argument(help: "The account's twelve digits.")
@@ -168,7 +170,8 @@ struct TenantCommand: AsyncParsableCommand {
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "list",
-            abstract: "List the accounts of the node's files, and whether the node hosts them."
+            abstract: "List the accounts of the node's files, and whether the node hosts them.",
+            discussion: CommandScope.cell.help()
         )
 
         @OptionGroup var node: TenantNodeOptions

@@ -1,5 +1,6 @@
 import ArgumentParser
 import EventModel
+import Glibc
 import NodeRuntime
 import NodeSettings
 
@@ -18,7 +19,9 @@ struct TenantNodeOptions: ParsableArguments {
     /// A client of the admin address; nil if the system chooses its port.
     func client(_ files: TenantFiles) throws -> AdminClient? {
         guard let address = admin ?? Self.address(of: files.configuration) else { return nil }
-        return try credentials.client(address, node: try? LocalNode(file: files.path))
+        var client = try credentials.client(address, node: try? LocalNode(file: files.path))
+        client.scope = .cell
+        return client
     }
 
     static func address(of configuration: NodeConfiguration) -> String? {
@@ -34,12 +37,23 @@ struct TenantNodeOptions: ParsableArguments {
         guard files.configuration.cellMembers != nil, let view = try client(files)?.getIfAvailable("/cell"),
             view["role"]?.string == "standby"
         else { return }
-        let state = view["active"]?.string == nil ? nil : try client(files)?.getIfAvailable("/cell/state")
-        if state?["node"]?.string == files.configuration.node, state?["revision"]?.integer != nil { return }
+        if view["active"]?.string != nil, try followsCell(files) { return }
         let place = view["active"]?.string.map { "on the machine of the active one, \($0)" } ?? "when a node is active"
         throw AdminClient.Failure(
             description: "\(files.configuration.node) stands by. Run the command \(place). Nothing was changed."
         )
+    }
+
+    /// Whether a standby has the cell's state. In a new cell, it gets it a moment after the election.
+    private func followsCell(_ files: TenantFiles) throws -> Bool {
+        let deadline = ContinuousClock.now + .seconds(10)
+        while .now < deadline, let state = try client(files)?.getIfAvailable("/cell/state"),
+            state["node"]?.string == files.configuration.node
+        {
+            if state["revision"]?.integer != nil { return true }
+            usleep(100_000)
+        }
+        return false
     }
 
     /// Makes the node read its files again, and checks whether it hosts an account. If the node does not run, it uses the change

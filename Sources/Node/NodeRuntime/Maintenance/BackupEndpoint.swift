@@ -79,6 +79,7 @@ final class BackupEndpoint {
     private var view: JSONObject {
         guard let latest else { return ["state": "none"] }
         var view: JSONObject = ["id": .integer(latest.id), "directory": .string(latest.directory)]
+        if configuration.cellMembers != nil { view["leader"] = .string(configuration.node) }
         switch latest.outcome {
         case nil: view["state"] = "running"
         case .success(let manifest):
