@@ -12,7 +12,8 @@ struct ClusterCommand: AsyncParsableCommand {
     struct Members: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "members",
-            abstract: "List the nodes that a node knows, with their state, address and accounts."
+            abstract: "List the nodes that a node knows, with their state, address and accounts.",
+            discussion: CommandScope.cell.help()
         )
 
         @OptionGroup var node: AdminOptions
@@ -122,7 +123,8 @@ struct ClusterCommand: AsyncParsableCommand {
     struct Watch: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "watch",
-            abstract: "Print what happens to the members, as it happens, until Ctrl-C."
+            abstract: "Print what happens to the members, as it happens, until Ctrl-C.",
+            discussion: CommandScope.cell.help()
         )
 
         @OptionGroup var node: AdminOptions
@@ -150,9 +152,11 @@ struct ClusterCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "leave",
             abstract: "Make a node tell the others that it goes, and stop taking part in gossip.",
-            discussion: """
+            discussion: CommandScope.cell.help(
+                """
                 The node goes on serving its API; it takes part again when it is started again. Stopping a node leaves too.
                 """
+            )
         )
 
         @OptionGroup var node: AdminOptions

@@ -14,7 +14,8 @@ extension ClusterCommand {
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "list",
-            abstract: "List the numbers of a node's keys, the one in use first; the keys themselves are not shown."
+            abstract: "List the numbers of a node's keys, the one in use first; the keys themselves are not shown.",
+            discussion: CommandScope.cell.help()
         )
 
         @OptionGroup var node: AdminOptions
@@ -28,7 +29,8 @@ extension ClusterCommand {
         static let configuration = CommandConfiguration(
             commandName: "rotate",
             abstract: "Give all nodes a fresh key, let all use it, and take the former keys away.",
-            discussion: """
+            discussion: CommandScope.cell.help(
+                """
                 Name the admin address of one member of every cell, and of every lone node: the key ring belongs to the cell. \
                 All of them are asked first, and nothing is changed unless each \
                 answers and no known node is missing or down. Then each step is done on all nodes before the next begins, \
@@ -37,6 +39,7 @@ extension ClusterCommand {
                 where these are local, or through a tunnel. A cell that is away during a rotation needs the new key ring \
                 file before it starts again. If the nodes have different tokens, give --token-file once for each --admin.
                 """
+            )
         )
 
         @Option(parsing: .singleValue, help: "The admin address of a node; repeat it for every cell.")

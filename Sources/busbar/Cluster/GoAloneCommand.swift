@@ -11,11 +11,13 @@ struct GoAloneCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "go-alone",
         abstract: "Turn a stopped member into a lone node, because the other members are lost.",
-        discussion: """
+        discussion: CommandScope.node.help(
+            """
             Run it as the user of the node, after you have removed cell.members from the configuration. The store gets every \
             change in the log of this member, and its files get the identities and keys of the cell. \
             What only the other members had is lost. They must never start again with their data.
             """
+        )
     )
 
     @Option(help: "The node's configuration file.")

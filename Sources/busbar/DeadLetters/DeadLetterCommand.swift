@@ -135,8 +135,9 @@ struct DeadLetterCommand: AsyncParsableCommand {
     struct Purge: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Remove letters for ever.",
-            discussion:
+            discussion: CommandScope.cell.help(
                 "Messages that are no dead letters of events stay, and so do letters that a consumer has received."
+            )
         )
 
         @Argument(help: "The dead-letter queue: its name, or its ARN.")

@@ -76,7 +76,9 @@ struct PolicyCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "simulate",
             abstract: "Walk a hypothetical event through policies, rules and targets of a running node.",
-            discussion: "Prints the tree of what would happen, across accounts; nothing is delivered."
+            discussion: CommandScope.cell.help(
+                "Prints the tree of what would happen, across accounts; nothing is delivered."
+            )
         )
 
         @Option(help: "The file that holds the event: a JSON object with source, detail-type and detail.")

@@ -12,11 +12,13 @@ extension PolicyCommand {
         static let configuration = CommandConfiguration(
             commandName: "explain",
             abstract: "Say whether a principal may do something, and why; exits with 1 when it may not.",
-            discussion: """
+            discussion: CommandScope.cell.help(
+                """
                 With --policy or --identity-policy the files decide. Without them a running node is asked, and its \
                 accounts, buses and queues decide; about a bus of another cell it asks that cell, and the exit status is 2 \
                 when that one did not answer.
                 """
+            )
         )
 
         @Option(help: "An account's twelve digits, the ARN of a root, user or role session, or the name of a service.")

@@ -7,10 +7,12 @@ extension AccountCommand {
         static let configuration = CommandConfiguration(
             commandName: "move",
             abstract: "Move an account with everything that it has from a node to another cell.",
-            discussion: """
+            discussion: CommandScope.cell.help(
+                """
                 Callers of the account get errors that make them try again until the other cell hosts it. The same command \
                 goes on with a move after an interruption. The exit status is 0 when the other cell has everything.
                 """
+            )
         )
 
         @Argument(help: "The account's twelve digits.")

@@ -11,8 +11,8 @@ extension ConfigCommand {
                 It does the same as SIGHUP. What has a mistake is refused by name, and the rest is applied. The exit status is 1 \
                 when something was refused.
 
-                On any member of a cell, it reloads that member and the leader. Edits of accounts, keys, revocation lists and \
-                delivery settings act on the cell; all other settings act on their node.
+                Scope: node and cell. On any member, it reloads that member and the leader. Edits of accounts, keys, revocation \
+                lists and delivery settings act on the cell; all other settings act on their node.
                 """
         )
 

@@ -12,13 +12,15 @@ struct RestoreCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore",
         abstract: "Copy a backup to the data directory of a node that does not run.",
-        discussion: """
+        discussion: CommandScope.node.help(
+            """
             Run it as the user of the node. Every file is compared with the manifest. Never run the restored node beside the \
             node of which the backup was made.
 
             With --log, a cell of several nodes comes back as it was later than the backup: the changes in its log are \
             repeated, all of them or those until a time.
             """
+        )
     )
 
     @Argument(help: "The directory of the backup.")

@@ -48,7 +48,9 @@ struct StoreCommand: AsyncParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "check",
             abstract: "Verify the store of a stopped node, and show what a repair would lose.",
-            discussion: "The store is not changed. The exit status is 0 if it is intact, and 2 if it is corrupt."
+            discussion: CommandScope.node.help(
+                "The store is not changed. The exit status is 0 if it is intact, and 2 if it is corrupt."
+            )
         )
 
         @OptionGroup var location: Location
@@ -74,7 +76,9 @@ struct StoreCommand: AsyncParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "repair",
             abstract: "Keep all readable data of a stopped single node, and report what is lost.",
-            discussion: "Run it as the user of the node. The former files and the report stay in the data directory."
+            discussion: CommandScope.node.help(
+                "Run it as the user of the node. The former files and the report stay in the data directory."
+            )
         )
 
         @OptionGroup var location: Location
@@ -104,10 +108,12 @@ struct StoreCommand: AsyncParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "scrub",
             abstract: "Verify the store of a running node now, and wait for the result.",
-            discussion: """
+            discussion: CommandScope.node.help(
+                """
                 The node reads at the rate of store.scrubMegabytesPerSecond. In a cell, only the addressed member is verified. \
                 The exit status is 0 if the store is intact, and 2 if it is corrupt.
                 """
+            )
         )
 
         @OptionGroup var node: AdminOptions

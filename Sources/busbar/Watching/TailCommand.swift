@@ -9,11 +9,13 @@ struct TailCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "tail",
         abstract: "Show the events of a bus as they are accepted.",
-        discussion: """
+        discussion: CommandScope.cell.help(
+            """
             Operators ask the admin address. Anybody else uses an access key, with --profile or --endpoint: the policies must allow \
             the action busbar:TailEvents on the bus, and can leave out members. Watching never slows a bus: if this terminal is \
             too slow, it misses events, and says how many. Ctrl-C ends the command.
             """
+        )
     )
 
     /// How events are printed.
