@@ -72,6 +72,7 @@ package enum ConfigurationFile {
         package var tree: FileNode
         /// Where the relative paths of the file start.
         var folder: FileFolder
+        var paths: [NamedPath]
     }
 
     /// Reads a file even if it has mistakes.
@@ -114,7 +115,8 @@ package enum ConfigurationFile {
             problems: problems.remarks,
             root: node,
             tree: tree,
-            folder: problems.folder
+            folder: problems.folder,
+            paths: problems.paths
         )
     }
 

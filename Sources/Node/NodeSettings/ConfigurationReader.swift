@@ -13,6 +13,8 @@ package final class ConfigurationReader {
         var warnings: [String] = []
         /// What does not keep the node from starting, but from working with others.
         var obstacles: [String] = []
+        /// The files and directories that the configuration names.
+        var paths: [NamedPath] = []
         /// The lines of the names that only one entry may have.
         fileprivate var names: [String: Int] = [:]
         private var all: [FileRemark] = []

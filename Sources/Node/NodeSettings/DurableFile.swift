@@ -4,6 +4,11 @@ import Foundation
 package enum DurableFile {
     /// Replaces a file atomically. Only its owner can read it.
     package static func write(_ text: String, to path: String) throws(TextFile.Failure) {
+        try write(Array(text.utf8), to: path, owner: nil)
+    }
+
+    /// The same for any bytes. Root can give the file to another owner.
+    static func write(_ bytes: [UInt8], to path: String, owner: (user: uid_t, group: gid_t)?) throws(TextFile.Failure) {
         let temporary = path + ".new"
         unlink(temporary)
         let descriptor = open(temporary, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0o600)
@@ -12,7 +17,8 @@ package enum DurableFile {
             close(descriptor)
             unlink(temporary)
         }
-        var rest = Array(text.utf8)[...]
+        if let owner, fchown(descriptor, owner.user, owner.group) != 0 { throw failure(path) }
+        var rest = bytes[...]
         while !rest.isEmpty {
             let count = rest.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
             guard count > 0 else { throw failure(path) }
@@ -30,7 +36,7 @@ package enum DurableFile {
         guard fsync(folder) == 0 else { throw failure(path) }
     }
 
-    private static func failure(_ path: String) -> TextFile.Failure {
+    static func failure(_ path: String) -> TextFile.Failure {
         let reason = String(cString: strerror(errno))
         return TextFile.Failure(description: "\(path) cannot be written: \(reason)")
     }

@@ -62,6 +62,7 @@ extension ConfigurationReader {
 
     func absolute(_ text: String, _ key: String, at place: Node? = nil) -> String {
         let path = problems.folder.path(text)
+        problems.paths.append(NamedPath(key: name(key), text: text, path: path))
         if problems.folder.isFormer(text) {
             warn(
                 "is taken from the working directory, not from the folder of this file: write \(path)",

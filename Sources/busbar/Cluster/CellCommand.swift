@@ -7,15 +7,16 @@ struct CellCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cell",
         abstract: "See how the members of a cell of several nodes are, change them, and make another one active.",
-        subcommands: [Status.self, Add.self, Remove.self, HandOver.self, GoAloneCommand.self]
+        subcommands: [Status.self, InviteCommand.self, Add.self, Remove.self, HandOver.self, GoAloneCommand.self]
     )
 
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "status",
             abstract: "List the members, and tell whether the cell stands the loss of a node now.",
-            discussion:
+            discussion: CommandScope.cell.help(
                 "Any member can be asked. The exit status is 0 when a node may fail and no member has a fault that makes it unfit to lead."
+            )
         )
 
         @OptionGroup var node: AdminOptions
@@ -47,10 +48,12 @@ struct CellCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "add",
             abstract: "Add a node that waits to be added.",
-            discussion: """
+            discussion: CommandScope.cell.help(
+                """
                 Start the node first, with a configuration that names it and the present members. It gets a copy of everything \
                 before it counts as a member. To replace a machine, remove the old member first.
                 """
+            )
         )
 
         @Argument(help: "The node's name.")
@@ -70,7 +73,8 @@ struct CellCommand: AsyncParsableCommand {
     struct Remove: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "remove",
-            abstract: "Remove a member, for example one whose machine will not come back."
+            abstract: "Remove a member, for example one whose machine will not come back.",
+            discussion: CommandScope.cell.help()
         )
 
         @Argument(help: "The member's name.")
@@ -85,8 +89,9 @@ struct CellCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "hand-over",
             abstract: "Make another member active, for example before the machine of the active one is restarted.",
-            discussion:
+            discussion: CommandScope.cell.help(
                 "Waits until it serves. Clients notice only a short delay. Stopping the active member does the same."
+            )
         )
 
         @Argument(help: "The member that becomes active; without it, one that is fit and up to date.")

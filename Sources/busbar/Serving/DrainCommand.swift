@@ -9,10 +9,19 @@ struct DrainCommand: AsyncParsableCommand {
         discussion: """
             Callers and other nodes get answers that make them try again later. Consumers can still receive and delete \
             messages. The exit status is 0 when nothing waits for delivery any more. A restart ends the draining.
+
+            Scope: node with --node, cell with --cell. Without either, a standby drains only itself, but a leader makes the \
+            whole cell refuse events until it restarts or another member leads. For a lone node, all three are the same.
             """
     )
 
-    @OptionGroup var node: AdminOptions
+    @OptionGroup var admin: AdminOptions
+
+    @Flag(help: "Prepare this member for maintenance: it hands over and fails /readyz, and the cell keeps serving.")
+    var node: Bool = false
+
+    @Flag(help: "Make the whole cell refuse new events until --cancel, also after failovers and restarts of members.")
+    var cell: Bool = false
 
     @Option(help: "Seconds to wait for deliveries. With 0, the command returns at once; the node still drains.")
     var wait = 60
@@ -25,27 +34,66 @@ struct DrainCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard wait >= 0 else { throw ValidationError("--wait takes a number of seconds from 0 on") }
+        guard !node || !cell else { throw ValidationError("Give --node or --cell, not both.") }
     }
 
+    /// Earlier versions would ignore a scope in the body, but refuse an unknown path.
+    private var path: String { node ? "/drain/node" : cell ? "/drain/cell" : "/drain" }
+
     func run() async throws {
-        let client = try node.client()
-        if cancel {
-            _ = try client.post("/drain", ["drain": false])
-            return print("The node takes new events and messages again.")
-        }
-        var view = try client.post("/drain", ["drain": true])
+        let client = try admin.client(nil)
+        var view = try client.post(path, ["drain": .bool(!cancel)])
+        announce(view)
+        if cancel { return print("The node takes new events and messages again.") }
         var told: Int?
         var seconds = 0
         while view["done"]?.bool != true, seconds < wait {
             seconds += 1
             let count = view["deliveries"]?.integer
-            if let count, count != told { print("\(count) waiting for delivery") }
+            if let count, count != told, view["scope"]?.string != "node" { print("\(count) waiting for delivery") }
             told = count
             try await Task.sleep(for: .seconds(1))
-            let isRetry = seconds % Self.retrySeconds == 0
-            view = isRetry ? try client.post("/drain", ["drain": true]) : try client.get("/drain")
+            // A member that hands over closes its listeners for a moment. The last request reports a failure.
+            let mayPause = (node || cell) && seconds < wait
+            guard let next = mayPause ? try client.getIfAvailable(path) : try client.get(path) else { continue }
+            guard next["draining"]?.bool == true else {
+                throw AdminClient.Failure(
+                    description: "the drain has ended early, by --cancel, a restart or a failover"
+                )
+            }
+            view = seconds % Self.retrySeconds == 0 ? try client.post(path, ["drain": true]) : next
+        }
+        let isDone = view["done"]?.bool == true
+        if isDone, let name = view["node"]?.string {
+            try await awaitMajority(without: name, client, seconds: wait - seconds)
         }
         for line in (view["lines"]?.array ?? []).compactMap(\.string) { print(line) }
-        if view["done"]?.bool != true { throw ExitCode(1) }
+        if !isDone { throw ExitCode(1) }
+    }
+
+    /// The node decides on the scope. A lone node names none.
+    private func announce(_ view: JSONObject) {
+        guard let scope = view["scope"]?.string else { return }
+        if scope == "node" {
+            StandardStreams.say("Scope: node \(view["node"]?.string ?? ""). For the whole cell, use --cell.")
+        } else if cancel {
+            StandardStreams.say("Scope: cell.")
+        } else {
+            let end = view["survivesFailover"]?.bool == true ? "--cancel" : "--cancel or a failover"
+            StandardStreams.say("Scope: cell. All members refuse new events until \(end). For one member, use --node.")
+        }
+    }
+
+    /// Waits until the cell can serve without a member.
+    private func awaitMajority(without name: String, _ client: AdminClient, seconds: Int) async throws {
+        for left in (0...seconds).reversed() {
+            let view = left > 0 ? try client.getIfAvailable("/cell/members") : try client.get("/cell/members")
+            let voters = (view?["members"]?.array ?? []).compactMap(\.object).filter { $0["votes"]?.bool == true }
+            if voters.count(where: { $0["name"]?.string != name && $0["trouble"] == nil }) > voters.count / 2 { return }
+            if left > 0 { try await Task.sleep(for: .seconds(1)) }
+        }
+        throw AdminClient.Failure(
+            description: "\(name) is drained, but the cell would stop without it; `busbar cell status` shows why"
+        )
     }
 }

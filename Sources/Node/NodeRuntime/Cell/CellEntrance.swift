@@ -16,13 +16,16 @@ final class CellEntrance {
     let peers: CellPeerHandler
     let control: CellNodeControl
     let fetching: CellFetching
+    let operations: MemberOperations
     let state: CellStateEndpoints
     /// What this member remembers of events, also while it is a standby; nil if the configuration wants none.
     let history: NodeHistory?
     /// The node; nil unless the member is active.
     private(set) var core: NodeCore?
     /// The certificates of the listeners, for the metrics of a standby.
-    var certificates: [CertificateStore] = []
+    var certificates: [CertificateStore] = [] {
+        didSet { operations.doctor.certificates = certificates }
+    }
     private let relay: CellRelay
     private let checkpoints: CheckpointSource
     private let setup: CellSetup
@@ -48,10 +51,13 @@ final class CellEntrance {
         fetching = CellFetching(setup.member, links: fetchLinks, clock: clock, transfer: transfer) { [setup] base in
             setup.cellLoop.execute { driver.value.install(base) }
         }
+        let doctor = MemberDoctor(setup, links: fetchLinks, gate: gate, state: state, file: file)
+        operations = MemberOperations(setup, driver, front: admin, control: control, doctor: doctor, file: file)
         let requests = RelayedRequests()
         peers = CellPeerHandler(setup, driver, requests, checkpoints, clock: clock)
         (peers.history, peers.state) = (history, state)
         CellAdvertiser(setup, links: links, clock: clock).serve(api, peers)
+        peers.operations = operations
         requests.handlers = { [api, admin] listener in listener == .api ? api : admin }
         requests.admitAdmin = { [weak self] in gate.admit($0, $1, isRelayed: true, audit: self?.core?.admin.changes) }
         let mayAnswer = { [board = setup.board] in Uptime.system().milliseconds < board.leaseEnd }
@@ -108,6 +114,7 @@ final class CellEntrance {
     /// The node has ended, and another member takes over.
     func withdraw() {
         core = nil
+        operations.withdraw()
         peers.node = nil
         api.own = nil
         admin.own = nil

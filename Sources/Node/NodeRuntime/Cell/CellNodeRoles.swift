@@ -59,8 +59,8 @@ final class CellNode: Sendable {
         } handler: { purpose in
             switch purpose {
             case .api: entrance.value.api
-            case .admin: entrance.value.admin
-            case .monitoring: MonitoringEndpoints(entrance.value.admin)
+            case .admin: entrance.value.operations
+            case .monitoring: MonitoringEndpoints(entrance.value.operations)
             case .peers: entrance.value.peers
             }
         }
@@ -166,6 +166,7 @@ final class CellNode: Sendable {
                 log: setup.log
             )
             try await state.lead(node, term: term)
+            try await setup.shard.flatSubmit { entrance.value.operations.lead(node.core.value) }.get()
             try await setup.shard.submit { entrance.value.serve(node.core.value) }.get()
             setup.log.notice("the member is active", metadata: ["term": "\(term)"])
             ServiceManager.own.show("active")

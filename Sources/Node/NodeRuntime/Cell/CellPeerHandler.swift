@@ -11,6 +11,7 @@ final class CellPeerHandler: HTTPStreamHandler {
     var node: (any HTTPRequestHandler)?
     /// What this member remembers of events; nil if it has no history.
     var history: NodeHistory?
+    var operations: MemberOperations?
     var state: CellStateEndpoints?
     /// Tells other nodes who the members are.
     var rosters: (any HTTPRequestHandler)?
@@ -64,6 +65,7 @@ final class CellPeerHandler: HTTPStreamHandler {
             guard let node else { return reply.send(Self.notServing) }
             return node.handle(request, reply)
         }
+        if request.target.hasPrefix(JoinRequest.path), let operations { return operations.join(request, reply) }
         guard let name = setup.identities.member(request.connection.clientIdentity) else {
             let text = "the certificate names no other node of this cell\n"
             return reply.send(HTTPResponse(status: 403, body: Array(text.utf8)))
@@ -76,6 +78,7 @@ final class CellPeerHandler: HTTPStreamHandler {
         switch path {
         case RelayedRequests.path: requests.answer(request, reply)
         case StateRequest.path: state?.answer(request, from: name, reply)
+        case MemberDoctor.path: operations?.doctor.report(reply)
         case CellGreeting.path: ask(reply) { $0.greeting?.encoded }
         case CellCheckpointEnd.path: ask(reply) { [body = request.body] in $0.checkpointEnd(for: body) }
         case MemberHistories.path:

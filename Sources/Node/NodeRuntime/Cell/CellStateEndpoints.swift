@@ -126,7 +126,7 @@ final class CellStateEndpoints {
         }
     }
 
-    private func withState<Value: Sendable>(
+    func withState<Value: Sendable>(
         _ work: @escaping @Sendable (MemberState) throws -> Value,
         then completion: @escaping (Result<Value, any Error>) -> Void
     ) {

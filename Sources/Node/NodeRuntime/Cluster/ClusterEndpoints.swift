@@ -53,7 +53,7 @@ final class ClusterEndpoints {
         return true
     }
 
-    private var view: JSONObject {
+    var view: JSONObject {
         let signs = ClusterSigns(of: cluster, waiting: cluster.router.eventsWaitingForOtherCells)
         var view: JSONObject = [
             "node": .string(cluster.identity.uri), "trustDomain": .string(cluster.configuration.trustDomain),

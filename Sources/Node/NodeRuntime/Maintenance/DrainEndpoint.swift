@@ -6,12 +6,15 @@ import SansIO
 import Transport
 
 /// `/drain`: GET tells what still waits on the node, and POST with `{"drain": true}` or `{"drain": false}` changes whether the node
-/// takes anything new.
+/// takes anything new. `/drain/cell` does the same, and a leader also stores it for its successors. `/drain/node` belongs here only
+/// for a lone node.
 final class DrainEndpoint {
     private let router: EventRouter
     /// The connections to other nodes; nil without a cluster.
     private let links: PeerLinks?
     private let log: Logger
+    /// Nil for a lone node.
+    private var stored: StoredDrain?
     /// The most targets in an answer.
     private static let shownTargets = 1_000
     /// The most lines about targets, and about accounts.
@@ -23,17 +26,50 @@ final class DrainEndpoint {
         self.log = log
     }
 
+    /// Continues the drain of the cell on a new leader.
+    func resume(_ stored: StoredDrain) {
+        self.stored = stored
+        if stored.isSet { change(true) }
+    }
+
     func answer(_ request: HTTPRequest, _ reply: any HTTPReply) {
-        if request.method == "POST" {
-            guard let drain = request.jsonBody?["drain"]?.bool else {
-                return MaintenanceEndpoints.refuse(
-                    #"the body must be {"drain": true} or {"drain": false}, sent as application/json"#,
-                    reply
-                )
+        let path = request.target.prefix { $0 != "?" }
+        guard stored == nil || path != "/drain/node" else {
+            return MaintenanceEndpoints.refuse(
+                "this member's version cannot be drained alone; it may stop without",
+                status: 409,
+                reply
+            )
+        }
+        guard request.method == "POST" else { return sendView(reply) }
+        guard let drain = Self.wish(of: request, reply) else { return }
+        guard let stored, drain ? path == "/drain/cell" : stored.isSet else {
+            change(drain)
+            return sendView(reply)
+        }
+        stored.set(drain) { [self] error in
+            if let error {
+                return MaintenanceEndpoints.refuse("the change cannot be stored: \(error)", status: 503, reply)
             }
             change(drain)
+            sendView(reply)
         }
-        reply.send(AdminResponse.json(Self.view(router, router.queues.messages)))
+    }
+
+    /// Whether a POST starts or ends the drain. For a malformed one, it sends the refusal and returns nil.
+    static func wish(of request: HTTPRequest, _ reply: any HTTPReply) -> Bool? {
+        if let drain = request.jsonBody?["drain"]?.bool { return drain }
+        MaintenanceEndpoints.refuse(
+            #"the body must be {"drain": true} or {"drain": false}, sent as application/json"#,
+            reply
+        )
+        return nil
+    }
+
+    private func sendView(_ reply: any HTTPReply) {
+        var view = Self.view(router, router.queues.messages)
+        if let stored { (view["scope"], view["survivesFailover"]) = ("cell", .bool(stored.isSet)) }
+        reply.send(AdminResponse.json(view))
     }
 
     private func change(_ drain: Bool) {

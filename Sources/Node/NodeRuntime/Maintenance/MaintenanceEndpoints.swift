@@ -6,11 +6,11 @@ struct MaintenanceEndpoints {
     let drain: DrainEndpoint
     let backup: BackupEndpoint
 
-    /// Answers a GET or POST for one of the two paths; false for any other request.
+    /// Answers a GET or POST for one of these paths; false for any other request.
     func answer(_ request: HTTPRequest, _ reply: any HTTPReply) -> Bool {
         guard request.method == "GET" || request.method == "POST" else { return false }
         switch request.target.prefix(while: { $0 != "?" }) {
-        case "/drain": drain.answer(request, reply)
+        case "/drain", "/drain/node", "/drain/cell": drain.answer(request, reply)
         case "/backup": backup.answer(request, reply)
         default: return false
         }

@@ -32,6 +32,8 @@ final class AdminEndpoints: HTTPRequestHandler {
     var certificates: [CertificateStore] = []
     var questions: PolicyEndpoints?
     var maintenance: MaintenanceEndpoints?
+    /// Handlers that need more than the router, by method and path.
+    var routes: [String: (HTTPRequest, any HTTPReply) -> Void] = [:]
     /// The state of the cell for the metrics; nil for a lone node.
     var cellStatus: (() -> CellStatus)?
     /// The audit log for the metrics, and what records changes in it; nil without one.
@@ -68,7 +70,7 @@ final class AdminEndpoints: HTTPRequestHandler {
         if answer(request, reply) { return }
         let places =
             "/livez, /readyz, /metrics, /map, /explain/ID, /overview, /tail, /accounts, /cluster, /policy/..., /config/reload, "
-            + "/moves, /replays, /archives/..., /dead-letters, /drain and /backup"
+            + "/moves, /replays, /archives/..., /dead-letters, /doctor, /drain and /backup"
         reply.send(AdminResponse.text(404, "There is nothing here but \(places).\n"))
     }
 
@@ -79,6 +81,10 @@ final class AdminEndpoints: HTTPRequestHandler {
 
     /// Answers a request that does not concern the cluster; false for unknown requests.
     func answer(_ request: HTTPRequest, _ reply: any HTTPReply) -> Bool {
+        if let handler = routes[AdminRoutes.route(of: request)] {
+            handler(request, reply)
+            return true
+        }
         if let questions, questions.answer(request, reply) { return true }
         if StoreEndpoints(integrity: store.integrity).answer(request, reply) { return true }
         if let maintenance, maintenance.answer(request, reply) { return true }

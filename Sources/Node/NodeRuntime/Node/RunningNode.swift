@@ -128,6 +128,7 @@ package final class RunningNode: Sendable {
                 eventLoop: eventLoop,
                 log: log
             )
+            core.serveDoctor(file: file, side: SideWork(eventLoop: eventLoop))
             core.store.onFailure = onStoreFailure
             return NIOLoopBound(core, eventLoop: eventLoop)
         }.get()

@@ -3,6 +3,7 @@ import Glibc
 import Logging
 import Replication
 import SansIO
+import Synchronization
 import TLS
 
 /// Replaces the process by a new image of itself, which begins without anything of the former role: a member as a standby, and a node
@@ -13,6 +14,10 @@ package enum CellRestart {
     /// What this image knows of the former ones.
     static var history: RestartHistory { RestartHistory(ProcessInfo.processInfo.environment[historyVariable]) }
 
+    /// Whether an operator has drained this member. A new image inherits it, and a new process does not.
+    static let isDrained: Atomic<Bool> = Atomic(ProcessInfo.processInfo.environment[drainVariable] == "1")
+
+    private static let drainVariable: String = "BUSBAR_CELL_DRAINED"
     private static let historyVariable: String = "BUSBAR_CELL_RESTARTS"
     private static let turn = NSLock()
     /// A link to the program of this process, also when an upgrade has replaced the file.
@@ -43,6 +48,7 @@ package enum CellRestart {
         let message: Logger.Message = isChange ? "the node begins anew" : "the member begins anew as a standby"
         log.log(level: reason.isFailure ? .error : .notice, message, metadata: ["reason": "\(reason)"])
         setenv(historyVariable, history.text, 1)
+        setenv(drainVariable, isDrained.load(ordering: .relaxed) && !isChange ? "1" : "0", 1)
         setenv(KeptSockets.variable, sockets.text, 1)
         var kept = sockets.descriptors
         if !isChange {

@@ -1,0 +1,93 @@
+import Consensus
+import EmbeddedStore
+import EventModel
+import NIOCore
+import NodeSettings
+import Replication
+import SansIO
+import StorePorts
+
+/// Routes draining, joining and the doctor on a member. Belongs to the shard.
+///
+/// It is the first handler of the admin listener. Relayed requests bypass it, so what it answers is about the member that the
+/// operator has addressed.
+final class MemberOperations: HTTPRequestHandler {
+    let doctor: MemberDoctor
+
+    private let setup: CellSetup
+    private let front: CellFront
+    private let control: any CellControl
+    private let drain: MemberDrain
+    private let file: String?
+    /// Nil unless this member leads.
+    private var leading: (core: NodeCore, joins: JoinService)? {
+        didSet { doctor.leading = leading }
+    }
+
+    init(
+        _ setup: CellSetup,
+        _ driver: NIOLoopBound<CellDriver>,
+        front: CellFront,
+        control: any CellControl,
+        doctor: MemberDoctor,
+        file: String?
+    ) {
+        (self.setup, self.front, self.control) = (setup, front, control)
+        (drain, self.doctor, self.file) = (MemberDrain(setup, driver), doctor, file)
+    }
+
+    func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
+        let reply = MemberHeader.Reply(reply, member: "\(setup.configuration.cell)/\(setup.configuration.node)")
+        if drain.isMeant(by: request, isLeader: control.status.isActive && !front.isHolding) {
+            return drain.answer(request, leading?.core.admin.changes?.recorded(request, reply) ?? reply)
+        }
+        switch AdminRoutes.route(of: request) {
+        case "GET /readyz" where drain.isDrained: reply.send(AdminResponse.text(503, "draining\n"))
+        case "GET /doctor": doctor.answer(reply)
+        default: front.handle(request, reply)
+        }
+    }
+
+    /// Answers a request for one of the paths of ``JoinRequest``.
+    func join(_ request: HTTPRequest, _ reply: any HTTPReply) {
+        // The leader's own name passes, so that the refusal can say that it is taken.
+        let (certificate, own) = (request.connection.clientIdentity, setup.identities.own)
+        guard let node = certificate?.uris == [own.uri] ? own.node : setup.identities.member(certificate) else {
+            return reply.send(
+                AdminResponse.text(JoinRequest.refusedStatus, "the certificate names no node of this cell")
+            )
+        }
+        guard let leading, front.isServing else { return reply.send(AdminResponse.text(503, "it is not the leader")) }
+        guard request.target == JoinRequest.progressPath else {
+            return leading.joins.redeem(request, from: node, reply)
+        }
+        let status = control.status
+        let hasCaughtUp = status.members.contains {
+            $0.member.name == node && $0.member.votes && status.trouble(of: $0) == nil
+        }
+        reply.send(HTTPResponse(status: hasCaughtUp ? 200 : 409))
+    }
+
+    /// Continues the drain and the invitations of the former leader. The node must not serve before this is done.
+    func lead(_ core: NodeCore) -> EventLoopFuture<Void> {
+        let read = { [setup] (prefix: String) -> EventLoopFuture<[ConfigurationEntry]> in
+            let entries = setup.shard.makePromise(of: [ConfigurationEntry].self)
+            core.store.configuration(prefix: prefix) { entries.completeWith($0.mapError { $0 }) }
+            return entries.futureResult
+        }
+        return read(StoredDrain.key).and(read(Invitations.prefix)).assumeIsolated().map { [self] drains, invitations in
+            let stored = StoredDrain(drains.first, store: core.store) { [control] in
+                control.status.members.map(\.member.id)
+            }
+            core.admin.maintenance?.drain.resume(stored)
+            let joins = JoinService(setup, core, control, file: file, entries: invitations)
+            core.admin.routes["POST /cell/invitations"] = { [weak joins] in joins?.invite($0, $1) }
+            // A standby of an earlier version relays this request.
+            core.admin.routes["GET /doctor"] = { [doctor] in doctor.answer($1) }
+            leading = (core, joins)
+        }.nonisolated()
+    }
+
+    /// This member does not lead any more.
+    func withdraw() { leading = nil }
+}

@@ -1,0 +1,127 @@
+import EventModel
+import Foundation
+import NodeSettings
+import SansIO
+import StorePorts
+
+/// An invitation as the cell stores it. It contains no secret.
+struct Invitation: Codable, Equatable, Sendable {
+    struct Use: Codable, Equatable, Sendable {
+        var node: String
+        var address: String
+        var claimDigest: String
+        /// Whether the node was added, or has used a later invitation. A node that is removed must not be added again.
+        var isClosed: Bool = false
+    }
+
+    var tokenDigest: String
+    /// Milliseconds since 1970.
+    var expires: Int64
+    /// The ids of the members when it was issued. A cell that is restored from a backup has none of them.
+    var issuers: [UInt64]
+    /// The admin user who asked for it.
+    var invitedBy: String?
+    /// The only node that may use it; nil for any.
+    var node: String?
+    var use: Use?
+}
+
+/// The invitations of a cell, as its leader knows them.
+///
+/// A change applies here at once, so that of two concurrent uses only the first succeeds. The caller responds only when the returned
+/// changes are replicated.
+struct Invitations {
+    static let prefix: String = "invitation/"
+    static let maximumCount: Int = 100
+    /// How long after the token's expiry the leader still adds the node that has used it.
+    static let grace: Duration = .seconds(3_600)
+
+    private var all: [String: Invitation] = [:]
+    /// The ids of entries that the next change deletes.
+    private var void: [String] = []
+
+    /// Reads the entries with ``prefix``. `members` are the ids of the present members.
+    init(_ entries: [ConfigurationEntry], members: [UInt64]) {
+        for entry in entries {
+            let id = String(entry.key.dropFirst(Self.prefix.count))
+            let invitation = try? JSONDecoder().decode(Invitation.self, from: Data(entry.value))
+            if invitation?.issuers.contains(where: members.contains) == true {
+                all[id] = invitation
+            } else {
+                void.append(id)
+            }
+        }
+    }
+
+    subscript(id: String) -> Invitation? { all[id] }
+
+    /// Adds an invitation, and forgets those that have no effect any more.
+    mutating func add(_ invitation: Invitation, id: String, now: Timestamp) throws -> [ConfigurationChange] {
+        let awaited = Set(pending(now: now).map(\.id))
+        let over = all.filter { $0.value.expires <= now.milliseconds && !awaited.contains($0.key) }.keys.sorted()
+        guard all.count - over.count < Self.maximumCount else {
+            throw JoinFailure("the cell has \(Self.maximumCount) invitations; wait until some have expired")
+        }
+        for id in over { all[id] = nil }
+        let deletions = (void + over).map { ConfigurationChange(key: Self.prefix + $0, value: nil) }
+        void = []
+        all[id] = invitation
+        return deletions + (try changes(of: [id]))
+    }
+
+    /// Checks that a node may use a token, and returns the id of the invitation.
+    func check(_ request: JoinRequest, from node: String, now: Timestamp) throws(JoinFailure) -> String {
+        let token = try JoinToken(text: request.token)
+        let advice = "`busbar cell invite` prints a new one"
+        let expired = JoinFailure("the token has expired; \(advice)")
+        guard let invitation = all[token.id] else {
+            if token.expires <= now.milliseconds { throw expired }
+            throw JoinFailure("the token is unknown: it was altered, or the cell was restored since; \(advice)")
+        }
+        // Digests are compared, so the time taken reveals nothing about a secret.
+        guard JoinToken.digest(request.token) == invitation.tokenDigest else {
+            throw JoinFailure("the token was altered; copy it again")
+        }
+        if let use = invitation.use,
+            use.isClosed || use.node != node || use.claimDigest != JoinToken.digest(request.claim)
+        {
+            throw JoinFailure("the token was already used by \(use.node); \(advice)")
+        }
+        guard now.milliseconds < invitation.expires else { throw expired }
+        if let invited = invitation.node, invited != node {
+            throw JoinFailure("the token is for \(invited), but the certificate is that of \(node)")
+        }
+        return token.id
+    }
+
+    /// Spends a token. It replaces earlier invitations that the node has used.
+    mutating func redeem(_ request: JoinRequest, from node: String, at address: String, now: Timestamp) throws
+        -> [ConfigurationChange]
+    {
+        let id = try check(request, from: node, now: now)
+        let earlier = try close(for: node).filter { $0.key != Self.prefix + id }
+        all[id]?.use = Invitation.Use(node: node, address: address, claimDigest: JoinToken.digest(request.claim))
+        return earlier + (try changes(of: [id]))
+    }
+
+    /// Stops waiting for a node.
+    mutating func close(for node: String) throws -> [ConfigurationChange] {
+        let ids = all.filter { $0.value.use?.node == node && $0.value.use?.isClosed == false }.keys.sorted()
+        for id in ids { all[id]?.use?.isClosed = true }
+        return try changes(of: ids)
+    }
+
+    /// The nodes that have used a token, and are not added yet.
+    func pending(now: Timestamp) -> [(id: String, use: Invitation.Use)] {
+        all.sorted { $0.key < $1.key }.compactMap { id, invitation in
+            guard let use = invitation.use, !use.isClosed,
+                now < Timestamp(milliseconds: invitation.expires) + Self.grace
+            else { return nil }
+            return (id, use)
+        }
+    }
+
+    private func changes(of ids: [String]) throws -> [ConfigurationChange] {
+        try ids.map { ConfigurationChange(key: Self.prefix + $0, value: [UInt8](try JSONEncoder().encode(all[$0]))) }
+    }
+}

@@ -1,0 +1,127 @@
+import EventModel
+import Foundation
+import HTTP2
+import NIOCore
+import NIOPosix
+import NodeSettings
+import SansIO
+import TLS
+import Transport
+
+/// Redeems a token over mutual TLS. It trusts only the roots that the token pins, and only the members that it names.
+package struct JoinClient {
+    /// The leader has refused the request.
+    package struct Refusal: Error, CustomStringConvertible {
+        package let description: String
+    }
+
+    /// The name in this node's certificate.
+    package let node: String
+    private let text: String
+    private let token: JoinToken
+    private let tls: TLSContext
+
+    /// Long enough for a failover.
+    private static let patience: Duration = .seconds(20)
+
+    /// Checks the certificate and the roots of this machine against a token.
+    package init(token text: String, layout: JoinLayout) throws {
+        let token = try JoinToken(text: text)
+        for (option, path) in [("certificate", layout.certificate), ("key", layout.key), ("roots", layout.roots)]
+        where !FileManager.default.isReadableFile(atPath: path) {
+            throw JoinFailure("\(path) cannot be read; install it, or name the file with --\(option)")
+        }
+        let files = CertificateFiles(
+            certificateChainFile: layout.certificate,
+            privateKeyFile: layout.key,
+            authorityFiles: [layout.roots],
+            revocationListFiles: []
+        )
+        let store = try CertificateStore(files: files)
+        if let other = store.authorities.first(where: { !token.roots.contains($0.fingerprint) }) {
+            throw JoinFailure(
+                "\(layout.roots) has an authority that the token does not pin, \(other.subject); use the cell's peers.roots"
+            )
+        }
+        let uris = store.ownChain.first?.identity.uris ?? []
+        guard let own = uris.first.flatMap({ NodeIdentity(uri: $0) }), own.authority == token.authority,
+            own.cell == token.cell
+        else {
+            let needed = "spiffe://\(token.authority)/cell/\(token.cell)/node/NAME"
+            throw JoinFailure("\(layout.certificate) is for \(uris.first ?? "no node"), but a member needs \(needed)")
+        }
+        do {
+            _ = try ChainVerifier(store).verify(store.ownChain, usage: .client, now: .system)
+        } catch {
+            throw JoinFailure("the cell would refuse \(layout.certificate): \(error)")
+        }
+        tls = try store.makeContext(
+            role: .client,
+            verification: .required,
+            minimumVersion: .tls13,
+            applicationProtocols: .http2
+        )
+        (node, self.text, self.token) = (own.node, text, token)
+    }
+
+    /// Asks the members in turn until the leader responds. The claim makes it safe to repeat the request.
+    ///
+    /// - Throws: ``Refusal``, or `JoinFailure` if no leader responds.
+    package func redeem(claim: String, address: String?) async throws -> JoinBundle {
+        let body = [UInt8](try JSONEncoder().encode(JoinRequest(token: text, claim: claim, address: address)))
+        let deadline = ContinuousClock.now + Self.patience
+        while true {
+            var reasons: [String] = []
+            var isAnyReached = false
+            for peer in token.peers {
+                switch await exchange(body, path: JoinRequest.path, with: peer) {
+                case .failure(let error): reasons.append("\(peer.endpoint): \(error.message)")
+                case .success(let reply) where reply.status == 200:
+                    return try JSONDecoder().decode(JoinBundle.self, from: Data(reply.body))
+                case .success(let reply):
+                    let reason = String(decoding: reply.body, as: UTF8.self).trimmingCharacters(in: .newlines)
+                    if reply.status == JoinRequest.refusedStatus { throw Refusal(description: reason) }
+                    reasons.append("\(peer.endpoint): \(reply.status == 503 ? reason : "its version has no join")")
+                    isAnyReached = true
+                }
+            }
+            guard isAnyReached, .now < deadline else {
+                throw JoinFailure("no leader of cell \(token.cell) responds: \(reasons.joined(separator: "; "))")
+            }
+            try await Task.sleep(for: .milliseconds(500))
+        }
+    }
+
+    /// Waits until the leader counts this node as a voting member.
+    package func hasCaughtUp(within limit: Duration) async throws -> Bool {
+        let deadline = ContinuousClock.now + limit
+        while true {
+            for peer in token.peers {
+                if case .success(let reply) = await exchange([], path: JoinRequest.progressPath, with: peer),
+                    reply.status == 200
+                {
+                    return true
+                }
+            }
+            guard .now < deadline else { return false }
+            try await Task.sleep(for: .milliseconds(500))
+        }
+    }
+
+    private func exchange(_ body: [UInt8], path: String, with peer: PeerAddress) async -> Result<
+        PeerReply, PeerLinkError
+    > {
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
+        return await withCheckedContinuation { [tls] continuation in
+            loop.execute {
+                var settings = PeerLinkSettings.cell
+                settings.http2.maximumBodyBytes = 4 * JoinBundle.maximumBytes
+                settings.http2.maximumBufferedBytes = 8 * JoinBundle.maximumBytes
+                let links = PeerLinks(eventLoop: loop, tls: tls, settings: settings, seed: 0)
+                links.exchange(body, path: path, with: peer, timeout: Self.patience) { result in
+                    links.close(within: .zero).whenComplete { _ in continuation.resume(returning: result) }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,94 @@
+import EmbeddedStore
+import EventModel
+import NodeSettings
+import Router
+import SansIO
+import StorePorts
+import Transport
+
+/// The checks of `busbar doctor` that need a serving node.
+extension NodeCore {
+    private static let probeTimeout: Duration = .seconds(3)
+    private static let maximumProbes: Int = 256
+
+    /// Answers `GET /doctor` as a lone node. A member of a cell replaces the route.
+    func serveDoctor(file: String?, side: SideWork) {
+        let run = SharedRun<Diagnosis>()
+        admin.routes["GET /doctor"] = { [unowned self] _, reply in
+            let checks = NodeChecks(
+                configuration: configuration,
+                file: file,
+                certificates: admin.certificates,
+                integrity: store.integrity,
+                lastReload: admin.reloads.last
+            )
+            run.join {
+                reply.send(AdminResponse.json($0.json))
+            } start: { finish in
+                side.run {
+                    checks.run(now: .system).findings
+                } then: { [self] findings in
+                    diagnose(adding: Diagnosis(nodes: [configuration.node], findings: findings), completion: finish)
+                }
+            }
+        }
+    }
+
+    /// Checks the intake and the other cells, and connects to each of their nodes.
+    func diagnose(adding found: Diagnosis, completion: @escaping (Diagnosis) -> Void) {
+        var diagnosis = found
+        diagnosis.findings += servingFindings
+        guard let cluster else { return completion(diagnosis) }
+        let remote = RemoteChecks(ClusterEndpoints(cluster: cluster).view, own: cluster.identity, now: router.now)
+        diagnosis.add(remote.diagnosis)
+        let configured = cluster.configuredCells.flatMap(\.nodes).map {
+            PeerAddress(endpoint: $0.endpoint, uri: $0.identity.uri)
+        }
+        var seen: Set<PeerAddress> = []
+        let peers = (configured + remote.addresses).filter { seen.insert($0).inserted }.prefix(Self.maximumProbes)
+        guard !peers.isEmpty else { return completion(diagnosis) }
+        var probes: [(peer: PeerAddress, failure: String?)] = []
+        for peer in peers {
+            // Any response, even status 404, proves the address and both certificates.
+            cluster.links.exchange([], path: "/", with: peer, timeout: Self.probeTimeout) { result in
+                if case .failure(let error) = result {
+                    probes.append((peer, error.message))
+                } else {
+                    probes.append((peer, nil))
+                }
+                guard probes.count == peers.count else { return }
+                diagnosis.add(RemoteChecks.check(probes: probes))
+                completion(diagnosis)
+            }
+        }
+    }
+
+    private var servingFindings: [Finding] {
+        let (cell, node) = (configuration.cell, configuration.node)
+        var findings: [Finding] = []
+        if router.isDraining {
+            let remedy = "Run `busbar drain --cell --cancel` after the maintenance."
+            findings.append(
+                Finding(.error, "drained", cell, "the cell is drained, and refuses new events", remedy: remedy)
+            )
+        }
+        if !store.takesAppends {
+            let problem =
+                "it refuses new events: its " + (store.statistics.isFull ? "disk is full" : "journal is at its limit")
+            findings.append(
+                Finding(
+                    .error,
+                    "intake",
+                    node,
+                    problem,
+                    remedy: "Free disk space. `busbar top` shows the targets that fall behind."
+                )
+            )
+        }
+        for account in router.catalog.state.paused.sorted() {
+            let remedy = "If this lasts, `busbar account move` shows what the move waits for."
+            findings.append(Finding(.warning, "move", cell, "account \(account) is frozen for a move", remedy: remedy))
+        }
+        return findings
+    }
+}

@@ -1,0 +1,105 @@
+import EventModel
+import Foundation
+import SansIO
+
+/// Why a node cannot be invited, or cannot join.
+package struct JoinFailure: Error, Equatable, CustomStringConvertible {
+    package let description: String
+
+    package init(_ description: String) { self.description = description }
+}
+
+/// An invitation as the operator carries it to a new machine: `busbar1.PAYLOAD.CHECKSUM`.
+///
+/// The payload is JSON in base64url, and readers skip unknown fields. The checksum only detects copying errors. The cell stores a
+/// digest of the whole text, which detects deliberate changes.
+package struct JoinToken: Codable, Equatable, Sendable {
+    /// What the invited node becomes. This version knows only ``memberKind``.
+    package var kind: String = JoinToken.memberKind
+    /// Identifies the invitation in the store and in the audit log.
+    package var id: String
+    var secret: String
+    /// The host in the URIs of the members' certificates.
+    package var authority: String
+    package var cell: String
+    /// The peer address of each member, by name.
+    package var members: [String: String]
+    /// The SHA-256 fingerprints of the root certificates that the cell trusts.
+    package var roots: [String]
+    /// Milliseconds since 1970.
+    package var expires: Int64
+
+    static let memberKind: String = "member"
+    private static let prefix: String = "busbar"
+    private static let version: Int = 1
+    private static let maximumBytes: Int = 64 << 10
+
+    package init(
+        cellOf issuer: NodeIdentity,
+        members: [String: String],
+        roots: [String],
+        expires: Timestamp,
+        using random: inout some RandomNumberGenerator
+    ) {
+        id = Hexadecimal.text(random.next() as UInt64)
+        secret = Self.makeSecret(using: &random)
+        (authority, cell) = (issuer.authority, issuer.cell)
+        (self.members, self.roots, self.expires) = (members, roots, expires.milliseconds)
+    }
+
+    /// Parses a token. White space is ignored, because terminals and mail wrap long lines. Errors never quote the text.
+    package init(text: String) throws(JoinFailure) {
+        let parts = Self.compact(text).split(separator: ".", omittingEmptySubsequences: false)
+        guard text.utf8.count <= Self.maximumBytes, let head = parts.first, head.hasPrefix(Self.prefix),
+            let version = Int(head.dropFirst(Self.prefix.count))
+        else { throw JoinFailure("this is not a join token; `busbar cell invite` prints one") }
+        guard version == Self.version else {
+            throw JoinFailure("the token has version \(version), which this program cannot read; upgrade Busbar here")
+        }
+        let altered = JoinFailure("the token is incomplete or was altered; copy it again")
+        guard parts.count == 3, Self.checksum("\(head).\(parts[1])") == parts[2] else { throw altered }
+        let padding = String(repeating: "=", count: (4 - parts[1].count % 4) % 4)
+        let base64 = String(parts[1]).replacing("-", with: "+").replacing("_", with: "/") + padding
+        guard let payload = Data(base64Encoded: base64),
+            let kind = (try? JSONValue(parsing: [UInt8](payload)))?.object?["kind"]?.string
+        else { throw altered }
+        guard kind == Self.memberKind else {
+            throw JoinFailure("the token invites a kind of node that this program cannot set up; upgrade Busbar here")
+        }
+        guard let token = try? JSONDecoder().decode(Self.self, from: payload), !token.members.isEmpty,
+            token.peers.count == token.members.count, Hexadecimal.bytes(token.id)?.count == 8
+        else { throw altered }
+        self = token
+    }
+
+    package func text() throws -> String {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        let payload = try encoder.encode(self).base64EncodedString()
+            .replacing("+", with: "-").replacing("/", with: "_").replacing("=", with: "")
+        let body = "\(Self.prefix)\(Self.version).\(payload)"
+        return "\(body).\(Self.checksum(body))"
+    }
+
+    /// The members, each with the identity that it must prove.
+    package var peers: [PeerAddress] {
+        members.sorted { $0.key < $1.key }.compactMap { name, address in
+            guard let identity = NodeIdentity(authority: authority, cell: cell, node: name) else { return nil }
+            return NodeEndpoint(text: address).map { PeerAddress(endpoint: $0, uri: identity.uri) }
+        }
+    }
+
+    /// 128 random bits as hexadecimal digits.
+    package static func makeSecret(using random: inout some RandomNumberGenerator) -> String {
+        Hexadecimal.text(random.next() as UInt64) + Hexadecimal.text(random.next() as UInt64)
+    }
+
+    /// What the cell stores in place of a token or another secret.
+    package static func digest(_ text: String) -> String {
+        Hexadecimal.text(OpenSSLDigest.sha256(Array(compact(text).utf8)))
+    }
+
+    private static func checksum(_ body: String) -> Substring { digest(body).prefix(8) }
+
+    private static func compact(_ text: String) -> String { text.filter { !$0.isWhitespace } }
+}

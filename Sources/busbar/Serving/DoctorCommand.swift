@@ -1,0 +1,61 @@
+import ArgumentParser
+import EventModel
+import Foundation
+import NodeRuntime
+
+struct DoctorCommand: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "doctor",
+        abstract: "Check a deployment, and print each problem with its remedy.",
+        discussion: CommandScope.cell.help(
+            """
+            It examines every member of the node's cell, and what the cell sees of other cells and edges. It changes nothing. \
+            The exit status is 1 if there is an error, and otherwise 0.
+            """
+        )
+    )
+
+    @OptionGroup var node: AdminOptions
+
+    @Flag(help: "Print the result as JSON.")
+    var json: Bool = false
+
+    @Flag(help: "Exit with status 1 for warnings too.")
+    var strict: Bool = false
+
+    func run() async throws {
+        let client = try node.client()
+        let diagnosis: Diagnosis
+        do {
+            diagnosis = try JSONDecoder().decode(
+                Diagnosis.self,
+                from: Data(JSONValue.object(try client.get("/doctor")).bytes)
+            )
+        } catch let failure as AdminClient.Failure {
+            let remedy =
+                client.isListening
+                ? "Check the admin address. A node of an earlier version must be upgraded first."
+                : "Start the node, or ask another member. `busbar config check FILE` and its log show why it does not start."
+            diagnosis = Diagnosis(findings: [
+                Finding(.error, "node", client.address, failure.description, remedy: remedy)
+            ])
+        }
+        for line in json ? [JSONValue.object(diagnosis.json).text] : Self.lines(diagnosis) { print(line) }
+        if diagnosis.findings.contains(where: { strict || $0.severity == .error }) { throw ExitCode(1) }
+    }
+
+    private static func lines(_ diagnosis: Diagnosis) -> [String] {
+        var lines = diagnosis.findings.flatMap {
+            ["\($0.severity.rawValue): \($0.subject): \($0.problem)", "  \($0.remedy)"]
+        }
+        for (title, names) in [("Examined", diagnosis.nodes), ("Checked from outside", diagnosis.remotes)]
+        where !names.isEmpty {
+            lines.append("\(title): \(names.joined(separator: ", "))")
+        }
+        let counts = [Finding.Severity.error, .warning].map { severity -> String in
+            let count = diagnosis.findings.count { $0.severity == severity }
+            return "\(count) \(severity.rawValue)\(count == 1 ? "" : "s")"
+        }
+        return lines + [diagnosis.findings.isEmpty ? "No problems found." : counts.joined(separator: ", ") + "."]
+    }
+}
