@@ -1,0 +1,38 @@
+import Foundation
+import TestSupport
+import Testing
+
+/// What operators do with a cell: its runbooks, drains, joins and the doctor.
+extension LightNodeTests {
+    @Suite struct OperationTests {
+        /// The two cells mostly wait, so they run side by side.
+        @Test func theRunbooksWorkAsWrittenWithAndWithoutGossip() async throws {
+            async let plain = runWithCluster("cell_runbooks.py", members, within: 480)
+            expectSuccess(try await runWithCluster("cell_runbooks.py", members, with: ["--gossip"], within: 480))
+            expectSuccess(try await plain)
+        }
+
+        @Test func drainsAndJoinTokensHoldAcrossFailovers() async throws {
+            expectSuccess(try await runWithCluster("cell_operations.py", members, within: 280))
+        }
+
+        @Test func theDoctorChecksOtherCellsAndEdges() async throws {
+            let nodes = ["west", "east", "shop", "edge"].map { "\($0)/\($0)-1=*" }
+            expectSuccess(try await runWithCluster("doctor.py", nodes))
+        }
+    }
+}
+
+extension NodeTests {
+    @Suite struct CellUpgradeTests {
+        @Test(.enabled(if: TestScale.isLong || Tools.formerBusbar != nil, "runs with deploy/test --long"))
+        func aCellIsUpgradedFromTheLastReleaseUnderLoad() async throws {
+            let former = try #require(Tools.formerBusbar, "BUSBAR_FORMER_BINARY is not set")
+            let result = try await runWithCluster("cell_upgrade.py", members, with: [former], within: 480)
+            expectSuccess(result)
+            reportFigures(result)
+        }
+    }
+}
+
+private let members = (1...3).map { "west/west-\($0)=*" }

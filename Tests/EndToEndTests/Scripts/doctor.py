@@ -1,0 +1,33 @@
+"""The doctor on a lone node and on an edge, while other cells and the edge fail."""
+
+import cluster
+from harness import A, B, check, equal, part, until
+from operator_commands import busbar, diagnose
+
+part("a sound deployment has no errors")
+shop = cluster.Node("shop", "shop-1", ["100000000001"]).start()
+west = cluster.Node("west", "west-1", [A], gossip={}, cells=[shop.as_cell]).start()
+east = cluster.Node("east", "east-1", [B], gossip={"seeds": [west.peer_address]}).start()
+edge = cluster.Node("edge", "edge-1", ["100000000002"], peers=False, uplink={"seeds": [west.peer_address]}).start()
+until("west knows all", lambda: west.get("/cluster")["edges"] and west.states().get("east-1") == "alive")
+report = diagnose(west)
+equal((report["nodes"], report["remotes"]), (["west-1"], [f"busbar.local/{name}" for name in ("east", "edge", "shop")]))
+equal({finding["check"] for finding in report["findings"]}, {"configuration"}, report)
+check("has no authentication" in busbar(west, "doctor", "--strict", status=1))
+equal(diagnose(edge)["remotes"], ["busbar.local/west"])
+
+part("on a lone node, the scopes of a drain are the same")
+busbar(west, "drain", "--node")
+diagnose(west, "error drained west")
+busbar(west, "drain", "--cell", "--cancel")
+diagnose(west)
+
+part("cells and an edge are gone, without any event on its way")
+for node in (shop, east, edge):
+    node.kill()
+diagnose(west, "error link busbar.local/shop/shop-1", "error gossip busbar.local/east", "warning edge busbar.local/edge/edge-1")
+
+part("an edge has no uplink, and a node does not run")
+west.kill()
+diagnose(edge.start(), "error uplink edge-1")
+diagnose(west, f"error node 127.0.0.1:{west.ports['admin']}")

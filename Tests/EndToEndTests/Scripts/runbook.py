@@ -1,0 +1,203 @@
+"""Executes the code blocks of docs/cell.md on stand-ins for three machines.
+
+A comment such as `# on west-2 and west-3, with gossip` says where and when the lines after it apply. YAML is merged into the
+machine's configuration, and anything else goes to bash. Only sudo, systemctl, paths, addresses and placeholders are replaced.
+"""
+
+import atexit
+import http.server
+import os
+import pathlib
+import re
+import shutil
+import signal
+import socket
+import subprocess
+import textwrap
+import threading
+
+import cluster
+import harness
+import yaml
+from cell_members import _loopback
+from harness import check, part, until
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+WORK = pathlib.Path(harness.WORK)
+
+
+def unused_ports():
+    """Free ports below the ephemeral range, which outgoing connections cannot take while a node is stopped."""
+    for port in range(10_000 + os.getpid() % 2_000 * 10, 32_000):
+        with socket.socket() as probe:
+            try:
+                probe.bind(("", port))
+            except OSError:
+                continue
+        yield port
+
+
+def merged(former, new):
+    if not isinstance(former, dict) or not isinstance(new, dict):
+        return new
+    return {**former, **{key: merged(former.get(key), value) for key, value in new.items()}}
+
+
+class Machine(cluster.Node):
+    """A directory in place of the root file system, and a loopback address."""
+
+    def __init__(self, name, host, ports):
+        super().__init__("west", name, [])
+        self.host, self.ports, self.root = host, ports, pathlib.Path(self.directory) / "root"
+        self.etc, self.data = self.root / "etc/busbar", self.root / "var/lib/busbar/west"
+        self.file = self.etc / "west.yaml"
+        atexit.register(self.crash)
+
+    @property
+    def admin_url(self):
+        return f"http://{self.host}:{self.ports['admin']}"
+
+    @property
+    def peer_address(self):
+        return f"{self.host}:{self.ports['peers']}"
+
+    @property
+    def is_running(self):
+        return self.process is not None and self.process.poll() is None
+
+    def _write_configuration(self):
+        return self.file
+
+    def _is_serving(self):
+        check(self.is_running, f"{self.name} has ended:", pathlib.Path(self.log_file).read_text())
+        try:
+            return self.handles(signal.SIGTERM) and harness.page("/livez", self.admin_url)[0] == 200
+        except OSError:
+            return False
+
+    def crash(self):
+        if self.is_running:
+            self.kill()
+
+    def lose(self):
+        self.crash()
+        shutil.rmtree(self.root)
+
+    def systemctl(self, arguments):
+        """Does what the unit does."""
+        verb, _, unit = arguments.rpartition(" ")
+        check(unit == "busbar@west" and verb in ("start", "stop", "restart", "enable --now", "disable --now"), arguments)
+        if verb in ("stop", "restart", "disable --now"):
+            self.stop()
+        if verb in ("start", "restart", "enable --now"):
+            for directory in (self.data, self.root / "var/lib/busbar-backups/west"):
+                directory.mkdir(parents=True, exist_ok=True)
+            self.start()
+
+
+class Manual:
+    def __init__(self, gossip):
+        self.gossip, self.placeholders, self.executed = gossip, {}, set()
+        ports = unused_ports()
+        common = {kind: next(ports) for kind in ("api", "admin", "gossip")}
+        self.machines = [Machine(f"west-{n + 1}", host, {**common, "peers": next(ports)}) for n, host in enumerate(_loopback())]
+        pieces = re.split(r"^##+ (.*)\n", (ROOT / "docs/cell.md").read_text(), flags=re.MULTILINE)
+        self.sections = dict(zip(pieces[1::2], pieces[2::2], strict=True))
+        self._install_programs()
+
+    def _install_programs(self):
+        """systemctl calls back into this process, so that the nodes are its children and end with it."""
+        machines = {f"/{machine.name}": machine for machine in self.machines}
+
+        class Systemd(http.server.BaseHTTPRequestHandler):
+            def do_POST(self):
+                machines[self.path].systemctl(self.rfile.read(int(self.headers["content-length"])).decode())
+                self.send_response_only(204)
+                self.end_headers()
+
+        server = http.server.HTTPServer(("127.0.0.1", 0), Systemd)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        (WORK / "bin").mkdir()
+        (WORK / "bin/busbar").symlink_to(cluster.BUSBAR)
+        (WORK / "bin/systemctl").write_text(f'#!/bin/sh\nexec curl -fsS -d "$*" http://127.0.0.1:{server.server_port}/$MACHINE\n')
+        (WORK / "bin/systemctl").chmod(0o700)
+
+    def _localize(self, machine, text):
+        text = re.sub(r"sudo (-u busbar )?|-o busbar ", "", text)
+        text = re.sub(r"/etc/busbar|/var/lib/busbar", lambda path: f"{machine.root}{path[0]}", text)
+        text = re.sub(r"\b10\.0\.0\.(\d):7401", lambda found: self.machines[int(found[1]) - 1].peer_address, text)
+        text = re.sub(r"\b10\.0\.0\.(\d)", lambda found: self.machines[int(found[1]) - 1].host, text)
+        ports = machine.ports
+        # The peer listener stays on 0.0.0.0, because that decides which other keys a configuration needs.
+        for old, new in {
+            "http://127.0.0.1:9090": machine.admin_url,
+            "- host: 0.0.0.0": f"- host: {machine.host}",
+            "host: 127.0.0.1": f"host: {machine.host}",
+            "port: 443": f"port: {ports['api']}",
+            "port: 9090": f"port: {ports['admin']}",
+            "port: 7401": f"port: {ports['peers']}",
+            "port: 7402": f"port: {ports['gossip']}, host: {machine.host}",
+            "node: west-1": f"node: {machine.name}",
+            "busbar join": f"busbar join --data {machine.data} --address {machine.peer_address}",
+            **self.placeholders,
+        }.items():
+            text = text.replace(old, new)
+        return text
+
+    def shell(self, machine, text):
+        """Runs commands, which must all succeed, and returns their output."""
+        variables = {
+            "PATH": f"{WORK}/bin:{os.environ['PATH']}", "MACHINE": machine.name, "no_proxy": "*",
+            "BUSBAR_CONFIG": str(machine.file), "BUSBAR_ADMIN": machine.admin_url,
+        }
+        command = ["timeout", "90", "bash", "-euc", self._localize(machine, text)]
+        result = subprocess.run(command, env={**os.environ, **variables}, capture_output=True, text=True, check=False)
+        check(result.returncode == 0, f"on {machine.name}:\n{text}\n", result.stdout[-3000:], result.stderr[-3000:])
+        if "cell invite" in text:
+            self.placeholders["TOKEN"] = result.stdout.strip()
+        return result.stdout
+
+    def leader(self):
+        def find():
+            running = (machine for machine in self.machines if machine.is_running)
+            return next((m for m in running if re.search(rf"^{m.name} +active", self.shell(m, "busbar cell status || true"), re.MULTILINE)), None)
+
+        return until("a member leads", find)
+
+    def _blocks(self, title):
+        """The code of a section: its step, its place in the text, its language, where it applies, and its lines."""
+        section = self.sections[title]
+        for block in re.finditer(r"^ *```(\w*)\n(.*?)^ *```", section, re.MULTILINE | re.DOTALL):
+            step = int(["0", *re.findall(r"^(\d+)\. ", section[: block.start()], re.MULTILINE)][-1])
+            pieces = re.split(r"^# on (.*)\n", textwrap.dedent(block[2]), flags=re.MULTILINE)
+            check(not pieces[0], f"a block of '{title}' does not say where it runs")
+            for where, text in zip(pieces[1::2], pieces[2::2], strict=True):
+                yield step, (title, block.start()), block[1], where, text
+
+    def follow(self, title, steps=None, only=None):
+        """Executes a section, or some of its steps. Returns what the commands have printed."""
+        part(f"{title} {steps or ''}")
+        output = ""
+        for step, place, language, where, text in self._blocks(title):
+            if steps and step not in steps:
+                continue
+            self.executed.add(place)
+            if "with gossip" in where and not self.gossip:
+                continue
+            machines = [m for m in only or self.machines if m.name in where or "each machine" in where]
+            check(machines, f"no machine is meant by '{where}'")
+            if "the leader last" in where:
+                machines.append(machines.pop(machines.index(self.leader())))
+            for machine in machines:
+                if language == "yaml":
+                    former = yaml.safe_load(machine.file.read_text()) if machine.file.exists() else {}
+                    machine.file.write_text(yaml.safe_dump(merged(former, yaml.safe_load(self._localize(machine, text)))))
+                else:
+                    output += self.shell(machine, text)
+        return output
+
+    def check_complete(self):
+        """Every runbook of the page was executed."""
+        runbooks = [title for title, text in self.sections.items() if "# on " in text]
+        missed = {place for title in runbooks for _, place, *_ in self._blocks(title)} - self.executed
+        check(not missed, "not executed:", missed)
