@@ -138,8 +138,6 @@ final class AdminGate: Sendable {
 
     var accessInForce: AdminAccess { access.withLock { $0 } }
 
-    var users: [AdminUser] { access.withLock { $0.users ?? [] } }
-
     var requiresCredentials: Bool { access.withLock { $0.users != nil } }
 
 }

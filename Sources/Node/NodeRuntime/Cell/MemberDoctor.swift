@@ -115,7 +115,7 @@ final class MemberDoctor {
             return Report(
                 diagnosis: Diagnosis(nodes: [setup.configuration.node], findings: all),
                 facts: MemberFacts(
-                    users: gate.users,
+                    users: gate.accessInForce.users ?? [],
                     roots: setup.certificates.authorities,
                     settings: written?.settings
                 )
