@@ -108,4 +108,10 @@ import Testing
         }
         #expect(parsed > 500)
     }
+
+    @Test func aNodeReadsAnAppendedProfileButNoBrokenHeader() throws {
+        let file = try ProfileFile("stray\n[a]\nk = 1\nrenewed\n[a]\nk = 2\n", isLenient: true)
+        #expect(file.section("a") == ["k": "2"])
+        #expect(throws: TextFile.Failure.self) { try ProfileFile("[a]\nk = 1\n[b\nk = 2\n", isLenient: true) }
+    }
 }

@@ -55,7 +55,8 @@ extension NodeConfiguration.Service {
         func read() -> Result<Credentials, Missing> {
             let profiles: ProfileFile
             do {
-                profiles = try ProfileFile(try TextFile.read(file))
+                // Version 0.1.0 accepts such files, and a node must start after its upgrade.
+                profiles = try ProfileFile(try TextFile.read(file), isLenient: true)
             } catch {
                 return .failure(Missing(text: "names a file that cannot be read: \(file.unreadable("\(error)"))"))
             }

@@ -27,7 +27,9 @@ struct ProfileFile {
     private var order: [String] = []
 
     /// Parses a text whose lines end with line feeds. An error never quotes it.
-    init(_ text: String) throws(TextFile.Failure) {
+    ///
+    /// With `isLenient`, the last of repeated sections or keys wins, and stray lines that cannot be a section header are ignored.
+    init(_ text: String, isLenient: Bool = false) throws(TextFile.Failure) {
         var last: (key: String, indent: Int)?
         for (index, raw) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
             let failure = { (problem: String) in TextFile.Failure(description: "line \(index + 1) \(problem)") }
@@ -38,17 +40,21 @@ struct ProfileFile {
                 sections[section]?[last.key]?.append("\n\(line)")
             } else if first == "[", let end = line.dropFirst(2).lastIndex(of: "]") {
                 let name = String(line[..<end].dropFirst())
-                guard sections[name] == nil || name == Self.defaults else { throw failure("repeats a section") }
+                guard isLenient || sections[name] == nil || name == Self.defaults else {
+                    throw failure("repeats a section")
+                }
                 sections[name] = sections[name] ?? [:]
                 order.append(name)
                 last = nil
             } else {
+                let isStray = order.isEmpty || !line.contains { "[]=:".contains($0) }
+                if isLenient, isStray { continue }
                 guard let section = order.last else { throw failure("comes before the first [section]") }
                 guard let mark = line.firstIndex(where: { $0 == "=" || $0 == ":" }), mark != line.startIndex else {
                     throw failure("is neither a [section] nor key = value")
                 }
                 let key = Self.trimmed(line[..<mark]).lowercased()
-                guard sections[section]?[key] == nil else { throw failure("repeats a key of its section") }
+                guard isLenient || sections[section]?[key] == nil else { throw failure("repeats a key of its section") }
                 sections[section]?[key] = Self.trimmed(line[mark...].dropFirst())
                 last = (key, indent)
             }
