@@ -9,10 +9,10 @@ package struct ListenerCertificates: Sendable {
     /// One for each set of files, in the order of the listeners.
     package private(set) var stores: [CertificateStore] = []
 
-    /// Where the node keeps the revocation lists of its cell; nil to use only those of the files.
-    private let dataDirectory: String?
+    private let prepare: @Sendable (CertificateStore) throws -> Void
 
-    package init(dataDirectory: String? = nil) { self.dataDirectory = dataDirectory }
+    /// `prepare` gets each new store before a listener uses it.
+    package init(prepare: @escaping @Sendable (CertificateStore) throws -> Void = { _ in }) { self.prepare = prepare }
 
     /// The TLS context of a listener; nil for plain text.
     ///
@@ -23,7 +23,7 @@ package struct ListenerCertificates: Sendable {
         var store = stores.first { $0.files == files }
         if store == nil {
             let made = try CertificateStore(files: files, policy: tls.policy)
-            if let dataDirectory { try SharedRevocations.clients.load(from: dataDirectory, into: made) }
+            try prepare(made)
             stores.append(made)
             store = made
         }

@@ -45,7 +45,9 @@ package struct NodeListeners: Sendable {
         handler: @escaping @Sendable (Purpose) -> any HTTPRequestHandler
     ) async throws -> NodeListeners {
         var opened = NodeListeners(gate: gate)
-        var shown = ListenerCertificates(dataDirectory: configuration.dataDirectory)
+        var shown = ListenerCertificates {
+            try SharedRevocations.clients.load(from: configuration.dataDirectory, into: $0)
+        }
         let kept = KeptSockets.takeOver(for: configuration.allListeners)
         for listener in configuration.listeners {
             let tls = try shown.context(for: listener.tls)
