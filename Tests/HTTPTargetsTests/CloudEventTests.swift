@@ -55,6 +55,16 @@ import Testing
         #expect(event.headers.first { $0.name == "ce-type" }?.value == "Gr%C3%B6%C3%9Fe%20%22x%22")
     }
 
+    @Test func dataWithASpecversionAloneIsStillWrapped() throws {
+        let request = try request(
+            #"""
+            {"HttpParameters": {"HeaderParameters": {"Content-Type": "application/cloudevents+json"}},
+             "Input": "{\"specversion\":\"2.3\"}"}
+            """#
+        )
+        #expect(try JSONValue(parsing: request.body).object?["data"] == ["specversion": "2.3"])
+    }
+
     @Test func aCloudEventFromATransformerGetsNoSecondEnvelope() throws {
         let request = try request(
             #"""

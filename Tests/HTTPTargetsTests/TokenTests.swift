@@ -261,7 +261,7 @@ import Testing
         return found
     }
 
-    @Test(arguments: [ClientAuthentication.basic, .parameters, .unencodedBasic], [200, 400, 401, 403, 500])
+    @Test(arguments: [ClientAuthentication.basic, .parameters, .unencodedBasic], [200, 400, 401, 403, 500, 502])
     func theMethodOfAServerIsFoundAndRemembered(method: ClientAuthentication, refusal: Int) {
         let servers = Servers()
         let bench = EndpointScene { request in

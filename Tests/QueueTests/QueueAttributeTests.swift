@@ -178,6 +178,7 @@ import Testing
         try bench.call("SetQueueAttributes", ["QueueUrl": .string(url), "Attributes": ["KmsMasterKeyId": ""]])
         let attributes = try bench.attributes(url)
         #expect(attributes["KmsDataKeyReusePeriodSeconds"] == nil)
+        #expect(try bench.create("q", ["KmsMasterKeyId": "", "KmsDataKeyReusePeriodSeconds": "300"]) == url)
         #expect(attributes["SqsManagedSseEnabled"] == "false")
     }
 

@@ -21,7 +21,9 @@ extension QueueDriver {
         change(key.account, completion) { [self] done in
             if let existing = queues[key]?.queue {
                 for attribute in attributes {
-                    let value = existing.attributes.effective(attribute.name) ?? ""
+                    // This default is not listed among the attributes.
+                    let unset = attribute.name == "KmsDataKeyReusePeriodSeconds" ? "300" : ""
+                    let value = existing.attributes.effective(attribute.name) ?? unset
                     guard value.utf8.elementsEqual(attribute.value.utf8) else {
                         return done(.failure(.attributeDiffers(attribute.name)))
                     }

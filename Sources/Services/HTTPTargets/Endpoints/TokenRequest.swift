@@ -75,7 +75,8 @@ enum TokenRefusal: Comparable {
             error = (try? JSONValue(parsing: response.body))?.object?["error"]?.string
         }
         switch status {
-        case nil, 408, 429, 502, 503, 504: self = .unavailable
+        // Not 502: a gateway responds so when its function fails for a missing parameter.
+        case nil, 408, 429, 503, 504: self = .unavailable
         case 401: self = .invalidClient
         case 400 where error == "invalid_client" || error == "unauthorized_client": self = .invalidClient
         case 400 where error == nil || error == "invalid_request": self = .malformedRequest

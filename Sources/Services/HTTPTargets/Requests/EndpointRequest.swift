@@ -116,7 +116,9 @@ struct EndpointRequest {
         let data = hasInputForm ? Array(payload.body) : nil
         let input = form == .structured ? data.flatMap { try? JSONValue(parsing: $0) } : nil
         // The input is a CloudEvent already (spec: control §11.3).
-        if input?.object?["specversion"] != nil { return adding(credentials.body, to: payload.body) }
+        if ["specversion", "id", "source", "type"].allSatisfy({ input?.object?[$0] != nil }) {
+            return adding(credentials.body, to: payload.body)
+        }
         guard var event = CloudEvent(envelope: envelope, data: data) else { throw .unreadable }
         if let kept = payload.cloudAttributes {
             event.restore(kept, hasOriginalData: !hasInputForm && credentials.body.isEmpty)
