@@ -213,6 +213,46 @@ import Transport
         #expect(try keys(leader) == [id])
     }
 
+    @Test func aRestoredCellTakesNoRevokedKeyFromAnOutdatedFile() throws {
+        for member in [leader, standby] {
+            try member.configure(declared)
+            try reload(member)
+        }
+        try standby.configure(#"accounts: [{id: "999988887777"}]"#)
+        try reload(standby)
+        members = [2]
+        try reload(leader)
+        #expect(try keys(leader).isEmpty)
+    }
+
+    @Test func anEarlierCopyOfTheIdentityFileUndoesNothing() throws {
+        try leader.addKey(first)
+        try reload(leader)
+        let copy = try TextFile.read(leader.identities)
+        try IdentityFile.edit(leader.identities) { $0.accounts[0].keys = [] }
+        let id = try leader.addKey(second)
+        try reload(leader)
+        try DurableFile.write(copy, to: leader.identities)
+        try leader.restart()
+        #expect(try reload(leader).applied.isEmpty && keys(leader) == [id] && leader.files.outdatedCopy != nil)
+        #expect(try TextFile.read(leader.identities + ".outdated") == copy)
+
+        var deliberate = try IdentityFile.load(leader.identities + ".outdated")
+        deliberate.cellVersion = nil
+        try IdentityFile.edit(leader.identities) { $0 = deliberate }
+        try reload(leader)
+        #expect(try keys(standby) == [deliberate.accounts[0].keys[0].id])
+    }
+
+    @Test func aRecreatedIdentityFileOnlyAdds() throws {
+        let old = try standby.addKey(first)
+        try reload(standby)
+        try FileManager.default.removeItem(atPath: standby.identities)
+        let new = try standby.addKey(second)
+        try reload(standby)
+        #expect(try keys(leader) == [old, new] && IdentityFile.load(standby.identities).accounts.count == 2)
+    }
+
     @Test func theLastGoodConfigurationLoadsWithoutItsFiles() throws {
         try leader.configure(#"accounts: [{id: "999988887777", keys: [{id: AKIAFILE, secretFile: key}]}]"#)
         let loaded = try LoadedConfiguration(leader.files.file)

@@ -9,7 +9,7 @@ package struct FileRemark: Equatable, Sendable, CustomStringConvertible {
     /// A text that follows the path.
     var text: String
     /// Whether the place is a key that the configuration does not have. Another key may have been meant.
-    var isUnknownKey = false
+    package var isUnknownKey = false
     /// The place that was probably meant by an unknown key.
     var meant: String? = nil
     /// Places whose mistakes explain this one, which is then left out.

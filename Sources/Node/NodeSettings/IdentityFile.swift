@@ -76,6 +76,8 @@ package struct IdentityFile: Codable, Equatable, Sendable {
     static let keysPerPrincipal = 2
 
     var version = 1
+    /// The version of a cell's identities that a member has last written into the file.
+    var cellVersion: String?
     package var accounts: [Account] = []
 
     package init() {}

@@ -155,6 +155,16 @@ second.run("cluster", "keys", "rotate")
 second.extra["endpoints"] = NETWORKS
 reload(second, 0, "nothing has changed")
 
+part("neither an earlier key ring nor a corrupt copy of the lists has an effect")
+ring = second.ring.read_text()
+first.stop()
+first.ring.write_text("07" * 32)
+Path(first.data, "cell-peers.crl").write_text("-----BEGIN X509 CRL-----")
+first.start()
+until("the files follow the cell", lambda: first.ring.read_text() == ring and not accepts_edge(first))
+equal(second.ring.read_text(), ring)
+second.run("backup", f"{harness.WORK}/backup")
+
 part("another sealing key, or a certificate without an account, keeps a member from leading")
 subprocess.run([cluster.BUSBAR, "tenant", "add", OTHER, "--config", third.file], check=True, capture_output=True)
 third.key.write_text("cd" * 32)
@@ -188,6 +198,21 @@ third.start()
 leader = cell.await_active([second, third])
 settle()
 harness.put(leader.service("events"), *[harness.entry(n, source="other") for n in range(20)])
+
+part("a standby's list that revokes the leader reaches the cell through the other standby")
+holder, other = cell.others(leader)
+for one in cell.members:
+    one.extra["peers"]["revocationLists"] = []
+    reload(one, 0, "")
+holder.stop()
+cluster._certificates("revoke", leader.name)
+holder.extra["peers"]["revocationLists"] = [str(CERTS / "crl.pem")]
+holder.start()
+cell.await_active([holder, other])
+leader.kill()
+issue("west", leader.name, "*")
+leader.start()
+settle()
 
 part("a leader that steps down keeps its last good configuration")
 for one in cell.members:

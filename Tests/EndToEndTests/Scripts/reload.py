@@ -117,7 +117,8 @@ def refused_as_revoked():
     return any("certificate_revoked" in series and count > 0 for series, count in books.metrics().items())
 
 
-until("the connection of the revoked node ends", refused_as_revoked, 60)
+until("the revoked node is refused", refused_as_revoked, 60)
+until("its connections for events have ended", lambda: shop.metrics()["busbar_peer_connections_open"] == 0, 60)
 try:
     shop.client("events", SHOP).put_events(Entries=[entry(2, bus=bus_arn(BOOKS, "in"))])
 except ClientError as error:

@@ -68,14 +68,13 @@ sessions = {account: add(first, account) for account in (ACCOUNT, PURGED, REMOVE
 for each in sessions.values():
     fill(first, each)
 
-part("nothing changes on a standby or without confirmation")
-check(first.name in tenant(cell.others(first)[0], "remove", PURGED, "--purge", "--yes", status=1).stderr)
+part("nothing changes without confirmation")
 warning = tenant(first, "remove", PURGED, "--purge", status=1).stderr
 check("- queues: 1" in warning and "Nothing was changed" in warning, warning)
 equal(counts(first, sessions[PURGED]), FULL)
 
-part("a purge is audited, and can be repeated")
-tenant(first, "remove", PURGED, "--purge", "--yes")
+part("a purge on a standby is audited, and can be repeated")
+tenant(cell.others(first)[0], "remove", PURGED, "--purge", "--yes")
 repeated = tenant(first, "remove", PURGED, "--purge", "--yes").stderr
 check("queues" not in repeated and "had no resources" in repeated, repeated)
 lines = pathlib.Path(first.directory, "data/audit/audit.jsonl").read_text(encoding="utf-8").splitlines()

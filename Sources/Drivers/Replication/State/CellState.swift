@@ -65,6 +65,19 @@ package struct CellState: Codable, Equatable, Sendable {
         return stale
     }
 
+    /// Applies the files of a new cell's first leader, except where they restore a value that was replaced and `isProtected`.
+    /// What they replace is not retired, because most members may know better.
+    package mutating func initialize(with edits: [StateEdit], isProtected: (String) -> Bool) {
+        let (former, retired) = (history, Set(history.retired.map(\.digest)))
+        apply(
+            edits.filter { edit in
+                guard let value = edit.value, isProtected(edit.key) else { return true }
+                return !retired.contains(Self.digest(edit.key, value))
+            }
+        )
+        (history.retired, history.horizon) = (former.retired, former.horizon)
+    }
+
     private func isOrphan(_ key: String) -> Bool { Self.parent(of: key).map { entries[$0] == nil } ?? false }
 
     private func isStale(_ edit: StateEdit, _ retired: [UInt64: UInt64]) -> Bool {

@@ -77,6 +77,7 @@ final class CellPeerHandler: HTTPStreamHandler {
         }
         switch path {
         case RelayedRequests.path: requests.answer(request, reply)
+        case StateRequest.listsPath: state?.acceptLists(request, reply)
         case StateRequest.path: state?.answer(request, from: name, reply)
         case MemberDoctor.path: operations?.doctor.report(reply)
         case CellGreeting.path: ask(reply) { $0.greeting?.encoded }

@@ -27,6 +27,8 @@ extension CellSetup {
         }
         let service = CellStateService(state) { body in
             try await shard.flatSubmit { entrance.value.state.sendToLeader(body) }.get()
+        } broadcast: { lists in
+            shard.execute { entrance.value.state.broadcast(lists) }
         }
         shard.execute { entrance.value.state.service = service }
         return service

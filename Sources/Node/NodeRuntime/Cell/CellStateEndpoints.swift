@@ -16,6 +16,7 @@ final class CellStateEndpoints {
     private let setup: CellSetup
     private let relay: CellRelay
     private let links: PeerLinks
+    private var nextBroadcast: ContinuousClock.Instant = .now
 
     init(_ setup: CellSetup, relay: CellRelay) throws {
         (self.setup, self.relay) = (setup, relay)
@@ -34,6 +35,23 @@ final class CellStateEndpoints {
             reply.completeWith($0.mapError { $0 })
         }
         return reply.futureResult
+    }
+
+    /// Sends revocation lists to the other members, at most once in two seconds. The caller repeats them until the cell has them.
+    func broadcast(_ lists: [UInt8]) {
+        guard nextBroadcast <= .now else { return }
+        nextBroadcast = .now + .seconds(2)
+        for other in setup.others {
+            links.exchange(lists, path: StateRequest.listsPath, with: other.address, timeout: .seconds(2)) { _ in }
+        }
+    }
+
+    func acceptLists(_ request: HTTPRequest, _ reply: any HTTPReply) {
+        withState { [body = request.body] in
+            try $0.relay(CanonicalJSON.decode(body))
+        } then: { result in
+            reply.send(HTTPResponse(status: (try? result.get()) == nil ? 400 : 204))
+        }
     }
 
     /// Responds to a ``StateRequest``. The caller has checked the member's certificate.

@@ -25,6 +25,8 @@ final class CellStateService: @unchecked Sendable {
     /// Reloads, and nil for a poll.
     private let work: (stream: AsyncStream<Reload?>, continuation: AsyncStream<Reload?>.Continuation)
     private let send: Send
+    /// Sends revocation lists to all other members.
+    private let broadcast: @Sendable ([UInt8]) -> Void
     private let file: String
     private let log: Logger
 
@@ -32,7 +34,8 @@ final class CellStateService: @unchecked Sendable {
     /// How long a reload waits until the other members have applied it.
     private static let propagationLimit: Duration = .seconds(2)
 
-    init(_ member: MemberState, send: @escaping Send) {
+    init(_ member: MemberState, send: @escaping Send, broadcast: @escaping @Sendable ([UInt8]) -> Void) {
+        self.broadcast = broadcast
         (self.member, self.send, file, log) = (member, send, member.files.file, member.log)
         work = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(ReloadService.maximumWaiting))
         thread.start()
@@ -106,6 +109,12 @@ final class CellStateService: @unchecked Sendable {
             while try await exchange(&report).update != nil {}
         } catch {
             failure = "\(error)"
+            // The list may revoke the leader, whom this member then refuses.
+            if let lists = try? await withState({ $0.unsharedLists }), !lists.isEmpty,
+                let body = try? CanonicalJSON.encode(lists)
+            {
+                broadcast(Array(body.utf8))
+            }
         }
         if !report.applied.isEmpty || !report.refused.isEmpty {
             ReloadLog.writeChanges(report, to: log)
@@ -162,7 +171,10 @@ final class CellStateService: @unchecked Sendable {
         if let request = try await withState({ [self] in hasTakenOver ? nil : try $0.nextRequest() }) {
             // Beside the thread, so that a dead leader does not delay a takeover.
             let reply = try await send(Array(CanonicalJSON.encode(request).utf8))
-            guard reply.status != 404 else { throw StateFailure.earlierRelease }
+            guard reply.status != 404 else {
+                try await withState { $0.noteEarlierRelease() }
+                throw StateFailure.earlierRelease
+            }
             guard reply.status == 200 else {
                 throw StateFailure.unavailable(String(decoding: reply.body, as: UTF8.self))
             }

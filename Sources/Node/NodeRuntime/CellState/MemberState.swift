@@ -38,6 +38,8 @@ final class MemberState {
     private(set) var standing: StateSubmission = StateSubmission()
     /// The files that cannot be kept up to date.
     private(set) var writeFailures: [String] = []
+    /// Revocation lists of a standby that cannot reach the leader, until the cell has them.
+    private var relayedLists: [String: String] = [:]
     private var fingerprint: [Int] = []
     /// When to look again whether a problem is solved; nil without a problem.
     private var nextCheck: ContinuousClock.Instant?
@@ -61,6 +63,7 @@ final class MemberState {
         due = max(due, occasion)
         try refresh()
         report.refused += files.errors.filter { !report.refused.contains($0) }
+        if occasion >= .reload, let refusal = files.outdatedCopy.take() { report.refused.append(refusal) }
         if state == nil {
             report.refused += (reading?.problems ?? []).map { .init(file: files.file, reason: $0.description) }
         }
@@ -83,6 +86,25 @@ final class MemberState {
     /// An overwrite that has failed is not repeated later, when the cell may have changed.
     func cancelOverwrite() { due = min(due, .reload) }
 
+    /// Under a leader of version 0.1.0, operators edit all files and expect the next leader to use them. Its members propose nothing.
+    func noteEarlierRelease() { due = max(due, .reload) }
+
+    /// The revocation lists in this member's files that the cell lacks.
+    var unsharedLists: [String: String] {
+        local.revocationLists.filter { SharedRevocations.isNewer($0.value, than: state?.entries[$0.key]) }
+    }
+
+    /// Offers the revocation lists of another standby to the leader.
+    func relay(_ lists: [String: String]) throws {
+        let new = lists.filter { key, list in
+            EntryKind(key: key) == .crl
+                && SharedRevocations.isNewer(list, than: relayedLists[key] ?? state?.entries[key])
+        }
+        guard !new.isEmpty else { return }
+        relayedLists.merge(new) { $1 }
+        try refresh()
+    }
+
     func nextRequest() throws -> StateRequest {
         guard let state else { return StateRequest(submission: standing) }
         if fingerprint != presentFingerprint || nextCheck.map({ $0 <= .now }) == true { try refresh() }
@@ -94,7 +116,12 @@ final class MemberState {
             standing.proposals = files.edits.filter { EntryKind.isConfigured($0.key) } + files.initialProposals
             (submission.edits, submission.proposals) = (direct, standing.proposals)
         case .reload: submission.edits = files.edits
-        case .overwrite: (submission.edits, submission.dropsUnusedLists) = (direct + files.overwriting(state), true)
+        case .overwrite:
+            submission.edits = direct + files.overwriting(state)
+            for index in direct.indices where direct[index].key == EntryKind.ringKey {
+                submission.edits[index].since = nil
+            }
+            submission.dropsUnusedLists = true
         }
         return StateRequest(version: version, submission: submission)
     }
@@ -119,7 +146,8 @@ final class MemberState {
     /// The edits that the leader has not applied.
     func refusals(in verdict: StateVerdict) -> [ReloadRefusal] {
         let stale = verdict.stale.map { key in
-            let advice = EntryKind.isConfigured(key) ? "; `busbar config reload --overwrite` applies it anyway" : ""
+            let advice =
+                EntryKind(key: key) != .identity ? "; `busbar config reload --overwrite` applies it anyway" : ""
             return (key: key, value: "the cell has changed or removed this since the file was edited" + advice)
         }
         return (stale + verdict.invalid.sorted { $0.key < $1.key }).map { key, reason in
@@ -135,9 +163,17 @@ final class MemberState {
         nextCheck = .now + .seconds(2)
         local.noteRenewedCertificates()
         try local.useRevocationLists(of: state)
+        let wasOutdated = files.outdatedCopy != nil
         try files.read(against: state)
+        if !wasOutdated, let refusal = files.outdatedCopy {
+            log.warning("the identity file is restored", metadata: ["reason": "\(refusal)"])
+        }
         let lists = local.revocationLists
-        standing.offers = try files.offers(to: state, revocationLists: lists)
+        standing.offers = try files.offers(
+            to: state,
+            revocationLists: lists.merging(relayedLists) { SharedRevocations.isNewer($1, than: $0) ? $1 : $0 }
+        )
+        relayedLists = relayedLists.filter { standing.offers[$0.key] == $0.value }
         (standing.traits, standing.revocationLists) = (files.traits, Array(lists.keys))
         let open = Dictionary((files.edits + files.initialProposals).map { ($0.key, $0.value) }) { $1 }
         standing.proposals.removeAll { open[$0.key] != .some($0.value) }

@@ -4,6 +4,8 @@ import Replication
 /// A standby's request to the leader: it submits changes and polls for those of others.
 struct StateRequest: Codable, Sendable {
     static let path: String = "/cell/v1/state"
+    /// Takes revocation lists by their keys, for the receiver to offer to the leader.
+    static let listsPath: String = "/cell/v1/revocation-lists"
 
     /// The version of the state that the member has applied; nil before the first response.
     var version: StateVersion?

@@ -74,7 +74,9 @@ struct LocalReload: Sendable {
         }
         var places = settingsAtStart.changes(to: reading.configuration.settings).filter { place in
             !live.contains { place.isWithin($0) } && !place.hasSuffix(".tls.clientRevocationLists")
-                && !reading.problems.contains { $0.path.isWithin(place) }
+                && !reading.problems.contains {
+                    $0.path.isWithin(place) || ($0.isUnknownKey && place.isWithin($0.path))
+                }
         }
         if listeners.gate.requiresCredentials, reading.isSound("admin"), reading.configuration.adminAccess.users == nil
         {

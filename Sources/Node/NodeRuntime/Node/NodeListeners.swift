@@ -46,7 +46,7 @@ package struct NodeListeners: Sendable {
     ) async throws -> NodeListeners {
         var opened = NodeListeners(gate: gate)
         var shown = ListenerCertificates {
-            try SharedRevocations.clients.load(from: configuration.dataDirectory, into: $0)
+            try SharedRevocations.clients.load(for: configuration, into: $0)
         }
         let kept = KeptSockets.takeOver(for: configuration.allListeners)
         for listener in configuration.listeners {

@@ -224,7 +224,7 @@ extension NodeConfiguration {
                 files: cluster.peers.certificateFiles,
                 policy: cluster.peers.certificatePolicy
             )
-            try SharedRevocations.peers.load(from: dataDirectory, into: store)
+            try SharedRevocations.peers.load(for: self, into: store)
             return store
         }
     }

@@ -20,7 +20,7 @@ package enum SharedRevocations: String, CaseIterable, Sendable {
     }
 
     /// Whether an offered list replaces the value of its entry.
-    static func isNewer(_ offered: String, than present: String?) -> Bool {
+    package static func isNewer(_ offered: String, than present: String?) -> Bool {
         guard offered != present, let offered = list(in: offered) else { return false }
         return list(in: present).map(offered.supersedes) ?? true
     }
@@ -43,13 +43,18 @@ package enum SharedRevocations: String, CaseIterable, Sendable {
 
     private func path(in data: String) -> String { "\(data)/cell-\(rawValue).crl" }
 
-    /// Makes a certificate store use the copy in a data directory.
-    package func load(from data: String, into store: CertificateStore) throws {
-        let path = path(in: data)
+    /// Makes a certificate store use the copy in the data directory.
+    package func load(for node: NodeConfiguration, into store: CertificateStore) throws {
+        let path = path(in: node.dataDirectory)
         guard FileManager.default.fileExists(atPath: path) else { return }
-        let text = String(decoding: try IdentityFile.read(path), as: UTF8.self)
-        let lists = try RevocationList.parse(text, name: path)
-        _ = try store.use(sharedRevocationLists: lists)
+        do {
+            _ = try store.use(sharedRevocationLists: RevocationList.parse(TextFile.read(path), name: path))
+        } catch {
+            // A member gets the lists from its cell, and rewrites the copy.
+            guard node.cellMembers == nil else { return }
+            let remedy = "name the current revocation lists in the configuration, and delete this copy"
+            throw ConfigurationFile.Invalid(file: path, problems: ["\(error); \(remedy)"])
+        }
     }
 
     func save(_ state: CellState, in data: String) throws {

@@ -1,3 +1,4 @@
+import EventModel
 import Foundation
 import Replication
 
@@ -31,7 +32,7 @@ extension StateFiles {
     /// - Throws: ``IdentityFile/Failure`` if the files would grant access that the cell does not.
     package mutating func leave(_ state: CellState) throws -> [String] {
         try read(against: state)
-        var failures = write(state)
+        var failures = write(state).map { "\($0) (if the file is corrupt, delete it)" }
         let isShared = state.entries[EntryKind.membersKey] != nil
         let grants = overwriting(state).filter { edit in
             isShared && EntryKind.declared.contains(edit.key) && edit.value != nil
@@ -67,6 +68,42 @@ extension StateFiles {
         return isReplaced ? shared : own ?? [:]
     }
 
+    /// Handles an identity file that is no edit of the one that this member wrote. An earlier copy is replaced, and a file that a
+    /// command has created from nothing only adds its accounts.
+    ///
+    /// - Returns: whether the file was replaced.
+    mutating func checkOrigin(
+        of file: IdentityFile,
+        at path: String,
+        _ state: CellState,
+        _ baseline: inout StateBaseline
+    ) throws -> Bool {
+        let known = EntryKind.identity.entries(in: baseline.entries)
+        guard let version = file.cellVersion else {
+            let isUnrelated = file.accounts.allSatisfy {
+                AccountID($0.id) != nil && known[EntryKind.identity.key($0.id)] == nil
+            }
+            if isUnrelated, !isReadOnly(path) {
+                for key in known.keys { baseline.settle(key, nil) }
+            }
+            return false
+        }
+        let written = try? TextFile.read(versionPath)
+        guard version != written, version != state.entries[EntryKind.identityVersionKey], try file.entries() != known
+        else { return false }
+        var restored = try IdentityFile(entries: known)
+        restored.cellVersion = written
+        try IdentityFile.replace(path, with: restored, keeping: path + ".outdated")
+        let reason =
+            "an outdated copy was moved to \(path).outdated; to apply it anyway, remove its cellVersion and put it back"
+        outdatedCopy = ReloadRefusal(file: path, reason: reason)
+        return true
+    }
+
+    private func isReadOnly(_ path: String) -> Bool {
+        access(URL(fileURLWithPath: path).deletingLastPathComponent().path, W_OK) != 0
+    }
+
     private mutating func writeIdentities(_ state: CellState) throws {
         guard let version = state.entries[EntryKind.identityVersionKey] else { return }
         let shared = EntryKind.identity.entries(in: state.entries)
@@ -85,17 +122,20 @@ extension StateFiles {
             let keys = known.keysDiffering(from: shared).filter { own[$0] == known[$0] }
             for key in keys { own[key] = shared[key] }
             file = try IdentityFile(entries: own)
+            file.cellVersion = version
             return keys
         }
-        if !exists || known != shared {
-            var preview = exists ? try IdentityFile.load(path) : IdentityFile()
-            if try !exists || !update(&preview).isEmpty {
-                // A full disk must show before the file is ahead of its baseline.
-                try saveBaseline()
-                for key in try IdentityFile.edit(path, update) { baseline?.settle(key, shared[key]) }
-            }
+        let isNewVersion = (try? TextFile.read(versionPath)) != version
+        guard !exists || known != shared || isNewVersion else { return }
+        var preview = exists ? try IdentityFile.load(path) : IdentityFile()
+        // A read-only file with the right contents needs no version.
+        let needsVersion = isNewVersion && !isReadOnly(path)
+        if try !exists || needsVersion || !update(&preview).isEmpty {
+            // A full disk must show before the file is ahead of its baseline.
+            try saveBaseline()
+            for key in try IdentityFile.edit(path, update) { baseline?.settle(key, shared[key]) }
         }
-        if (try? TextFile.read(versionPath)) != version { try DurableFile.write(version, to: versionPath) }
+        if isNewVersion { try DurableFile.write(version, to: versionPath) }
     }
 
     private mutating func writeRing(_ state: CellState) throws {

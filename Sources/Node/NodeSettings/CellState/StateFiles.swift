@@ -13,6 +13,8 @@ package struct StateFiles: Sendable {
     package private(set) var errors: [ReloadRefusal] = []
     /// What the configuration file of a new member has and the cell lacks. These are no edits, but a majority may agree on them.
     package private(set) var initialProposals: [StateEdit] = []
+    /// Set when the identity file was replaced by an earlier copy, until a reload has reported that.
+    package var outdatedCopy: ReloadRefusal?
     private(set) var entries: [String: String]
     private(set) var secrets: MemberSecrets = MemberSecrets()
     /// Nil until the member has seen the state of its cell for the first time.
@@ -52,10 +54,16 @@ package struct StateFiles: Sendable {
         var found = try readConfiguration(former: former)
         found[EntryKind.ringKey] = ringInFile?.text ?? former[EntryKind.ringKey]
         var baseline = try baseline ?? firstBaseline(found, state)
-        found.merge(readIdentities(former: baseline.entries)) { $1 }
+        found.merge(readIdentities(state, &baseline)) { $1 }
         edits = baseline.edits(in: found, state: state).map { edit in
             var edit = edit
             edit.isDeactivation = !edit.isAddition && IdentityFile.Key(entry: edit.key, edit.value)?.active == false
+            // Each step of a rotation keeps a key. Any other ring must be one that the cell never had.
+            if edit.key == EntryKind.ringKey, let own = edit.value, let shared = state.entries[edit.key],
+                Set(own.split(separator: "\n")).isDisjoint(with: shared.split(separator: "\n"))
+            {
+                edit.since = 0
+            }
             return edit
         }
         initialProposals.removeAll { $0.value != found[$0.key] || $0.value == state.entries[$0.key] }
@@ -131,16 +139,20 @@ package struct StateFiles: Sendable {
         return try DeclaredEntries.encode(accounts.written).merging(settings) { $1 }
     }
 
-    private mutating func readIdentities(former: [String: String]) -> [String: String] {
+    private mutating func readIdentities(_ state: CellState, _ baseline: inout StateBaseline) -> [String: String] {
+        let former = baseline.entries
         guard let path = configuration.identities?.file, FileManager.default.fileExists(atPath: path) else {
             return EntryKind.identity.entries(in: former)
         }
         do {
             let reading = try IdentityReading(path, sealing: secrets.identityKey)
+            if try checkOrigin(of: reading.file, at: path, state, &baseline) {
+                return EntryKind.identity.entries(in: former)
+            }
             let listing = AccountListing(reading.tree)
             let problems = reading.problems + listing.duplicates
             errors += AccountFiles.refusals(problems, path, listing, reason: \.text)
-            return try reading.entries(former: former, listing: listing, errors: problems)
+            return try reading.entries(former: baseline.entries, listing: listing, errors: problems)
         } catch {
             errors.append(ReloadRefusal(unreadable: path, error))
             return EntryKind.identity.entries(in: former)

@@ -60,7 +60,9 @@ package struct StateMerge {
     }
 
     private mutating func initialize() {
-        state.apply(context.files.overwriting(state))
+        state.initialize(with: context.files.overwriting(state)) {
+            EntryKind.declared.contains($0) && EntryPath($0).kind != "account"
+        }
         remove(.requires) { _ in true }
         if let ring = context.files.entries[EntryKind.ringKey] { set([EntryKind.ringKey: ring]) }
     }
