@@ -127,6 +127,8 @@ class Endpoint(BaseHTTPRequestHandler):
 
 class Server(ThreadingHTTPServer):
     daemon_threads = True
+    # The default backlog of 5 drops connections of a burst, and their calls time out before they arrive.
+    request_queue_size = 256
 
     def handle_error(self, *_):
         pass
