@@ -1,6 +1,7 @@
 """Drains, the scope of commands, join tokens and the doctor in a cell of three, across failovers."""
 
 import base64
+import concurrent.futures
 import hashlib
 import json
 import os
@@ -8,6 +9,7 @@ import pathlib
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import time
 
@@ -31,6 +33,12 @@ def accepts():
 def refuses():
     for member in cell.members:
         fails("ThrottlingException", "draining", member.service("events", harness._once).put_events, Entries=[entry(1)])
+
+
+def connect(member):
+    for port in member.ports.values():
+        socket.create_connection((member.host, port), 20).close()
+    return True
 
 
 def roles():
@@ -105,8 +113,12 @@ accepts()
 
 part("a drained leader hands over, and stays drained")
 drained = leader
-busbar(drained, "drain", "--node")
-until("it has restarted as a standby", lambda: drained.said("begins anew") and drained.view().get("active"))
+starts = drained.said("serving the API")
+with concurrent.futures.ThreadPoolExecutor() as pool:
+    draining = pool.submit(busbar, drained, "drain", "--node")
+    until("it has restarted, and refused no connection", lambda: connect(drained) and drained.said("serving the API") > starts)
+    draining.result()
+until("it is a standby", lambda: drained.view().get("active"))
 equal(page("/readyz", drained.admin_url), (503, "draining\n"))
 leader, standby, other = roles()
 check(leader is not drained)

@@ -145,6 +145,11 @@ public final class HTTPServer: Sendable {
         return kept
     }
 
+    /// Closes the connections that have sent everything and only wait for their clients to close, which pooling clients never do.
+    public func endLingering() {
+        for member in members { member.eventLoop.execute { member.shard.value.endLingering() } }
+    }
+
     /// Stops: accepts no more, closes idle connections at once, and lets requests that are being handled finish.
     ///
     /// - Parameters:

@@ -256,4 +256,10 @@ final class ServerShard {
         }
         return promise.futureResult.always { _ in timer.cancel() }
     }
+
+    func endLingering() {
+        for connection in connections where connection.phase == .closing && connection.outputHasEnded {
+            connection.closeNow()
+        }
+    }
 }

@@ -131,6 +131,8 @@ final class CellEntrance {
         }
     }
 
+    func endLongPolls() { relay.endLongPolls() }
+
     /// Lets the held requests go on, to the new active member.
     func release() {
         api.release()

@@ -100,10 +100,12 @@ final class CellNode: Sendable {
                 case .driver(.handOver(let member)):
                     guard let node else { continue }
                     await leave(node, to: member)
-                    await listeners.closeInCell(within: setup.configuration.stopTimeout)
+                    let sockets = await listeners.closeForRestart(setup.configuration) {
+                        setup.shard.execute { entrance.value.endLongPolls() }
+                    }
                     // A signal to end may have come meanwhile. The new image would not know of it.
                     if await isStopping { return await end() }
-                    CellRestart.now(.handedOver, log: setup.log)
+                    CellRestart.now(.handedOver, keeping: sockets, log: setup.log)
                 case .driver(.fetch(let active, let leastIndex)):
                     setup.shard.execute {
                         let fetching = entrance.value.fetching

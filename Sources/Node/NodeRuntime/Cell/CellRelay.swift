@@ -90,6 +90,11 @@ final class CellRelay {
         if line.isEmpty { place(passage) } else { wait(passage) }
     }
 
+    /// Has the leader respond now to relayed requests that only wait for something.
+    func endLongPolls() {
+        for passage in underWay.values where !passage.isOver { tell(.clientEnded, of: passage) }
+    }
+
     /// Lets waiting requests go on where that is possible now.
     func goOn() {
         guard !line.isEmpty else { return }

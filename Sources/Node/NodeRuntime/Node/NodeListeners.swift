@@ -161,6 +161,26 @@ package struct NodeListeners: Sendable {
         await Self.close([peers, admin, monitoring], within: Self.adminTimeout, endsWaits: true)
     }
 
+    /// Finishes the requests of clients before a former leader restarts, and returns the sockets at which new connections wait.
+    ///
+    /// The peer listener stays open, so the member votes until the restart. `endLongPolls` is called repeatedly.
+    func closeForRestart(_ configuration: NodeConfiguration, endLongPolls: @escaping @Sendable () -> Void) async
+        -> KeptSockets
+    {
+        let sockets = await keepSockets(configuration)
+        let hurrying = Task {
+            while true {
+                try await Task.sleep(for: .milliseconds(200))
+                endLongPolls()
+                for server in servers + [admin, monitoring] { server?.endLingering() }
+            }
+        }
+        defer { hurrying.cancel() }
+        await Self.close(servers, within: configuration.stopTimeout)
+        await Self.close([admin, monitoring], within: Self.adminTimeout, endsWaits: true)
+        return sockets
+    }
+
     private static func close(_ servers: [HTTPServer?], within limit: Duration, endsWaits: Bool = false) async {
         await withTaskGroup(of: Void.self) { tasks in
             for server in servers.compactMap({ $0 }) {
