@@ -253,6 +253,12 @@ import Transport
         #expect(try keys(leader) == [old, new] && IdentityFile.load(standby.identities).accounts.count == 2)
     }
 
+    @Test func aMemberWithoutTenantsCanStartAlone() throws {
+        try leader.configure(declared)
+        try reload(leader)
+        #expect(try leader.files.leave(state).isEmpty && ConfigurationFile.load(leader.files.file).accounts.count == 1)
+    }
+
     @Test func theLastGoodConfigurationLoadsWithoutItsFiles() throws {
         try leader.configure(#"accounts: [{id: "999988887777", keys: [{id: AKIAFILE, secretFile: key}]}]"#)
         let loaded = try LoadedConfiguration(leader.files.file)

@@ -33,6 +33,10 @@ extension StateFiles {
     package mutating func leave(_ state: CellState) throws -> [String] {
         try read(against: state)
         var failures = write(state).map { "\($0) (if the file is corrupt, delete it)" }
+        // Unlike a member, a lone node needs the file even without a tenant.
+        if let path = configuration.identities?.file, failures.isEmpty, !FileManager.default.fileExists(atPath: path) {
+            try IdentityFile.edit(path) { _ in }
+        }
         let isShared = state.entries[EntryKind.membersKey] != nil
         let grants = overwriting(state).filter { edit in
             isShared && EntryKind.declared.contains(edit.key) && edit.value != nil
