@@ -139,8 +139,9 @@ extension CellCommand {
             members.isEmpty
             ? [] : TextTable.lines([["MEMBER", "ROLE", "ADDRESS", "LAST ENTRY", "BEHIND"]] + members.map(row))
         let reach = view["logSince"]?.string.map { "The log of \(view["node"]?.string ?? "") reaches back to \($0)." }
+        let drain = view["draining"]?.bool == true ? "The cell is drained, and refuses new events." : nil
         return table + problems(view).map(\.line)
-            + [reach, view["upgrade"]?.string, view["summary"]?.string].compactMap { $0 }
+            + [reach, drain, view["upgrade"]?.string, view["summary"]?.string].compactMap { $0 }
     }
 
     private static func row(_ member: JSONObject) -> [String] {

@@ -8,7 +8,8 @@ struct DrainCommand: AsyncParsableCommand {
         abstract: "Make a node take nothing new, and wait until it has delivered what it has.",
         discussion: """
             Callers and other nodes get answers that make them try again later. Consumers can still receive and delete \
-            messages. The exit status is 0 when nothing waits for delivery any more. A restart ends the draining.
+            messages. The exit status is 0 when nothing waits for delivery any more. A restart ends the draining, \
+            except that of --cell.
 
             Scope: node with --node, cell with --cell. Without either, a standby drains only itself, but a leader makes the \
             whole cell refuse events until it restarts or another member leads. For a lone node, all three are the same.
@@ -44,6 +45,10 @@ struct DrainCommand: AsyncParsableCommand {
         let client = try admin.client(nil)
         var view = try client.post(path, ["drain": .bool(!cancel)])
         announce(view)
+        if cancel, view["scope"]?.string == "node", try client.getIfAvailable("/drain/cell")?["draining"]?.bool == true
+        {
+            return print("The node's drain has ended, but the cell still refuses new events: add --cell to end that.")
+        }
         if cancel { return print("The node takes new events and messages again.") }
         var told: Int?
         var seconds = 0
@@ -89,7 +94,12 @@ struct DrainCommand: AsyncParsableCommand {
         for left in (0...seconds).reversed() {
             let view = left > 0 ? try client.getIfAvailable("/cell/members") : try client.get("/cell/members")
             let voters = (view?["members"]?.array ?? []).compactMap(\.object).filter { $0["votes"]?.bool == true }
-            if voters.count(where: { $0["name"]?.string != name && $0["trouble"] == nil }) > voters.count / 2 { return }
+            // Another drained member may stop at any time.
+            let staying = voters.filter { member in
+                let isDrained = member["unfit"]?.array?.contains { $0.object?["cause"]?.string == "drained" } == true
+                return member["name"]?.string != name && member["trouble"] == nil && !isDrained
+            }
+            if staying.count > voters.count / 2 { return }
             if left > 0 { try await Task.sleep(for: .seconds(1)) }
         }
         throw AdminClient.Failure(

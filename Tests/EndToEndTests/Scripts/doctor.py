@@ -1,7 +1,7 @@
 """The doctor on a lone node and on an edge, while other cells and the edge fail."""
 
 import cluster
-from harness import A, B, check, equal, part, until
+from harness import A, B, bus_arn, check, entry, equal, part, put, until
 from operator_commands import busbar, diagnose
 
 part("a sound deployment has no errors")
@@ -26,6 +26,12 @@ part("cells and an edge are gone, without any event on its way")
 for node in (shop, east, edge):
     node.kill()
 diagnose(west, "error link busbar.local/shop/shop-1", "error gossip busbar.local/east", "warning edge busbar.local/edge/edge-1")
+
+part("events wait for an account that no cell hosts")
+events, nowhere = west.client("events", A), bus_arn("100000000009", "default")
+cluster.route(events, A, "default", "out", nowhere)
+put(events, entry(1))
+until("the target is named", lambda: nowhere in busbar(west, "doctor", status=1))
 
 part("an edge has no uplink, and a node does not run")
 west.kill()

@@ -4,6 +4,7 @@ import Logging
 import NIOCore
 import NodeSettings
 import Replication
+import Router
 import SansIO
 import StorePorts
 import TLS
@@ -65,6 +66,7 @@ final class CellEntrance {
         admin.mayAnswer = mayAnswer
         let pages = CellPages(control, clock: clock) { [weak admin] in admin?.isServing ?? false }
         pages.store = StoreEndpoints(integrity: setup.integrity)
+        pages.isDraining = { [weak self] in self?.core?.router.isDraining }
         pages.addMetrics = { [weak self] page in
             page.add(setup.integrity.status)
             page.add(self?.state.lastReport)

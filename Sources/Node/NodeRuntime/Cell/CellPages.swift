@@ -15,6 +15,8 @@ final class CellPages {
     var addMetrics: ((inout MetricsPage) -> Void)?
     /// Answers for this member's own store.
     var store: StoreEndpoints?
+    /// Whether the cell refuses new events; nil on a standby.
+    var isDraining: () -> Bool? = { nil }
 
     private let control: any CellControl
     private let clock: any ClockPort
@@ -52,6 +54,7 @@ final class CellPages {
 
     private func sendStatus(_ reply: any HTTPReply) {
         var view = control.status.json
+        view["draining"] = isDraining().map(JSONValue.bool)
         view["serving"] = .bool(isServing())
         reply.send(AdminResponse.json(view))
     }

@@ -146,8 +146,9 @@ final class JoinService {
 
     private func checkRoom(for node: String?, at address: NodeEndpoint?) throws {
         if let member = members.first(where: { $0.name == node || $0.endpoint == address }) {
+            let typo = member.name == node ? "" : "check --address, or "
             throw JoinFailure(
-                "\(member.name) at \(member.endpoint) is a member; to replace it, first run `busbar cell remove \(member.name)`"
+                "\(member.name) at \(member.endpoint) is a member; \(typo)to replace it, first run `busbar cell remove \(member.name)`"
             )
         }
         guard Set(members.map(\.name)).union(adding).subtracting([node ?? ""]).count < CellReader.mostMembers else {

@@ -47,8 +47,12 @@ struct RemoteChecks {
         for (node, probe) in named where !reached.contains(node) {
             let problem = "it is unreachable at \(probe.peer.endpoint): \(probe.failure ?? "")"
             let isCellReached = reached.contains { cell($0) == cell(node) }
+            let isRevoked = probe.failure?.contains("revoked") == true
+            let remedy =
+                isRevoked
+                ? "Replace the revoked certificate, of this node or of that one (docs/certificates.md)." : lookThere
             diagnosis.findings.append(
-                Finding(isCellReached ? .warning : .error, "link", name(node), problem, remedy: lookThere)
+                Finding(isCellReached ? .warning : .error, "link", name(node), problem, remedy: remedy)
             )
         }
         return diagnosis
@@ -111,7 +115,8 @@ struct RemoteChecks {
             let problem = "the last attempt to forward events to it failed: \(trouble)"
             return Finding(.warning, "link", link["cell"]?.string ?? "", problem, remedy: Self.lookThere)
         }
-        for cell in list("remoteCells") where cell["leader"]?.string == nil {
+        // A cell that has become a lone node names no leader. The test connection judges it.
+        for cell in list("remoteCells") where cell["leader"]?.string == nil && cell["members"]?.array?.count != 1 {
             findings.append(
                 Finding(
                     .error,

@@ -86,7 +86,9 @@ package struct JoinClient {
                 }
             }
             guard isAnyReached, .now < deadline else {
-                throw JoinFailure("no leader of cell \(token.cell) responds: \(reasons.joined(separator: "; "))")
+                throw JoinFailure(
+                    "no member of cell \(token.cell) accepts the request: \(reasons.joined(separator: "; "))"
+                )
             }
             try await Task.sleep(for: .milliseconds(500))
         }

@@ -9,6 +9,7 @@ import Transport
 /// The checks of `busbar doctor` that need a serving node.
 extension NodeCore {
     private static let probeTimeout: Duration = .seconds(3)
+    private static let maximumTargets: Int = 20
     private static let maximumProbes: Int = 256
 
     /// Answers `GET /doctor` as a lone node. A member of a cell replaces the route.
@@ -84,6 +85,12 @@ extension NodeCore {
                     remedy: "Free disk space. `busbar top` shows the targets that fall behind."
                 )
             )
+        }
+        for target in router.waitingTargets.filter({ $0.parked > 0 && $0.trouble != nil }).prefix(Self.maximumTargets) {
+            let problem = "events in its retry queue: \(target.parked); \(target.trouble ?? "")"
+            let remedy =
+                "Check that its cell runs, and that gossip.seeds, uplink.seeds or cells lead to a present member."
+            findings.append(Finding(.warning, "forwarding", target.target, problem, remedy: remedy))
         }
         for account in router.catalog.state.paused.sorted() {
             let remedy = "If this lasts, `busbar account move` shows what the move waits for."

@@ -50,6 +50,9 @@ package struct ReloadReport: Equatable, Sendable {
         var report = self
         let own = Set(applied)
         report.applied = texts("applied").filter { !own.contains($0) } + applied
+        report.notes += texts("needsRestart").filter { !needsRestart.contains($0) }.map {
+            "it is the leader that needs a restart for \($0)"
+        }
         report.needsRestart = Set(needsRestart + texts("needsRestart")).sorted()
         for fields in (other["refused"]?.array ?? []).compactMap(\.object) {
             var refusal = ReloadRefusal(
