@@ -43,6 +43,10 @@ extension LightNodeTests {
             try await runWithCell("cell_state.py", within: 300)
         }
 
+        @Test func anAccountMovesInAndOutAcrossFailovers() async throws {
+            try await runWithCell("cell_moves.py", accounts: "*", within: 240)
+        }
+
         @Test func aPurgeDeletesATenantOnAllMembers() async throws {
             try await runWithCell("tenant_purge.py", accounts: "*", within: 240)
         }

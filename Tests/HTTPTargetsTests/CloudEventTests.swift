@@ -62,7 +62,7 @@ import Testing
              "Input": "{\"specversion\":\"2.3\"}"}
             """#
         )
-        #expect(try JSONValue(parsing: request.body).object?["data"] == ["specversion": "2.3"])
+        #expect(try JSONValue(parsing: request.body).object?["data"] == .object(["specversion": "2.3"]))
     }
 
     @Test func aCloudEventFromATransformerGetsNoSecondEnvelope() throws {
