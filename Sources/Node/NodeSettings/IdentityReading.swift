@@ -13,7 +13,10 @@ struct IdentityReading {
     ///
     /// - Throws: ``IdentityFile/Failure`` when the file as a whole cannot be used.
     init(_ path: String, sealing: SealingKey?) throws {
-        let data = try IdentityFile.read(path)
+        try self.init(IdentityFile.read(path), path, sealing: sealing)
+    }
+
+    init(_ data: Data, _ path: String, sealing: SealingKey?) throws {
         do throws(JSONError) {
             tree = try FileNode(json: Array(data))
         } catch {

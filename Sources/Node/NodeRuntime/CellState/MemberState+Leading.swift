@@ -9,11 +9,11 @@ import Transport
 extension MemberState {
     /// Takes the state from the member's own store, which has everything that is committed. Returns the configuration to lead with.
     func prepareTakeover(rows: [ConfigurationEntry], term: UInt64) throws -> NodeConfiguration {
-        let stored = try CellState(rows: rows)
+        let stored = try CellState(rows: rows, known: state)
         (state, version) = (stored, StateVersion(term: term, revision: stored.revision))
         ReloadLog.writeChanges(try reload(for: .start).report, to: log)
         let next = merge(try nextRequest().submission, into: stored).state
-        uncommitted = next
+        uncommitted = next.revision == stored.revision ? nil : next
         let resolved = try resolve(next)
         reportFitness(resolved)
         return resolved.node
@@ -21,7 +21,7 @@ extension MemberState {
 
     /// Begins to accept submissions, because the node has opened the store.
     func lead(_ node: RunningNode, term: UInt64) {
-        leader = StateLeader(node, term: term, state: uncommitted ?? CellState())
+        leader = StateLeader(node, term: term, state: uncommitted ?? state ?? CellState())
     }
 
     /// Submits the leader's own files. If the store is full, they apply all the same, so that access can always be revoked.

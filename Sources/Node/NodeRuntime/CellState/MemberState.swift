@@ -40,6 +40,7 @@ final class MemberState {
     private(set) var writeFailures: [String] = []
     /// Revocation lists of a standby that cannot reach the leader, until the cell has them.
     private var relayedLists: [String: String] = [:]
+    private var lastResolved: CellConfiguration?
     private var fingerprint: [Int] = []
     /// When to look again whether a problem is solved; nil without a problem.
     private var nextCheck: ContinuousClock.Instant?
@@ -193,7 +194,9 @@ final class MemberState {
     }
 
     func resolve(_ state: CellState) throws -> CellConfiguration {
-        try CellConfiguration(state, files: files, covers: local.coverage)
+        let resolved = try CellConfiguration(state, files: files, after: lastResolved, covers: local.coverage)
+        lastResolved = resolved
+        return resolved
     }
 
     func reportFitness(_ resolved: CellConfiguration) {

@@ -6,9 +6,17 @@ package struct CellConfiguration: Sendable {
     package private(set) var node: NodeConfiguration
     /// Why this member could not serve all of the cell's tenants.
     package private(set) var problems: [UnfitCause: String] = [:]
+    /// The version and the sealing key of the identities, if they were decoded without errors.
+    private var identitySource: [String?]?
 
-    /// `covers` tells whether the member's certificate covers an account.
-    package init(_ state: CellState, files: StateFiles, covers: (AccountID) -> Bool) throws {
+    /// `covers` tells whether the member's certificate covers an account. Identities that are unchanged since `former` are not decoded
+    /// again.
+    package init(
+        _ state: CellState,
+        files: StateFiles,
+        after former: CellConfiguration? = nil,
+        covers: (AccountID) -> Bool
+    ) throws {
         node = files.configuration
         let (entries, secrets) = (state.entries, files.secrets)
         if let error = try SharedSettings.apply(entries, to: &node).first {
@@ -37,23 +45,37 @@ package struct CellConfiguration: Sendable {
                 problems[.settings] = "its configuration lacks `\(EntryPath(key).name)`, which the cell uses"
             }
         }
-        try addAccounts(entries, secrets)
+        try addAccounts(entries, secrets, former)
         if let account = node.accounts.first(where: { !covers($0.id) }) {
             problems[.certificateCoverage] = "its certificate does not cover account \(account.id)"
         }
     }
 
     /// An account is hosted even if its secrets are not readable here, so that its events and messages are kept.
-    private mutating func addAccounts(_ entries: [String: String], _ secrets: MemberSecrets) throws {
+    private mutating func addAccounts(_ entries: [String: String], _ secrets: MemberSecrets, _ former: Self?) throws {
         node.fileAccounts = try DeclaredEntries.decode(entries).replacingSecrets { key in
             let secret = secrets.secret(digest: key.secret, in: entries)
             if secret == nil { problems[.settings] = "it lacks the secret of access key \(key.id)" }
             return secret
         }
+        identitySource = [entries[EntryKind.identityVersionKey], secrets.identityKey?.fingerprint]
+        if let former, former.identitySource == identitySource {
+            node.identityAccounts = former.node.identityAccounts
+        } else {
+            try decodeIdentities(entries, secrets)
+        }
+        node.accounts = node.fileAccounts
+        let duplicates =
+            node.accounts.isEmpty ? [] : AccountFacts(node.accounts).shared(with: AccountFacts(node.identityAccounts))
+        node.accounts.merge(node.identityAccounts.without(duplicates))
+    }
+
+    private mutating func decodeIdentities(_ entries: [String: String], _ secrets: MemberSecrets) throws {
         let file = try IdentityFile(entries: entries)
         var errors: [FileRemark] = []
         node.identityAccounts = file.accounts(sealing: secrets.identityKey, remarks: &errors)
         if let error = errors.first {
+            identitySource = nil
             problems[error.path.contains(".keys[") ? .sealingKey : .settings] = error.text
             // A running process keeps a key that works.
             for key in secrets.sealingKeys.values {
@@ -62,8 +84,5 @@ package struct CellConfiguration: Sendable {
                 if remaining.count < errors.count { (node.identityAccounts, errors) = (accounts, remaining) }
             }
         }
-        node.accounts = node.fileAccounts
-        let duplicates = AccountFacts(node.fileAccounts).shared(with: AccountFacts(node.identityAccounts))
-        node.accounts.merge(node.identityAccounts.without(duplicates))
     }
 }

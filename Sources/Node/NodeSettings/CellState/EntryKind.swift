@@ -26,7 +26,10 @@ package enum EntryKind: String, Sendable {
 
     func key(_ name: String) -> String { "\(rawValue)/\(name)" }
 
-    func contains(_ key: String) -> Bool { Self(key: key) == self }
+    func contains(_ key: String) -> Bool {
+        let name = rawValue.utf8
+        return key.utf8.starts(with: name) && key.utf8.dropFirst(name.count).first == UInt8(ascii: "/")
+    }
 
     func entries(in all: [String: String]) -> [String: String] { all.filter { contains($0.key) } }
 
@@ -41,7 +44,7 @@ struct EntryPath {
 
     init(_ key: String) {
         self.key = key
-        components = key.split(separator: "/")
+        components = key.utf8.split(separator: UInt8(ascii: "/")).map(Substring.init)
     }
 
     static func child(of parent: String, _ kind: String, _ name: String) -> String {
@@ -49,7 +52,8 @@ struct EntryPath {
     }
 
     static func escaped(_ name: String) -> String {
-        name.isEmpty ? "%" : name.replacing("%", with: "%25").replacing("/", with: "%2F")
+        guard name.isEmpty || name.utf8.contains(where: "%/".utf8.contains) else { return name }
+        return name.isEmpty ? "%" : name.replacing("%", with: "%25").replacing("/", with: "%2F")
     }
 
     var account: String { String(components.dropFirst().first ?? "") }

@@ -87,7 +87,7 @@ extension StateFiles {
             let isUnrelated = file.accounts.allSatisfy {
                 AccountID($0.id) != nil && known[EntryKind.identity.key($0.id)] == nil
             }
-            if isUnrelated, !isReadOnly(path) {
+            if isUnrelated, self.baseline != nil, !isReadOnly(path) {
                 for key in known.keys { baseline.settle(key, nil) }
             }
             return false
@@ -137,6 +137,7 @@ extension StateFiles {
         if try !exists || needsVersion || !update(&preview).isEmpty {
             // A full disk must show before the file is ahead of its baseline.
             try saveBaseline()
+            validIdentities = nil
             for key in try IdentityFile.edit(path, update) { baseline?.settle(key, shared[key]) }
         }
         if isNewVersion { try DurableFile.write(version, to: versionPath) }

@@ -19,6 +19,8 @@ package struct StateFiles: Sendable {
     private(set) var secrets: MemberSecrets = MemberSecrets()
     /// Nil until the member has seen the state of its cell for the first time.
     var baseline: StateBaseline?
+    /// The identity file as it was last read without errors, so that a takeover need not parse it.
+    var validIdentities: (digest: [UInt8], entries: [String: String])?
     private var savedBaseline: StateBaseline?
     private let environment: [String: String]
 
@@ -145,14 +147,20 @@ package struct StateFiles: Sendable {
             return EntryKind.identity.entries(in: former)
         }
         do {
-            let reading = try IdentityReading(path, sealing: secrets.identityKey)
+            let data = try IdentityFile.read(path)
+            let digest = OpenSSLDigest.sha256(Array(data) + (secrets.identityKey?.fingerprint ?? "").utf8)
+            if let validIdentities, validIdentities.digest == digest { return validIdentities.entries }
+            validIdentities = nil
+            let reading = try IdentityReading(data, path, sealing: secrets.identityKey)
             if try checkOrigin(of: reading.file, at: path, state, &baseline) {
                 return EntryKind.identity.entries(in: former)
             }
             let listing = AccountListing(reading.tree)
             let problems = reading.problems + listing.duplicates
             errors += AccountFiles.refusals(problems, path, listing, reason: \.text)
-            return try reading.entries(former: baseline.entries, listing: listing, errors: problems)
+            let entries = try reading.entries(former: baseline.entries, listing: listing, errors: problems)
+            if problems.isEmpty { validIdentities = (digest, entries) }
+            return entries
         } catch {
             errors.append(ReloadRefusal(unreadable: path, error))
             return EntryKind.identity.entries(in: former)

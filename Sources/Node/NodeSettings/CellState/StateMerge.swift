@@ -104,7 +104,9 @@ package struct StateMerge {
         var trial = state
         trial.apply(edits)
         var counts: [String: Int] = [:]
-        for (key, value) in trial.entries where Self.isOfAccount(key) {
+        let lastComponent = { (key: String) in Array(key.utf8.reversed().prefix { $0 != UInt8(ascii: "/") }) }
+        let names = Set(edits.map { lastComponent($0.key) })
+        for (key, value) in trial.entries where Self.isOfAccount(key) && names.contains(lastComponent(key)) {
             if IdentityFile.Key(entry: key, value)?.active != false { counts[EntryPath(key).subject, default: 0] += 1 }
         }
         for edit in edits.sorted(by: { $0.key < $1.key }) where !edit.isRevocation && Self.isOfAccount(edit.key) {
@@ -115,7 +117,9 @@ package struct StateMerge {
         verdict.stale += state.apply(edits.filter { verdict.invalid[$0.key] == nil })
     }
 
-    private static func isOfAccount(_ key: String) -> Bool { [.declared, .identity].contains(EntryKind(key: key)) }
+    private static func isOfAccount(_ key: String) -> Bool {
+        EntryKind.identity.contains(key) || EntryKind.declared.contains(key)
+    }
 
     private func error(in edit: StateEdit, _ counts: [String: Int]) -> String? {
         let path = EntryPath(edit.key)

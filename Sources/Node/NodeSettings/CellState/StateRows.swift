@@ -14,9 +14,9 @@ extension CellState {
     private static let entryPrefix: String = "cell-state/entry/"
     private static let historyRow: String = "cell-state/history"
 
-    package init(rows: [ConfigurationEntry]) throws {
+    /// Reads rows. If `known` has the same version of the identities, they need no decoding.
+    package init(rows: [ConfigurationEntry], known: CellState? = nil) throws {
         self.init()
-        var file = IdentityFile()
         for row in rows {
             if row.key == Self.historyRow {
                 history = try CanonicalJSON.decode(row.value)
@@ -24,9 +24,15 @@ extension CellState {
                 entries[EntryKind.identityVersionKey] = String(decoding: row.value, as: UTF8.self)
             } else if row.key.hasPrefix(Self.entryPrefix) {
                 entries[String(row.key.dropFirst(Self.entryPrefix.count))] = String(decoding: row.value, as: UTF8.self)
-            } else if row.key.hasPrefix(Self.accountPrefix) {
-                file.accounts.append(try CanonicalJSON.decode(row.value))
             }
+        }
+        if let known, known.entries[EntryKind.identityVersionKey] == entries[EntryKind.identityVersionKey] {
+            entries.merge(EntryKind.identity.entries(in: known.entries)) { $1 }
+            return
+        }
+        var file = IdentityFile()
+        file.accounts = try rows.filter { $0.key.hasPrefix(Self.accountPrefix) }.map {
+            try CanonicalJSON.decode($0.value)
         }
         entries.merge(try file.entries()) { $1 }
     }
