@@ -184,7 +184,8 @@ import Testing
         let machine = scene.peers.machines[1]
         let earlier = EarlierCell(try #require(machine.requestHandler))
         machine.requestHandler = earlier
-        create(["s"], "rate(1 minute)", in: scene)
+        // It must not have run: its target would outlast it for a while.
+        create(["s"], "at(2100-01-01T00:00:00)", in: scene)
         try scene.begin()
         scene.peers.run(.seconds(10))
         let status = try #require(scene.status)
