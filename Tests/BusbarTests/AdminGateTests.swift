@@ -12,7 +12,7 @@ import Testing
 @testable import NodeRuntime
 @testable import busbar
 
-/// Who may use the admin API (docs/admin.md).
+/// Who may use the admin API (docs/reference/admin-api.md).
 @Suite struct AdminGateTests {
     private final class Lines: AuditLog {
         var records: [JSONObject] = []

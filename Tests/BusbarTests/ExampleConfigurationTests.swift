@@ -22,7 +22,7 @@ import Testing
     }
 
     /// The first example of a page, with files of the tests in the place of those that it names.
-    @Test(arguments: ["configuration", "installation"])
+    @Test(arguments: ["reference/configuration", "operations/installation"])
     func documentedExampleIsGood(page: String) throws {
         let files = TestNodeFiles.shared
         let file = TestNodeFiles.root.appendingPathComponent("docs/\(page).md")
@@ -37,8 +37,8 @@ import Testing
         ] {
             text = text.replacing("/\(name)", with: files.path("cluster") + "/\(present)")
         }
-        let configuration = try ConfigurationFile.parse(text, file: page, environment: [:])
+        let configuration = try ConfigurationFile.parse(text, file: file.lastPathComponent, environment: [:])
         #expect(configuration.warnings == [] && configuration.adminWarning == nil)
-        #expect((configuration.cluster == nil) == (page == "installation"))
+        #expect((configuration.cluster == nil) == (page == "operations/installation"))
     }
 }

@@ -14,7 +14,7 @@ struct NodeStopTests {
         let seconds = try #require(Int(line.dropFirst("TimeoutStopSec=".count).dropLast()))
         #expect(line.hasSuffix("s"))
         #expect(.seconds(seconds) > RunningNode.longestStop(.seconds(10)))
-        #expect(RunningNode.longestStop(.seconds(10)) == .seconds(31), "as docs/configuration.md says")
+        #expect(RunningNode.longestStop(.seconds(10)) == .seconds(31), "as docs/reference/configuration.md says")
     }
 
     /// A thread that hangs holds whatever runs at `exit`, as RocksDB's do.

@@ -6,7 +6,7 @@ import Testing
 
 @testable import NodeRuntime
 
-/// What the audit log records of operators (docs/audit.md).
+/// What the audit log records of operators (docs/operations/audit.md).
 @Suite struct OperatorChangesTests {
     private final class Lines: AuditLog {
         var records: [JSONObject] = []

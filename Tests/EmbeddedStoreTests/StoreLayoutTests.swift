@@ -4,7 +4,7 @@ import Testing
 @testable import EmbeddedStore
 
 @Suite struct StoreLayoutTests {
-    /// Never edit a row. A new layout gets a new format number and a fixture (docs/upgrades.md).
+    /// Never edit a row. A new layout gets a new format number and a fixture (docs/operations/upgrades.md).
     private static let layouts = [
         1: "journal 1, log 5, changes 1 [1, 2, 3, 4, 5], "
             + "tables default due parked payload line visible age message content configuration archive"

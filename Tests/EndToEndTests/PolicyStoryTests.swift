@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 extension ClientTests {
-    /// The story of docs/policies.md: its commands run as they stand, and must print what the page says.
+    /// The story of docs/guides/policies.md: its commands run as they stand, and must print what the page says.
     @Suite struct PolicyStoryTests {
         @Test func theDocumentedCommandsPrintWhatTheySay() async throws {
             try await withNode { node in try PolicyStory(node).run() }
@@ -39,7 +39,7 @@ private struct PolicyStory {
 
     /// The page's `sh` blocks, each with the `text` block behind it.
     private func steps() throws -> [Step] {
-        let page = try String(contentsOf: Tools.root.appendingPathComponent("docs/policies.md"), encoding: .utf8)
+        let page = try String(contentsOf: Tools.root.appendingPathComponent("docs/guides/policies.md"), encoding: .utf8)
         var steps: [Step] = []
         var kind: String?
         for line in page.components(separatedBy: "\n") {

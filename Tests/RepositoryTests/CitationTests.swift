@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// Comments and pages cite the documentation by section: `control §n`, `patterns §n` (docs/aws) and `architecture §n`.
+/// Comments and pages cite the documentation by section: `control §n`, `patterns §n` (docs/internals/aws) and `architecture §n`.
 @Suite struct CitationTests {
     @Test(.enabled(if: Repository.trackedFiles != nil, "this is no git working tree"))
     func citationsLeadToSections() {
@@ -25,9 +25,12 @@ import Testing
     }
 
     private static let checker = CitationChecker(pages: [
-        page("docs/aws/a.md", "# A\nCited as\n`control $n`.\n## 4. Buses\n### 4.9 Destinations\n#### 4.10. Endpoints"),
-        page("docs/aws/b.md", "# B\nCited as `patterns $n`.\n## 2 Patterns\n## Old 3"),
-        page("docs/architecture.md", "# Architecture\n## 7. Peer protocol"),
+        page(
+            "docs/internals/aws/a.md",
+            "# A\nCited as\n`control $n`.\n## 4. Buses\n### 4.9 Destinations\n#### 4.10. Endpoints"
+        ),
+        page("docs/internals/aws/b.md", "# B\nCited as `patterns $n`.\n## 2 Patterns\n## Old 3"),
+        page("docs/internals/architecture.md", "# Architecture\n## 7. Peer protocol"),
         page("docs/other.md", "# Other\n## 99. Control"),
     ])
 
@@ -69,7 +72,7 @@ import Testing
     @Test func checksPagesOfSections() {
         let text = Self.sections("See $4.9 and $5, `patterns $2` and RFC 9113 $6.\nFacts: $6")
         #expect(
-            Self.checker.check("docs/aws/a.md", text: text).map(\.text) == [
+            Self.checker.check("docs/internals/aws/a.md", text: text).map(\.text) == [
                 Self.sections("control $5 leads to no section"), Self.sections("control $6 leads to no section"),
             ]
         )
@@ -97,10 +100,12 @@ struct CitationChecker {
         }
     }
 
-    /// A page of docs/aws says it: "Cited as `control §n`".
+    /// A page of docs/internals/aws says it: "Cited as `control §n`".
     private static func word(citing page: DocumentTests.Page) -> String? {
-        if page.path == "docs/architecture.md" { return "architecture" }
-        guard page.path.hasPrefix("docs/aws/"), let start = page.text.firstRange(of: "Cited as") else { return nil }
+        if page.path == "docs/internals/architecture.md" { return "architecture" }
+        guard page.path.hasPrefix("docs/internals/aws/"), let start = page.text.firstRange(of: "Cited as") else {
+            return nil
+        }
         let citation = page.text[start.upperBound...].split(separator: "`").dropFirst().first
         return citation?.split(separator: " ").first.map(String.init)
     }

@@ -72,10 +72,10 @@ import Testing
         return Set(text.components(separatedBy: "\n| `").dropFirst().map { String($0.prefix { $0 != "`" }) })
     }
 
-    /// docs/metrics.md lists every series that is declared, and no other.
+    /// docs/reference/metrics.md lists every series that is declared, and no other.
     @Test func metricsAreListed() throws {
         let declared = Set(SeriesDeclaration.declared.map(\.name))
-        let listed = try listed(in: "docs/metrics.md")
+        let listed = try listed(in: "docs/reference/metrics.md")
         // One sentence describes the series that the listener for other nodes has, too.
         let missing = declared.subtracting(listed).filter { !$0.hasPrefix("busbar_peer_listener_") }
         #expect(missing.sorted() == [], "not listed")
@@ -99,15 +99,15 @@ import Testing
         #expect(written.sorted() == SeriesDeclaration.declared.map(\.name).sorted())
     }
 
-    /// docs/cloudwatch.md lists every metric of CloudWatch with its dimensions and its unit.
+    /// docs/reference/cloudwatch.md lists every metric of CloudWatch with its dimensions and its unit.
     @Test func metricsOfCloudWatchAreListed() throws {
-        let path = Repository.root.appending(path: "docs/cloudwatch.md")
+        let path = Repository.root.appending(path: "docs/reference/cloudwatch.md")
         let lines = Set(try String(contentsOf: path, encoding: .utf8).split(separator: "\n").map(String.init))
         for metric in Metric.allCases {
             let declaration = metric.declaration
             let row = "| `\(declaration.name)` | \(declaration.unit.rawValue) | \(declaration.meaning) |"
             #expect(lines.contains(row), "\(metric.namespace) needs the row: \(row)")
         }
-        #expect(try listed(in: "docs/cloudwatch.md").count == Metric.allCases.count)
+        #expect(try listed(in: "docs/reference/cloudwatch.md").count == Metric.allCases.count)
     }
 }

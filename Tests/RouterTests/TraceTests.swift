@@ -7,7 +7,7 @@ import Testing
 @testable import Router
 @testable import RouterTestSupport
 
-/// The spans of an event's way (docs/traces.md).
+/// The spans of an event's way (docs/operations/traces.md).
 @Suite struct TraceTests {
 
     @Test func bothHeadersNameTheSameTrace() throws {

@@ -38,7 +38,7 @@ def parse(arguments: list[str], root: Path) -> Options:
         prog="deploy/test",
         usage="%(prog)s [MODULE...] [OPTION...]",
         description="Installs what is missing, and builds and runs all tests, or those of the named modules.",
-        epilog="Any other option hands the run to `swift test`. docs/development.md lists the environment variables.",
+        epilog="Any other option hands the run to `swift test`. docs/internals/development.md lists the environment variables.",
         allow_abbrev=False,
     )
     for flag, text in {

@@ -1,7 +1,7 @@
 import Schedules
 import Testing
 
-/// Every expression whose acceptance or refusal by AWS is recorded in docs/aws.
+/// Every expression whose acceptance or refusal by AWS is recorded in docs/internals/aws.
 @Suite struct RecordedExpressionTests {
     private func isAccepted(_ text: String, _ dialect: ScheduleDialect) -> Bool {
         (try? ScheduleExpression(text, dialect: dialect)) != nil

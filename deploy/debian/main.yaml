@@ -1,5 +1,5 @@
 # A node on this machine: `busbar tenant add 111122223333 --name shop` makes its first account, and
-# `systemctl enable --now busbar@main` starts the node. /usr/share/doc/busbar/docs/installation.md describes how to let other machines reach it.
+# `systemctl enable --now busbar@main` starts the node. /usr/share/doc/busbar/docs/operations/installation.md describes how to let other machines reach it.
 cell: main
 node: node-1
 data: /var/lib/busbar/main

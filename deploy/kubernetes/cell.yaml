@@ -1,4 +1,4 @@
-# A cell of three nodes that keep the same data. docs/kubernetes.md says how to make the certificates and secrets first.
+# A cell of three nodes that keep the same data. docs/operations/kubernetes.md says how to make the certificates and secrets first.
 # The files differ only in `node` and in the names of the certificate and its key. Each pod reads the one that has its name.
 apiVersion: v1
 kind: ConfigMap

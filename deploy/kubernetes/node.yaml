@@ -1,4 +1,4 @@
-# A lone node. docs/kubernetes.md says how to make the secrets first.
+# A lone node. docs/operations/kubernetes.md says how to make the secrets first.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -1,6 +1,6 @@
 import EventModel
 
-/// A request field that is accepted and has no effect. Each one has a row in docs/compatibility.md.
+/// A request field that is accepted and has no effect. Each one has a row in docs/reference/compatibility.md.
 package struct IgnoredField: Sendable {
     package let operations: [String]
     /// What happens instead of the effect that the field has at AWS.

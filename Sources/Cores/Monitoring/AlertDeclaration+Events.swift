@@ -8,7 +8,7 @@ extension AlertDeclaration {
             for: "0m",
             "Events were removed without a delivery, and no dead-letter queue took them.",
             "The log has the target and the reason. Give the target a dead-letter queue.",
-            page: "dead-letters.md"
+            page: "guides/dead-letters.md"
         ),
         .init(
             "BusbarDeadLetters",
@@ -17,7 +17,7 @@ extension AlertDeclaration {
             for: "0m",
             "Events went to a dead-letter queue.",
             "`busbar dlq list` shows the reasons, and `busbar dlq redrive` sends the events again.",
-            page: "dead-letters.md"
+            page: "guides/dead-letters.md"
         ),
         .init(
             "BusbarDeliveriesWait",
@@ -26,7 +26,7 @@ extension AlertDeclaration {
             for: "10m",
             "More and more events of a bus wait for their targets.",
             "A target is down or slow. `busbar top` shows which one, with its last error.",
-            page: "monitoring.md#see-what-happens-now"
+            page: "operations/monitoring.md#see-what-happens-now"
         ),
         .init(
             "BusbarArchivesStopped",
@@ -35,7 +35,7 @@ extension AlertDeclaration {
             for: "1m",
             "Archives keep no new events, because the disk is nearly full. Buses still take them.",
             "Make room on the disk.",
-            page: "archives.md#when-the-disk-is-nearly-full"
+            page: "guides/archives.md#when-the-disk-is-nearly-full"
         ),
         .init(
             "BusbarReplayFailed",
@@ -44,7 +44,7 @@ extension AlertDeclaration {
             for: "0m",
             "A replay could not go on.",
             "The log and `StateReason` of the replay have the reason. Start another replay.",
-            page: "archives.md#replays"
+            page: "guides/archives.md#replays"
         ),
         .init(
             "BusbarSchedulesLate",
@@ -54,7 +54,7 @@ extension AlertDeclaration {
             for: "10m",
             "Schedules happen more than a minute late.",
             "The node is overloaded, or its clock was set. After a start, the node may be repeating what it has missed.",
-            page: "schedules.md#missed-times"
+            page: "guides/schedules.md#missed-times"
         ),
         .init(
             "BusbarScheduleRefused",
@@ -63,7 +63,7 @@ extension AlertDeclaration {
             for: "0m",
             "Schedules cannot happen.",
             "The log names them and the reason.",
-            page: "schedules.md"
+            page: "guides/schedules.md"
         ),
     ]
 }

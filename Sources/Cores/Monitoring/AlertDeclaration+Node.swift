@@ -8,7 +8,7 @@ extension AlertDeclaration {
             for: "2m",
             "Prometheus gets no metrics from a node.",
             "Look at the log of the node: `journalctl -u busbar@NAME`.",
-            page: "installation.md#when-something-does-not-work"
+            page: "operations/installation.md#when-something-does-not-work"
         ),
         .init(
             "BusbarStoreFull",
@@ -17,7 +17,7 @@ extension AlertDeclaration {
             for: "1m",
             "The disk is full, and the node refuses new data.",
             "Make room on the disk, or empty queues that nobody needs. Messages can still be received and deleted.",
-            page: "configuration.md#disk-space"
+            page: "reference/configuration.md#disk-space"
         ),
         .init(
             "BusbarStoreCorrupt",
@@ -26,7 +26,7 @@ extension AlertDeclaration {
             for: "1m",
             "A file of the store is corrupt or missing.",
             "Check the disk. A member of a cell heals itself. Stop a single node, and run busbar store repair.",
-            page: "corruption.md"
+            page: "operations/corruption.md"
         ),
         .init(
             "BusbarScrubFailing",
@@ -35,7 +35,7 @@ extension AlertDeclaration {
             for: "15m",
             "The scrub cannot read the store, so corruption may go unnoticed.",
             "The node's log names the file and the error. Check the disk and the permissions.",
-            page: "corruption.md#the-scrub"
+            page: "operations/corruption.md#the-scrub"
         ),
         .init(
             "BusbarDraining",
@@ -44,7 +44,7 @@ extension AlertDeclaration {
             for: "2h",
             "The node has refused new events for hours, because it is being drained.",
             "End the maintenance with `busbar drain --cancel`.",
-            page: "backup.md#drain-a-node-before-maintenance"
+            page: "operations/backup.md#drain-a-node-before-maintenance"
         ),
         .init(
             "BusbarReloadRefused",
@@ -53,7 +53,7 @@ extension AlertDeclaration {
             for: "5m",
             "The last reload refused something, and the node would not start with its files as they are.",
             "Run `busbar config reload`, which names the mistakes, and correct them.",
-            page: "configuration.md#reload"
+            page: "reference/configuration.md#reload"
         ),
         .init(
             "BusbarNeedsRestart",
@@ -62,7 +62,7 @@ extension AlertDeclaration {
             for: "1d",
             "Changed keys of the configuration are not in use.",
             "Restart the node.",
-            page: "configuration.md#reload"
+            page: "reference/configuration.md#reload"
         ),
         .init(
             "BusbarAuditLost",
@@ -71,7 +71,7 @@ extension AlertDeclaration {
             for: "0m",
             "Records of the audit log are lost.",
             "Look for the reason in the log, such as a full disk.",
-            page: "audit.md#files"
+            page: "operations/audit.md#files"
         ),
         .init(
             "BusbarLimitReached",
@@ -81,7 +81,7 @@ extension AlertDeclaration {
             for: "10m",
             "Clients or other nodes exceed the limit in the label `limit` again and again.",
             "Find the client, or raise the limit.",
-            page: "security-limits.md"
+            page: "reference/security-limits.md"
         ),
     ]
 
@@ -93,7 +93,7 @@ extension AlertDeclaration {
             for: "5m",
             "The account in the label `account` has reached a quota, or floods the node.",
             "Ask the owner of the account, or change the quota.",
-            page: "quotas.md"
+            page: "reference/quotas.md"
         ),
         .init(
             "BusbarAccountFrozen",
@@ -102,7 +102,7 @@ extension AlertDeclaration {
             for: "5m",
             "An account is moving to another cell, and its callers get errors meanwhile.",
             "`busbar account move` shows what the move waits for, and `--undo` ends it.",
-            page: "cluster.md#when-an-account-moves"
+            page: "concepts/forwarding.md#when-an-account-moves"
         ),
         .init(
             "BusbarQueueNotRead",
@@ -111,7 +111,7 @@ extension AlertDeclaration {
             for: "1h",
             "Messages have waited in the queue in the label `queue` for hours.",
             "Start its consumers. Messages are removed after their retention period.",
-            page: "metrics.md#queues"
+            page: "reference/metrics.md#queues"
         ),
     ]
 
@@ -124,7 +124,7 @@ extension AlertDeclaration {
             for: "1h",
             "More than two thirds of a certificate's life are over.",
             "Issue a new certificate. The node uses it without a restart.",
-            page: "certificates.md#renew-a-certificate"
+            page: "operations/certificates.md#renew-a-certificate"
         ),
         .init(
             "BusbarCertificateExpires",
@@ -133,7 +133,7 @@ extension AlertDeclaration {
             for: "10m",
             "A certificate or a revocation list is about to expire, or has expired.",
             "Replace the file that the labels `kind` and `name` describe.",
-            page: "certificates.md#alarms"
+            page: "operations/certificates.md#alarms"
         ),
         .init(
             "BusbarCertificateUnusable",
@@ -142,7 +142,7 @@ extension AlertDeclaration {
             for: "10m",
             "New certificate files are not usable, and the node still uses the former ones.",
             "Look for the reason in the log, and correct the files.",
-            page: "certificates.md#changed-files"
+            page: "operations/certificates.md#changed-files"
         ),
     ]
 }

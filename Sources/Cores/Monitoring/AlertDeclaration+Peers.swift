@@ -8,7 +8,7 @@ extension AlertDeclaration {
             for: "30s",
             "A member of a cell reaches no active member. If all members say so, the cell does not serve.",
             "Most members must run and reach each other. `busbar cell status` has the reason.",
-            page: "cell.md#when-a-node-fails"
+            page: "operations/high-availability.md#when-a-node-fails"
         ),
         .init(
             "BusbarCellAtRisk",
@@ -17,7 +17,7 @@ extension AlertDeclaration {
             for: "5m",
             "The cell stops when one more node fails.",
             "`busbar cell status` names the node that is missing. Start it.",
-            page: "cell.md#when-a-node-fails"
+            page: "operations/high-availability.md#when-a-node-fails"
         ),
         .init(
             "BusbarCellMemberMissing",
@@ -26,7 +26,7 @@ extension AlertDeclaration {
             for: "10m",
             "The node in the label `member` does not answer, is far behind, or has too little room on its disk.",
             "Start it, or make room. If its machine will not come back, replace it.",
-            page: "cell.md#replace-a-machine"
+            page: "operations/high-availability.md#replace-a-machine"
         ),
         .init(
             "BusbarCellMemberUnfit",
@@ -35,7 +35,7 @@ extension AlertDeclaration {
             for: "2m",
             "The node is unfit to lead its cell, for the reason in the label `cause`.",
             "`busbar cell status` prints the problem and its remedy.",
-            page: "cell.md#fitness-to-lead"
+            page: "operations/high-availability.md#fitness-to-lead"
         ),
         .init(
             "BusbarCellMemberSlow",
@@ -44,7 +44,7 @@ extension AlertDeclaration {
             for: "5m",
             "The node in the label `member` falls behind the others.",
             "Look at its disk and its network.",
-            page: "cell.md#when-a-node-fails"
+            page: "operations/high-availability.md#when-a-node-fails"
         ),
         .init(
             "BusbarCellUnsteady",
@@ -53,7 +53,7 @@ extension AlertDeclaration {
             for: "0m",
             "The active member of a cell has changed several times in an hour.",
             "The members lose each other. Look at the network, and at the disks of the members.",
-            page: "cell.md#when-a-node-fails"
+            page: "operations/high-availability.md#when-a-node-fails"
         ),
         .init(
             "BusbarCellCheckpointFailed",
@@ -62,7 +62,7 @@ extension AlertDeclaration {
             for: "0m",
             "A member of a cell cannot be brought up to date.",
             "The log of that member has the reason, such as a full disk.",
-            page: "cell.md#limits"
+            page: "operations/high-availability.md#limits"
         ),
     ]
 
@@ -74,7 +74,7 @@ extension AlertDeclaration {
             for: "5m",
             "A queue towards another cell is nearly full.",
             "Find out why the other cell cannot be reached. When the queue is full, `whenFull` applies.",
-            page: "edges.md#queue-limits"
+            page: "operations/edges.md#queue-limits"
         ),
         .init(
             "BusbarForwardQueueFull",
@@ -84,7 +84,7 @@ extension AlertDeclaration {
             for: "0m",
             "A full queue towards another cell refuses events, or removes them.",
             "Bring the other cell back, or allow a longer queue.",
-            page: "edges.md#queue-limits"
+            page: "operations/edges.md#queue-limits"
         ),
         .init(
             "BusbarForwardRefused",
@@ -93,7 +93,7 @@ extension AlertDeclaration {
             for: "5m",
             "Events wait for an account that no cell hosts, or that a certificate does not cover.",
             "`busbar map` shows the account. Correct the target of the rule, or the certificate.",
-            page: "cluster.md#retries"
+            page: "concepts/forwarding.md#retries"
         ),
         .init(
             "BusbarUplinkDown",
@@ -102,7 +102,7 @@ extension AlertDeclaration {
             for: "10m",
             "An edge has no connection to the cell of the node in the label `address`, and gets no events from it.",
             "Check the network of the edge. The log of the edge has the reason.",
-            page: "edges.md"
+            page: "operations/edges.md"
         ),
         .init(
             "BusbarEdgeSilent",
@@ -111,7 +111,7 @@ extension AlertDeclaration {
             for: "0m",
             "An edge is connected and does not answer.",
             "`busbar_uplink_silent_seconds` names it. Look at its log.",
-            page: "edges.md#how-other-nodes-see-an-edge"
+            page: "operations/edges.md#how-other-nodes-see-an-edge"
         ),
         .init(
             "BusbarNodeMissing",
@@ -121,7 +121,7 @@ extension AlertDeclaration {
             for: "10m",
             "The node sees fewer nodes than it did in the last day.",
             "`busbar cluster members` names the missing one. Start it, or check its network.",
-            page: "gossip.md#alarms"
+            page: "operations/gossip.md#alarms"
         ),
         .init(
             "BusbarNodeSlow",
@@ -130,7 +130,7 @@ extension AlertDeclaration {
             for: "10m",
             "The node itself is slow, and answers other nodes late.",
             "Look at the load of its machine.",
-            page: "gossip.md"
+            page: "operations/gossip.md"
         ),
         .init(
             "BusbarClockWrong",
@@ -139,7 +139,7 @@ extension AlertDeclaration {
             for: "2m",
             "A clock is wrong: that of the node in the label `node`, or that of a node far ahead of this one.",
             "Set the clock, for example with NTP. `busbar_clock_ahead_milliseconds` has the distance.",
-            page: "gossip.md#clocks"
+            page: "operations/gossip.md#clocks"
         ),
         .init(
             "BusbarKeyRingsDiffer",
@@ -149,7 +149,7 @@ extension AlertDeclaration {
             for: "5m",
             "A node uses another key ring.",
             "`busbar cluster members` names it. Give it the key ring of the others.",
-            page: "gossip.md#the-key-ring"
+            page: "operations/gossip.md#the-key-ring"
         ),
     ]
 }

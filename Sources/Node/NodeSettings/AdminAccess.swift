@@ -86,7 +86,7 @@ extension NodeConfiguration {
         guard let admin else { return nil }
         guard let users = adminAccess.users else {
             return "the admin API has no authentication: every process that can connect to it can read all events and "
-                + "control the node; add admin.users (docs/admin.md)"
+                + "control the node; add admin.users (docs/reference/admin-api.md)"
         }
         guard admin.tls == nil, !HostCheck.isLoopback(admin.host), users.contains(where: { $0.tokenFile != nil })
         else { return nil }

@@ -1,7 +1,7 @@
 import SansIO
 import Transport
 
-/// The egress proxy of a machine, and the servers that bypass it (docs/proxy.md).
+/// The egress proxy of a machine, and the servers that bypass it (docs/operations/proxy.md).
 package struct ProxySettings: Sendable, Equatable {
     /// The text never repeats a URL, which may contain a password.
     package struct Invalid: Error, CustomStringConvertible {

@@ -135,7 +135,7 @@ package struct TenantFiles {
             Issue a new certificate for \(cluster.peers.certificate) with one more DNS name, and run the command again:
               \(account).account.\(domain)    for this account
               *.account.\(domain)    for every account, if this cell hosts many tenants and you run it yourself
-            docs/certificates.md describes both.
+            docs/operations/certificates.md describes both.
             """
     }
 

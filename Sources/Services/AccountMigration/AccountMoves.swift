@@ -24,7 +24,7 @@ public protocol IdentityKeeper: AnyObject {
     func remove(_ account: AccountID, completion: @escaping (String?) -> Void)
 }
 
-/// The moves of accounts from this cell to others, and from others to this one (cluster.md, "When an account moves").
+/// The moves of accounts from this cell to others, and from others to this one (forwarding.md, "When an account moves").
 public final class AccountMoves: MigrationPort {
     /// How far a move from this cell is.
     public struct Status: Sendable, Equatable {

@@ -1,4 +1,4 @@
-"""Tokens, client certificates and roles of the admin API, on a lone node and in a cell (docs/admin.md)."""
+"""Tokens, client certificates and roles of the admin API, on a lone node and in a cell (docs/reference/admin-api.md)."""
 
 import json
 import pathlib

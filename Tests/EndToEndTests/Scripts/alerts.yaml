@@ -16,7 +16,7 @@ tests:
               summary: The disk is full, and the node refuses new data.
               description: >-
                 Make room on the disk, or empty queues that nobody needs. Messages can still be received and deleted.
-              page: docs/configuration.md#disk-space
+              page: docs/reference/configuration.md#disk-space
       - {eval_time: 5m, alertname: BusbarStoreFull}
   - name: events that wait are reported while they become more, and not while a steady number is under way
     interval: 1m

@@ -81,12 +81,12 @@ def leaves(command, path=()):
 
 
 part("the help of every admin command names its scope, and so does the manual")
-table = (ROOT / "docs/admin.md").read_text().partition("## Node or cell")[2].partition("\n## ")[0]
+table = (ROOT / "docs/reference/admin-api.md").read_text().partition("## Node or cell")[2].partition("\n## ")[0]
 documented = re.findall(r"`([a-z -]+)`", table)
 for path, command in leaves(json.loads(busbar(None, "--experimental-dump-help"))["command"]):
     if any(argument.get("preferredName", {}).get("name") == "admin" for argument in command.get("arguments", [])):
         check("Scope: " in str(command.get("discussion")), "no scope in the help of", path)
-        check(any(" ".join(path[:n]) in documented for n in (1, 2, 3)), "docs/admin.md lacks", path)
+        check(any(" ".join(path[:n]) in documented for n in (1, 2, 3)), "docs/reference/admin-api.md lacks", path)
 
 cell = Cell().start()
 leader, standby, other = roles()

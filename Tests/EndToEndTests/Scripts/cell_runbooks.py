@@ -1,4 +1,4 @@
-"""One cell goes through all runbooks of docs/cell.md, and keeps its tenant, its messages and its key ring. `--gossip` adds gossip.
+"""One cell goes through all runbooks of docs/operations/high-availability.md, and keeps its tenant, its messages and its key ring. `--gossip` adds gossip.
 
 This script causes the failures, and does the steps that the manual gives in prose.
 """

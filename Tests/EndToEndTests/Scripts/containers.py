@@ -1,6 +1,6 @@
 """The files for Docker Compose and for Kubernetes work: their nodes run here as processes, without containers.
 
-Configurations, commands and probes are those of the files and of docs/kubernetes.md. Only addresses, ports and directories are
+Configurations, commands and probes are those of the files and of docs/operations/kubernetes.md. Only addresses, ports and directories are
 others. `containers.py AWS` needs the path of the aws command.
 """
 
@@ -85,7 +85,7 @@ def compose():
 
 
 def follow(heading, etc):
-    """Runs the commands at the top of docs/kubernetes.md and below a heading. What they put into secrets gets into the directory `etc`."""
+    """Runs the commands at the top of docs/operations/kubernetes.md and below a heading. What they put into secrets gets into the directory `etc`."""
     os.makedirs(etc)
     tools = os.path.join(harness.WORK, "tools")
     os.makedirs(tools, exist_ok=True)
@@ -100,7 +100,7 @@ def follow(heading, etc):
             esac
             """))
     os.chmod(file.name, 0o755)
-    page = read("docs/kubernetes.md")
+    page = read("docs/operations/kubernetes.md")
     section = page.split("\n## ")[0] + page.split(f"\n## {heading}\n")[1].split("\n## ")[0]
     blocks = [textwrap.dedent(b) for b in re.findall(r"( *)```sh\n(.*?)```", section, re.S) for b in b[1:]]
     commands = "".join(blocks)

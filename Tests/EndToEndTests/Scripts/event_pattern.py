@@ -1,4 +1,4 @@
-"""Makes the program of docs/event-pattern.md, in a package that depends on this repository by URL, and compares what it prints."""
+"""Makes the program of docs/reference/pattern-library.md, in a package that depends on this repository by URL, and compares what it prints."""
 
 import os
 import re
@@ -14,7 +14,7 @@ def git(place, *arguments):
     subprocess.run(["git", "-C", place] + names + list(arguments), check=True, stdout=subprocess.DEVNULL)
 
 
-with open(os.path.join(ROOT, "docs/event-pattern.md"), encoding="utf-8") as file:
+with open(os.path.join(ROOT, "docs/reference/pattern-library.md"), encoding="utf-8") as file:
     manifest, program, printed = re.findall(r"^```(?:swift)?\n(.*?)^```$", file.read(), re.M | re.S)
 
 with tempfile.TemporaryDirectory() as work:

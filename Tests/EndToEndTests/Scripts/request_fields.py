@@ -35,7 +35,7 @@ for line in (HERE / "request_fields.txt").read_text().splitlines():
     if not line.startswith("#"):
         operation, *words = line.split()
         inventory[operation] += words
-manual = (HERE.parents[2] / "docs/compatibility.md").read_text().split("## Ignored fields")[1].split("\n## ")[0]
+manual = (HERE.parents[2] / "docs/reference/compatibility.md").read_text().split("## Ignored fields")[1].split("\n## ")[0]
 rows = [set(re.findall(r"\w+", row)) for row in manual.splitlines()]
 session = botocore.session.get_session()
 for operation, words in inventory.items():

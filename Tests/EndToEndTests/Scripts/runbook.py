@@ -1,4 +1,4 @@
-"""Executes the code blocks of docs/cell.md on stand-ins for three machines.
+"""Executes the code blocks of docs/operations/high-availability.md on stand-ins for three machines.
 
 A comment such as `# on west-2 and west-3, with gossip` says where and when the lines after it apply. YAML is merged into the
 machine's configuration, and anything else goes to bash. Only sudo, systemctl, paths, addresses and placeholders are replaced.
@@ -101,7 +101,7 @@ class Manual:
         ports = unused_ports()
         common = {kind: next(ports) for kind in ("api", "admin", "gossip")}
         self.machines = [Machine(f"west-{n + 1}", host, {**common, "peers": next(ports)}) for n, host in enumerate(_loopback())]
-        pieces = re.split(r"^##+ (.*)\n", (ROOT / "docs/cell.md").read_text(), flags=re.MULTILINE)
+        pieces = re.split(r"^##+ (.*)\n", (ROOT / "docs/operations/high-availability.md").read_text(), flags=re.MULTILINE)
         self.sections = dict(zip(pieces[1::2], pieces[2::2], strict=True))
         self._install_programs()
 

@@ -1,4 +1,4 @@
-"""The life of a tenant by the five commands of docs/tenants.md, while events and messages come and go: all are counted."""
+"""The life of a tenant by the five commands of docs/operations/tenants.md, while events and messages come and go: all are counted."""
 
 import collections
 import datetime
@@ -21,7 +21,7 @@ VISITOR, GUEST = "888899990000", "999900001111"
 
 
 def installed(cell, account, **options):
-    """A node as docs/installation.md describes it: its identity file is in the data directory, and has the first account."""
+    """A node as docs/operations/installation.md describes it: its identity file is in the data directory, and has the first account."""
     node = cluster.Node(cell, f"{cell}-1", [], **options)
     node.extra = {
         "identities": {

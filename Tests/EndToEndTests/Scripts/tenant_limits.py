@@ -1,4 +1,4 @@
-"""One account's inputs at and above the limits of docs/security-limits.md leave a node with 1 GB serving another account.
+"""One account's inputs at and above the limits of docs/reference/security-limits.md leave a node with 1 GB serving another account.
 
 Arguments: the names of the cases to run; all without arguments.
 """

@@ -1,7 +1,7 @@
 /// The number of the store's layout, as the file `format` states it.
 ///
 /// Any change that an earlier release cannot read raises the number, so that this release refuses the store instead of reporting
-/// corruption (docs/upgrades.md).
+/// corruption (docs/operations/upgrades.md).
 enum StoreFormat {
     /// The format that this version writes.
     static let current: Int = 1

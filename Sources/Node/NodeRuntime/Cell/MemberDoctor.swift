@@ -95,7 +95,7 @@ final class MemberDoctor {
                 "version",
                 other.name,
                 "it runs another version, and cannot be examined",
-                remedy: "Complete the upgrade (docs/cell.md)."
+                remedy: "Complete the upgrade (docs/operations/high-availability.md)."
             )
         }
     }

@@ -24,7 +24,8 @@ struct CellChecks {
         var findings = status.problems.map { Self.finding($0, of: status.node) }
         guard status.members.contains(where: { $0.member.name == status.node }) else {
             let problem = "it takes no part in the cell: \(status.obstacle ?? "it is starting, or was removed")"
-            let remedy = "Start all members of a new cell. To add it to a running cell, see docs/cell.md."
+            let remedy =
+                "Start all members of a new cell. To add it to a running cell, see docs/operations/high-availability.md."
             return findings + [Finding(.error, "member", status.node, problem, remedy: remedy)]
         }
         if status.active == nil {
@@ -73,7 +74,7 @@ struct CellChecks {
     }
 
     static let memberRemedy: String =
-        "Check its process, disk and network. If its machine is lost, replace it (docs/cell.md)."
+        "Check its process, disk and network. If its machine is lost, replace it (docs/operations/high-availability.md)."
 
     private static func finding(_ problem: MemberProblem, of node: String) -> Finding {
         let cause = problem.cause

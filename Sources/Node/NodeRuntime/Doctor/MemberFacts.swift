@@ -42,7 +42,12 @@ struct MemberFacts: Codable, Equatable, Sendable {
             findings.append(Finding(severity, name, cell, problem, remedy: remedy))
         }
         let versions = Set(members.values.map(\.version)).sorted().joined(separator: ", ")
-        check(.warning, "version", "their versions (\(versions))", remedy: "Complete the upgrade (docs/cell.md).") {
+        check(
+            .warning,
+            "version",
+            "their versions (\(versions))",
+            remedy: "Complete the upgrade (docs/operations/high-availability.md)."
+        ) {
             $0.version
         }
         check(.warning, "certificate", "peers.roots", remedy: "Install the same root certificates on all members.") {

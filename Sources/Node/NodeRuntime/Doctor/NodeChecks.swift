@@ -71,7 +71,13 @@ struct NodeChecks: Sendable {
         if item.kind == .revocationList {
             guard left < .zero else { return nil }
             let problem = "the revocation list of \(item.name) was due for an update at \(end)"
-            return Finding(.warning, "certificate", node, problem, remedy: "Install a new list (docs/certificates.md).")
+            return Finding(
+                .warning,
+                "certificate",
+                node,
+                problem,
+                remedy: "Install a new list (docs/operations/certificates.md)."
+            )
         }
         guard left < life * 3 / 10 else { return nil }
         let problem = "the certificate \(item.name) \(left < .zero ? "expired" : "expires") at \(end)"
@@ -80,7 +86,7 @@ struct NodeChecks: Sendable {
             "certificate",
             node,
             problem,
-            remedy: "Renew it (docs/certificates.md)."
+            remedy: "Renew it (docs/operations/certificates.md)."
         )
     }
 

@@ -50,7 +50,8 @@ struct RemoteChecks {
             let isRevoked = probe.failure?.contains("revoked") == true
             let remedy =
                 isRevoked
-                ? "Replace the revoked certificate, of this node or of that one (docs/certificates.md)." : lookThere
+                ? "Replace the revoked certificate, of this node or of that one (docs/operations/certificates.md)."
+                : lookThere
             diagnosis.findings.append(
                 Finding(isCellReached ? .warning : .error, "link", name(node), problem, remedy: remedy)
             )
@@ -94,7 +95,7 @@ struct RemoteChecks {
                     "gossip",
                     subject,
                     problem,
-                    remedy: "Give all cells the same key ring (docs/gossip.md)."
+                    remedy: "Give all cells the same key ring (docs/operations/gossip.md)."
                 )
             }
     }
@@ -156,7 +157,13 @@ struct RemoteChecks {
         if let version = fields["version"]?.string, version != GossipNode.version {
             let problem = "it runs \(version), and this cell \(GossipNode.version)"
             findings.append(
-                Finding(.warning, "version", name, problem, remedy: "Complete the upgrade (docs/upgrades.md).")
+                Finding(
+                    .warning,
+                    "version",
+                    name,
+                    problem,
+                    remedy: "Complete the upgrade (docs/operations/upgrades.md)."
+                )
             )
         }
         // Times in this format sort as text.
@@ -167,7 +174,7 @@ struct RemoteChecks {
                     "certificate",
                     name,
                     "its certificate is valid until \(end)",
-                    remedy: "Renew it (docs/certificates.md)."
+                    remedy: "Renew it (docs/operations/certificates.md)."
                 )
             )
         }

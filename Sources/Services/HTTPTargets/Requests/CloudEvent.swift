@@ -1,7 +1,7 @@
 import EventModel
 import SansIO
 
-/// An event in the form of CloudEvents 1.0, with the mapping to and from events of a bus (docs/targets.md).
+/// An event in the form of CloudEvents 1.0, with the mapping to and from events of a bus (docs/guides/targets.md).
 public struct CloudEvent: Equatable, Sendable {
     /// The attributes in order, all as text. `specversion` is not among them.
     public var attributes: [(name: String, value: String)]
