@@ -9,7 +9,7 @@ groups:
         annotations:
           summary: 'Prometheus gets no metrics from a node.'
           description: 'Look at the log of the node: `journalctl -u busbar@NAME`.'
-          page: docs/operations/installation.md#when-something-does-not-work
+          page: docs/operations/troubleshooting.md
       - alert: BusbarStoreFull
         expr: 'busbar_store_full == 1'
         for: 1m
@@ -145,7 +145,7 @@ groups:
         annotations:
           summary: 'An account is moving to another cell, and its callers get errors meanwhile.'
           description: '`busbar account move` shows what the move waits for, and `--undo` ends it.'
-          page: docs/concepts/forwarding.md#when-an-account-moves
+          page: docs/operations/account-moves.md
       - alert: BusbarQueueNotRead
         expr: 'busbar_queue_oldest_age_seconds > 14400'
         for: 1h

@@ -8,7 +8,7 @@ extension AlertDeclaration {
             for: "2m",
             "Prometheus gets no metrics from a node.",
             "Look at the log of the node: `journalctl -u busbar@NAME`.",
-            page: "operations/installation.md#when-something-does-not-work"
+            page: "operations/troubleshooting.md"
         ),
         .init(
             "BusbarStoreFull",
@@ -102,7 +102,7 @@ extension AlertDeclaration {
             for: "5m",
             "An account is moving to another cell, and its callers get errors meanwhile.",
             "`busbar account move` shows what the move waits for, and `--undo` ends it.",
-            page: "concepts/forwarding.md#when-an-account-moves"
+            page: "operations/account-moves.md"
         ),
         .init(
             "BusbarQueueNotRead",

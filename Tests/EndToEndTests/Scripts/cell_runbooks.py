@@ -1,4 +1,4 @@
-"""One cell goes through all runbooks of docs/operations/high-availability.md, and keeps its tenant, its messages and its key ring. `--gossip` adds gossip.
+"""One cell goes through all runbooks of the manual, and keeps its tenant, its messages and its key ring. `--gossip` adds gossip.
 
 This script causes the failures, and does the steps that the manual gives in prose.
 """
@@ -116,7 +116,7 @@ verify(third)
 
 lead(first)
 manual.shell(second, "busbar drain --cell")  # The restored cell must not be drained.
-manual.follow("Backups")
+manual.follow("Backups of a cell")
 manual.shell(third, "busbar drain --cell --cancel")
 if manual.gossip:
     manual.shell(first, "busbar cluster keys rotate --admin $BUSBAR_ADMIN")
@@ -127,7 +127,7 @@ moment = int(time.time()) + 1
 manual.placeholders["2026-12-22T10:04:00Z"] = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(moment))
 until("the second after the time to restore is over", lambda: time.time() > moment + 1.1)
 queues(first).purge_queue(QueueUrl=url)
-manual.follow("Restore to a time")
+manual.follow("Point-in-time recovery")
 verify(second)
 
 lead(second)
@@ -140,11 +140,11 @@ for machine in (second, third):
     install(machine)
 manual.follow(SET_UP, [3], only=[second, third])
 copy_secrets()
-manual.follow("From a lone node to a cell")
+manual.follow("From a single node to a cell")
 lead(third)
 verify(third)
 
-manual.follow("From a cell to a lone node")
+manual.follow("From a cell to a single node")
 until("the node is alone", lambda: "only one of its cell" in manual.shell(first, "busbar cell status 2>&1 || true"))
 verify(first)
 manual.check_complete()

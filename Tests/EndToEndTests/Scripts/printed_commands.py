@@ -1,4 +1,4 @@
-"""The aws commands that `busbar dev`, deploy/run and the README tell users to type, as they are and in a shell.
+"""The aws commands that `busbar dev`, deploy/run and the quickstart tell users to type, as they are and in a shell.
 
     printed_commands.py TEXT PROGRAM WORD...
 
@@ -58,12 +58,12 @@ def follow(instructions):
 
 
 def has_payment(name):
-    """Whether a file of the shell contains the event that the README puts."""
+    """Whether a file of the shell contains the event that the quickstart puts."""
     file = pathlib.Path(PLACE, name)
     return file.exists() and '"amount":120' in file.read_text()
 
 
-def follow_readme(text):
+def follow_quickstart(text):
     """Types lines into one shell, and the `cat` once the function and the webhook have the event; returns what the lines print."""
     before, cat, after = text.partition("\ncat ")
     pipe = subprocess.PIPE
@@ -90,7 +90,7 @@ def replace(text, old, new):
 
 # A process that a test starts has most signals blocked, and so would the programs that `kill` is to end.
 signal.pthread_sigmask(signal.SIG_SETMASK, ())
-# The README expects the data of the node in data/dev, and the rest where the source has it.
+# The quickstart expects the data of the node in data/dev, and the rest where the source has it.
 os.makedirs(os.path.join(PLACE, "data"))
 os.symlink(os.path.join(harness.WORK, "data"), os.path.join(PLACE, "data/dev"))
 shutil.copytree(os.path.join(ROOT, "deploy/examples"), os.path.join(PLACE, "deploy/examples"))
@@ -108,9 +108,9 @@ part("deploy/run")
 show = '. "$1/deploy/lib/demonstration.sh"; data=$2 endpoint=$3 node_pid=1; show_instructions'
 follow(run(show, ROOT, os.path.join(harness.WORK, "data"), harness.ENDPOINT))
 
-part("the README")
-with open(os.path.join(ROOT, "README.md"), encoding="utf-8") as file:
-    [typed] = re.findall(r"^## Try it by hand\n.*?^```sh\n(.*?)^```$", file.read(), re.M | re.S)
+part("the quickstart")
+with open(os.path.join(ROOT, "docs/quickstart.md"), encoding="utf-8") as file:
+    typed = "".join(re.findall(r"^```sh\n(.*?)^```$", file.read(), re.M | re.S))
 typed = replace(typed, "http://127.0.0.1:8080", harness.ENDPOINT)
 with socket.socket() as holder:
     # This keeps a port free for the webhook, which alone listens there.
@@ -119,5 +119,5 @@ with socket.socket() as holder:
     port = holder.getsockname()[1]
     webhook = pathlib.Path(PLACE, "deploy/examples/webhook.py")
     webhook.write_text(replace(webhook.read_text(), '("127.0.0.1", 9000)', f'("127.0.0.1", {port})'))
-    seen = follow_readme(replace(typed, "http://127.0.0.1:9000/", f"http://127.0.0.1:{port}/"))
+    seen = follow_quickstart(replace(typed, "http://127.0.0.1:9000/", f"http://127.0.0.1:{port}/"))
 check('\\"amount\\":120' in seen, "the event is missing in", seen)

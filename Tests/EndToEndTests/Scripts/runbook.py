@@ -1,4 +1,4 @@
-"""Executes the code blocks of docs/operations/high-availability.md on stand-ins for three machines.
+"""Executes the code blocks of the manual's runbooks on stand-ins for three machines.
 
 A comment such as `# on west-2 and west-3, with gossip` says where and when the lines after it apply. YAML is merged into the
 machine's configuration, and anything else goes to bash. Only sudo, systemctl, paths, addresses and placeholders are replaced.
@@ -24,6 +24,7 @@ from harness import check, part, until
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 WORK = pathlib.Path(harness.WORK)
+PAGES = ("docs/operations/high-availability.md", "docs/operations/disaster-recovery.md")
 
 
 def unused_ports():
@@ -101,8 +102,10 @@ class Manual:
         ports = unused_ports()
         common = {kind: next(ports) for kind in ("api", "admin", "gossip")}
         self.machines = [Machine(f"west-{n + 1}", host, {**common, "peers": next(ports)}) for n, host in enumerate(_loopback())]
-        pieces = re.split(r"^##+ (.*)\n", (ROOT / "docs/operations/high-availability.md").read_text(), flags=re.MULTILINE)
-        self.sections = dict(zip(pieces[1::2], pieces[2::2], strict=True))
+        self.sections = {}
+        for page in PAGES:
+            pieces = re.split(r"^##+ (.*)\n", (ROOT / page).read_text(), flags=re.MULTILINE)
+            self.sections.update(zip(pieces[1::2], pieces[2::2], strict=True))
         self._install_programs()
 
     def _install_programs(self):
@@ -197,7 +200,7 @@ class Manual:
         return output
 
     def check_complete(self):
-        """Every runbook of the page was executed."""
+        """Every runbook of the pages was executed."""
         runbooks = [title for title, text in self.sections.items() if "# on " in text]
         missed = {place for title in runbooks for _, place, *_ in self._blocks(title)} - self.executed
         check(not missed, "not executed:", missed)
