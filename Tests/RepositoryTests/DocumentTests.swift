@@ -55,6 +55,29 @@ import Testing
         expectNone(violations)
     }
 
+    @Test func pagesNamedInMessagesAndCommentsExist() throws {
+        let folders = ["Sources/", "deploy/", "certs/", "Tests/Runner/"]
+        for path in Repository.trackedFiles ?? [] where folders.contains(where: path.hasPrefix) {
+            let text = String(decoding: try Data(contentsOf: Repository.root.appending(path: path)), as: UTF8.self)
+            for rest in text.components(separatedBy: "docs/").dropFirst() {
+                guard let link = rest.prefixMatch(of: /[\w\/-]+\.md(?:#[\w-]+)?/)?.output else { continue }
+                let fault = Self.fault(of: String(link), on: Page(path: "docs/README.md", text: ""))
+                #expect(fault == nil, "\(path) names docs/\(link)")
+            }
+        }
+    }
+
+    @Test func everyPageIsInTheIndexAndEveryDecisionHasAStatus() {
+        let listed = Self.pages.filter { $0.path == "docs/README.md" }.flatMap(\.links).map { "docs/\($0)" }
+        for page in Self.pages where page.path.hasPrefix("docs/") && page.path != "docs/README.md" {
+            if page.path.hasPrefix("docs/internals/decisions/") {
+                #expect(page.text.contains("\nStatus: "), "\(page.path) has no status")
+            } else if !page.path.hasPrefix("docs/internals/aws/") {
+                #expect(listed.contains(page.path), "docs/README.md does not list \(page.path)")
+            }
+        }
+    }
+
     /// What is wrong with a link; nil when there are a file and a heading for it.
     private static func fault(of link: String, on page: Page) -> String? {
         let parts = link.split(separator: "#", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
