@@ -7,7 +7,7 @@ import StorePorts
 extension QueueService {
     func deleteMessage(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
         let queue = try queue(of: call, for: .deleteMessage)
-        let handle = try Self.handle(QueueInput(call.input), of: queue)
+        let handle = try receiptHandle(QueueInput(call.input), of: queue)
         // Deleting is idempotent: a message that does not exist any more is no error.
         driver.delete([handle.deletion(from: queue)], from: queue.key) { result in
             Self.answer(result, queue: queue.key.name, reply) { outcomes in
@@ -22,7 +22,7 @@ extension QueueService {
         var handles: [(index: Int, handle: QueueReceiptHandle)] = []
         for (index, entry) in batch.entries.enumerated() {
             do throws(AWSError) {
-                handles.append((index, try Self.handle(entry.input, of: queue)))
+                handles.append((index, try receiptHandle(entry.input, of: queue)))
                 batch.succeed(index)
             } catch {
                 try batch.fail(index, error)
@@ -43,7 +43,7 @@ extension QueueService {
 
     func changeMessageVisibility(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
         let queue = try queue(of: call, for: .changeMessageVisibility)
-        let change = try VisibilityChange(QueueInput(call.input), of: queue, now: driver.now)
+        let change = try VisibilityChange(QueueInput(call.input), of: queue, in: self)
         driver.changeVisibility(
             of: change.handle.key,
             receipt: change.handle.receipt(from: queue),
@@ -64,7 +64,7 @@ extension QueueService {
         var changes: [(index: Int, change: VisibilityChange)] = []
         for (index, entry) in gathering.batch.entries.enumerated() {
             do throws(AWSError) {
-                changes.append((index, try VisibilityChange(entry.input, of: queue, now: driver.now)))
+                changes.append((index, try VisibilityChange(entry.input, of: queue, in: self)))
             } catch {
                 try gathering.batch.fail(index, error)
             }
@@ -90,14 +90,17 @@ extension QueueService {
     }
 
     /// The receipt handle of a request; throws when it is not one of this queue.
-    static func handle(_ input: QueueInput, of queue: Queue) throws(AWSError) -> QueueReceiptHandle {
+    fileprivate func receiptHandle(_ input: QueueInput, of queue: Queue) throws(AWSError) -> QueueReceiptHandle {
         let text = try input.required("ReceiptHandle")
-        guard let handle = QueueReceiptHandle(text), handle.queue == queue.number else {
+        guard var handle = QueueReceiptHandle(text),
+            let key = driver.messageKey(handle.key, receivedFrom: handle.queue, in: queue)
+        else {
             throw AWSError(
                 .receiptHandleIsInvalid,
                 "The input receipt handle \"\(text)\" is not a valid receipt handle."
             )
         }
+        (handle.queue, handle.key) = (queue.number, key)
         return handle
     }
 }
@@ -119,14 +122,14 @@ private struct VisibilityChange {
     var handle: QueueReceiptHandle
     var timeout: Duration
 
-    init(_ input: QueueInput, of queue: Queue, now: Timestamp) throws(AWSError) {
-        handle = try QueueService.handle(input, of: queue)
+    init(_ input: QueueInput, of queue: Queue, in service: QueueService) throws(AWSError) {
+        handle = try service.receiptHandle(input, of: queue)
         let range = 0...Self.longest
         guard let seconds = try input.integer("VisibilityTimeout", range, "Must be between 0 and 43200.") else {
             throw QueueInput.missing("VisibilityTimeout")
         }
         timeout = .seconds(seconds)
-        guard now + timeout <= handle.receivedAt + .seconds(Self.longest) else {
+        guard service.driver.now + timeout <= handle.receivedAt + .seconds(Self.longest) else {
             throw QueueInput.invalid(
                 seconds,
                 "VisibilityTimeout",

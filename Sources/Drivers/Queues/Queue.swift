@@ -16,6 +16,8 @@ public struct Queue: Sendable, Equatable {
     public var attributes: QueueAttributes
     /// The tags, sorted by key.
     public var tags: [Tag]
+    /// The queue's numbers in the cells from which it has moved, the latest last.
+    var formerNumbers: [UInt64] = []
 
     /// The queue's ARN.
     public var arn: ARN { key.arn }
@@ -25,13 +27,14 @@ extension Queue {
     var configuration: [UInt8] {
         let attributes = attributes.values.map { JSONObject.Member(key: $0.name, value: .string($0.value)) }
         let tags = tags.map { JSONObject.Member(key: $0.key, value: .string($0.value)) }
-        let members: JSONObject = [
+        var members: JSONObject = [
             "number": .integer(number),
             "created": .integer(createdAt.milliseconds),
             "modified": .integer(modifiedAt.milliseconds),
             "attributes": .object(JSONObject(attributes)),
             "tags": .object(JSONObject(tags)),
         ]
+        if !formerNumbers.isEmpty { members["formerNumbers"] = .array(formerNumbers.map { .string("\($0)") }) }
         return JSONValue.object(members).bytes
     }
 
@@ -49,7 +52,8 @@ extension Queue {
             createdAt: Timestamp(milliseconds: Int64(created)),
             modifiedAt: Timestamp(milliseconds: Int64(modified)),
             attributes: QueueAttributes(attributes.map { QueueAttribute($0.key, $0.value) }),
-            tags: tags.map { Tag(key: $0.key, value: $0.value) }
+            tags: tags.map { Tag(key: $0.key, value: $0.value) },
+            formerNumbers: object["formerNumbers"]?.array?.compactMap { UInt64($0.string ?? "") } ?? []
         )
     }
 

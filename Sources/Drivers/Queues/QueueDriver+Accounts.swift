@@ -72,7 +72,7 @@ extension QueueDriver {
             return completion(.failure(.store(StoreError(.corrupt, "\(entry.key) cannot be read"))))
         }
         let former = queue.number
-        queue.number = store.nextSequence()
+        renumber(&queue)
         changes.run(for: account.number) { [self, queue] end in
             guard queues[queue.key] == nil else { return end { completion(.failure(.attributeDiffers("QueueArn"))) } }
             let change = ConfigurationChange(key: queue.key.configurationKey, value: queue.configuration)
@@ -90,7 +90,7 @@ extension QueueDriver {
         var messages = messages
         let state = queuesByNumber[number]
         for index in messages.indices {
-            messages[index].key = MessageKey(major: store.nextSequence(), minor: 0)
+            rekey(&messages[index], in: state)
             messages[index].group = state?.group(QueueMessageContent.groupID(in: messages[index].content))
         }
         store.send(QueueSend(queue: number, messages: messages, durable: true)) { completion($0.map { _ in }) }

@@ -225,6 +225,8 @@ final class QueueState {
     /// An upper bound of the messages in flight: expired timeouts are not seen, so the messages are counted again at the limit.
     var inFlight: Int
     var purgedAt: Timestamp?
+    /// The keys of received messages, by their keys in the cell from which the queue has moved.
+    var movedKeys: [MessageKey: MessageKey] = [:]
     /// The receives of a FIFO queue that clients may repeat.
     var attempts = ReceiveAttempts()
     /// How fast messages come to a FIFO queue.
