@@ -112,6 +112,7 @@ let modules: [Target] = [
     library(.drivers, "Cluster", ["Membership", "PeerProtocol", "RetryControl"]),
     library(.drivers, "Consensus", ["CRaft", "Checksums", "SansIO"]),
     library(.drivers, "Delivery", ["Accounting", "StorePorts", collections("HeapModule")]),
+    library(.drivers, "Gateway", ["Cluster"]),
     library(
         .drivers,
         "Queues",
@@ -156,7 +157,7 @@ let modules: [Target] = [
     library(.adapters, "TLS", ["COpenSSL", "SansIO", nio("NIOCore"), nio("NIOPosix")]),
     library(.adapters, "Transport", ["HTTP2", "RetryControl", "TLS", nio("NIOHTTP1")]),
     library(.simulator, "MemoryPorts", ["StorePorts", collections("HeapModule")]),
-    library(.simulator, "Simulation", ["MemoryPorts", "Replication", "Router"]),
+    library(.simulator, "Simulation", ["Gateway", "MemoryPorts", "Replication", "Router"]),
     library(.node, "FunctionHost", ["NodeSettings"]),
     library(
         .node,
@@ -170,8 +171,8 @@ let modules: [Target] = [
         .node,
         "NodeSettings",
         [
-            "Archiving", "EmbeddedStore", "Functions", "HTTPTargets", "Replication", "SigV4", "Transport", "Yams",
-            logging,
+            "Archiving", "EmbeddedStore", "Functions", "Gateway", "HTTPTargets", "Replication", "SigV4", "Transport",
+            "Yams", logging,
         ]
     ),
     program(["CAllocator", "FunctionHost", "NodeRuntime", "Simulation", argumentParser]),
@@ -197,6 +198,7 @@ let testTargets: [Target] = [
     tests("EventTransformTests", ["EventTransform"]),
     tests("ExplainTests", ["Explain", "Functions", "RouterTestSupport"]),
     tests("FunctionsTests", ["Explain", "Functions", "RouterTestSupport"]),
+    tests("GatewayTests", ["Simulation", "TestSupport"]),
     tests("HTTPTargetsTests", ["HTTPTargets", "RouterTestSupport"]),
     tests("MembershipTests", ["Membership", "TestSupport"]),
     tests("MemoryPortsTests", ["MemoryPorts"]),

@@ -8,6 +8,7 @@ public final class PeerChannelHandler: HTTPStreamHandler {
     private let acceptor: any PeerChannelAcceptor
     private let limits: PeerChannelLimits
     private let other: any HTTPRequestHandler
+    private let otherStreams: (any HTTPStreamHandler)?
     private let later: (@escaping () -> Void) -> Void
 
     /// Creates a handler.
@@ -16,7 +17,7 @@ public final class PeerChannelHandler: HTTPStreamHandler {
     ///   - paths: the paths of channels, compared whole, e.g. `/peer/v1/uplink`.
     ///   - acceptor: decides on channels and takes them.
     ///   - limits: of each channel.
-    ///   - other: gets every other request.
+    ///   - other: gets every other request, and may have channels of its own.
     ///   - clock: runs what must not happen at once; the loop's own.
     public init(
         paths: Set<String>,
@@ -29,12 +30,13 @@ public final class PeerChannelHandler: HTTPStreamHandler {
         self.acceptor = acceptor
         self.limits = limits
         self.other = other
+        otherStreams = other as? PeerChannelHandler
         later = { action in _ = clock.schedule(after: .zero, action) }
     }
 
     /// Whether this is a channel's path.
     public func takesInParts(method: String, target: String) -> Bool {
-        method == "POST" && paths.contains(target)
+        method == "POST" && paths.contains(target) || otherStreams?.takesInParts(method: method, target: target) == true
     }
 
     /// Passes a whole request on.
@@ -48,6 +50,7 @@ public final class PeerChannelHandler: HTTPStreamHandler {
 
     /// Takes or refuses a channel.
     public func handle(_ head: HTTPRequest, _ stream: any HTTPServerStream) {
+        if let otherStreams, !paths.contains(head.target) { return otherStreams.handle(head, stream) }
         guard let identity = head.connection.clientIdentity else {
             stream.respond(HTTPResponse(status: 403, body: Array("channels need a client certificate\n".utf8)))
             return

@@ -68,7 +68,7 @@ public final class CellFollower {
     }
 
     /// Follows a cell through the nodes of its route; nil ends that.
-    func use(route nodes: [PeerNode]?, of cell: CellIdentity) {
+    package func use(route nodes: [PeerNode]?, of cell: CellIdentity) {
         guard routed[cell] != nodes, routed[cell] != nil || routed.count < Self.maximumRouted else { return }
         routed[cell] = nodes.map { Array($0.prefix(CellRoster.maximumMembers)) }
         updateSoon()

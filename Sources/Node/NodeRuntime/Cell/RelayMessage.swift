@@ -1,4 +1,5 @@
 import EventModel
+import Gateway
 import SansIO
 
 /// What a standby sends to the active member at ``RelayedRequests/path``.
@@ -24,6 +25,8 @@ struct RelayMessage: Sendable {
         case question
     }
 
+    fileprivate static let version: UInt8 = 1
+
     var id: ID
     var content: Content
 
@@ -33,7 +36,7 @@ struct RelayMessage: Sendable {
     }
 
     var encoded: [UInt8] {
-        var bytes: [UInt8] = [RelayCoding.version]
+        var bytes: [UInt8] = [RelayMessage.version]
         if case .request(let content) = content { bytes.reserveCapacity(content.request.body.count + 2_048) }
         bytes.append(kind)
         bytes.appendInteger(id.relay)
@@ -54,7 +57,7 @@ struct RelayMessage: Sendable {
     /// Nil for bytes that are no message.
     init?(decoding bytes: [UInt8]) {
         var reader = ByteReader(bytes)
-        guard reader.byte() == RelayCoding.version, let kind = reader.byte(), let relay = reader.integer(UInt64.self),
+        guard reader.byte() == RelayMessage.version, let kind = reader.byte(), let relay = reader.integer(UInt64.self),
             let number = reader.integer(UInt64.self)
         else { return nil }
         id = ID(relay: relay, number: number)
@@ -164,7 +167,7 @@ struct RelayedResponse: Sendable, Equatable {
     var encoded: [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(response.body.count + 512)
-        bytes.append(RelayCoding.version)
+        bytes.append(RelayMessage.version)
         bytes.append((endsConnection ? 1 : 0) | (account == nil ? 0 : 2))
         if let account { bytes.appendInteger(account.number) }
         bytes.appendInteger(UInt16(clamping: response.status))
@@ -182,7 +185,7 @@ struct RelayedResponse: Sendable, Equatable {
     /// Nil for bytes that are no answer.
     init?(decoding bytes: [UInt8]) {
         var reader = ByteReader(bytes)
-        guard reader.byte() == RelayCoding.version, let flags = reader.byte() else { return nil }
+        guard reader.byte() == RelayMessage.version, let flags = reader.byte() else { return nil }
         endsConnection = flags & 1 != 0
         if flags & 2 != 0 {
             guard let account = reader.integer(UInt64.self).flatMap(AccountID.init(number:)) else { return nil }
@@ -192,72 +195,5 @@ struct RelayedResponse: Sendable, Equatable {
             let headers = RelayCoding.fields(&reader), let body = RelayCoding.bytes(&reader)
         else { return nil }
         response = HTTPResponse(status: Int(status), headers: headers, body: body)
-    }
-}
-
-/// The parts that requests and answers have in common.
-private enum RelayCoding {
-    static let version: UInt8 = 1
-
-    static func append(_ content: [UInt8], to bytes: inout [UInt8]) {
-        bytes.appendInteger(UInt32(content.count))
-        bytes.append(contentsOf: content)
-    }
-
-    static func append(_ text: String, to bytes: inout [UInt8]) {
-        bytes.appendInteger(UInt32(text.utf8.count))
-        bytes.append(contentsOf: text.utf8)
-    }
-
-    static func append(_ texts: [String], to bytes: inout [UInt8]) {
-        bytes.appendInteger(UInt32(texts.count))
-        for text in texts { append(text, to: &bytes) }
-    }
-
-    static func append(_ fields: [HTTPField], to bytes: inout [UInt8]) {
-        bytes.appendInteger(UInt32(fields.count))
-        for field in fields {
-            append(field.name, to: &bytes)
-            append(field.value, to: &bytes)
-        }
-    }
-
-    static func range(_ reader: inout ByteReader) -> Range<Int>? {
-        reader.integer(UInt32.self).flatMap { reader.range(Int($0)) }
-    }
-
-    static func bytes(_ reader: inout ByteReader) -> [UInt8]? {
-        range(&reader).map { Array(reader.bytes[$0]) }
-    }
-
-    static func text(_ reader: inout ByteReader) -> String? {
-        range(&reader).flatMap { String(validating: reader.bytes[$0], as: UTF8.self) }
-    }
-
-    static func texts(_ reader: inout ByteReader) -> [String]? {
-        list(&reader, smallest: 4) { text(&$0) }
-    }
-
-    static func fields(_ reader: inout ByteReader) -> [HTTPField]? {
-        list(&reader, smallest: 8) { reader in
-            guard let name = text(&reader), let value = text(&reader) else { return nil }
-            return HTTPField(name, value)
-        }
-    }
-
-    /// Reads a list whose elements have at least `smallest` bytes, so that a wrong count takes no memory.
-    private static func list<Element>(
-        _ reader: inout ByteReader,
-        smallest: Int,
-        _ element: (inout ByteReader) -> Element?
-    ) -> [Element]? {
-        guard let count = reader.integer(UInt32.self), Int(count) <= reader.remaining / smallest else { return nil }
-        var elements: [Element] = []
-        elements.reserveCapacity(Int(count))
-        for _ in 0..<count {
-            guard let next = element(&reader) else { return nil }
-            elements.append(next)
-        }
-        return elements
     }
 }

@@ -1,0 +1,52 @@
+import EventModel
+import SansIO
+
+/// The legacy keys of a cell: those whose ids encode no account.
+///
+/// Layout: the version, then for each key the fingerprint of its id and its account, in 8 bytes each. An entry only says whom to
+/// challenge, so fingerprints need not resist collisions.
+package struct KeyList: Sendable {
+    struct Entry {
+        let fingerprint: UInt64
+        let account: AccountID
+    }
+
+    static let entryBytes: Int = 16
+
+    /// Changes with the entries.
+    let version: UInt64
+    let encoded: [UInt8]
+
+    /// Lists the legacy keys among `keys`.
+    package init(_ keys: [(id: String, account: AccountID)] = []) {
+        var entries: [UInt8] = []
+        for key in keys where AccessKeyID.account(of: key.id) == nil {
+            entries.appendInteger(Self.fingerprint(key.id.utf8))
+            entries.appendInteger(key.account.number)
+        }
+        version = Self.fingerprint(entries)
+        var bytes: [UInt8] = []
+        bytes.appendInteger(version)
+        encoded = bytes + entries
+    }
+
+    init?(decoding bytes: [UInt8]) {
+        var reader = ByteReader(bytes)
+        guard let version = reader.integer(UInt64.self), reader.remaining % Self.entryBytes == 0 else { return nil }
+        (self.version, encoded) = (version, bytes)
+    }
+
+    var count: Int { encoded.count / Self.entryBytes }
+
+    /// Nil for an entry whose account is invalid.
+    subscript(index: Int) -> Entry? {
+        var reader = ByteReader(encoded, (8 + index * Self.entryBytes)..<encoded.count)
+        guard let fingerprint = reader.integer(UInt64.self), let account = reader.account() else { return nil }
+        return Entry(fingerprint: fingerprint, account: account)
+    }
+
+    /// FNV-1a.
+    static func fingerprint(_ bytes: some Sequence<UInt8>) -> UInt64 {
+        bytes.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
+    }
+}
