@@ -26,12 +26,14 @@ struct SimulateCommand: AsyncParsableCommand {
         case cells
         /// The nodes are the three members of one cell, which replicate its log.
         case cell
+        /// Two gateways relay calls to cells of two members, and one more cell lies.
+        case gateways
     }
 
     @Option(
         help: """
             What the nodes do: membership, forwarding (at least 3 cells send events to each other), cells (both) or cell (3 \
-            members replicate the log of one cell).
+            members replicate the log of one cell). With gateways, calls are relayed to cells, one of which lies.
             """
     )
     var workload = WorkloadName.membership
@@ -61,9 +63,15 @@ struct SimulateCommand: AsyncParsableCommand {
         guard workload != .cell || nodes == 3 || nodes == 10 else {
             throw ValidationError("--workload cell has 3 nodes.")
         }
+        guard workload != .gateways || (7...200).contains(nodes) else {
+            throw ValidationError("--workload gateways takes 7 to 200 nodes.")
+        }
         guard (0...1000).contains(leaves) else { throw ValidationError("--leaves must be 0 to 1000.") }
         guard workload == .membership || leaves == 0 else {
-            let reason = workload == .cell ? "its nodes are one cell" : "its last cell always dials out only"
+            let reason =
+                workload == .gateways
+                ? "it has no edges"
+                : workload == .cell ? "its nodes are one cell" : "its last cell always dials out only"
             throw ValidationError("--workload \(workload.rawValue) takes no --leaves: \(reason).")
         }
         guard hours > 0, hours <= 100_000 else { throw ValidationError("--hours must be above 0, at most 100000.") }
@@ -117,6 +125,7 @@ struct SimulateCommand: AsyncParsableCommand {
             case .membership: Scenario.membership(in: world, faults: options.faults, edges: options.edges)
             case .forwarding: Scenario.forwarding(in: world, cells: options.nodes)
             case .cells: Scenario.forwarding(in: world, cells: options.nodes, isGossiping: true)
+            case .gateways: Scenario.gateways(in: world)
             case .cell: Scenario.cell(faults: options.faults)
             }
         }.run()
