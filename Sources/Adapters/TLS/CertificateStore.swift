@@ -30,6 +30,7 @@ public final class CertificateStore: Sendable {
         var contents: CertificateFileContents
         var material: TLSMaterial
         var sharedLists: [RevocationList] = []
+        var relayedLists: [RevocationList] = []
         var contexts: [TLSContext] = []
         /// Contents that the last check found and that are not in use yet.
         var pending: CertificateFileContents?
@@ -163,14 +164,36 @@ public final class CertificateStore: Sendable {
     ///
     /// - Returns: whether the lists in force have changed.
     public func use(sharedRevocationLists lists: [RevocationList]) throws(TLSError) -> Bool {
+        try changeLists { $0.sharedLists = lists }
+    }
+
+    /// The revocation lists in force.
+    package var revocationLists: [RevocationList] { material.revocationLists.map(RevocationList.init) }
+
+    /// The verified lists that have come from other cells, or from this cell's own CA.
+    package var relayedRevocationLists: [RevocationList] { state.withLock { $0.relayedLists } }
+
+    /// Uses such lists as those of the cell.
+    package func use(relayedRevocationLists lists: [RevocationList]) throws(TLSError) {
+        let former = relayedRevocationLists
+        guard lists != former else { return }
+        do {
+            _ = try changeLists { $0.relayedLists = lists }
+        } catch {
+            state.withLock { $0.relayedLists = former }
+            throw error
+        }
+    }
+
+    private func changeLists(_ change: (inout State) -> Void) throws(TLSError) -> Bool {
         let now = clock()
         return try state.withLock { state throws(TLSError) in
             let material = state.material
             guard !material.authorities.isEmpty else { return false }
-            state.sharedLists = lists
+            change(&state)
             let next = RevocationList.latest(
                 own: material.ownRevocationLists,
-                shared: lists,
+                shared: state.sharedLists + state.relayedLists,
                 authorities: material.authorities
             )
             guard next.map(RevocationList.init) != material.revocationLists.map(RevocationList.init) else {
@@ -276,7 +299,7 @@ public final class CertificateStore: Sendable {
         now: Timestamp,
         _ state: inout State
     ) throws(TLSError) {
-        let material = try TLSMaterial(files, contents, shared: state.sharedLists)
+        let material = try TLSMaterial(files, contents, shared: state.sharedLists + state.relayedLists)
         try Self.check(material, replacing: state.material, now: now)
         _ = try makeTrust(material)
         var snapshots: [TLSSnapshot] = []

@@ -74,7 +74,7 @@ extension X509Certificate {
 }
 
 /// The supported keys and their digests.
-private enum SignatureKey {
+enum SignatureKey {
     static func isUsable(_ key: OpaquePointer) -> Bool {
         if EVP_PKEY_get_base_id(key) == EVP_PKEY_ED25519 { return true }
         guard EVP_PKEY_get_base_id(key) == EVP_PKEY_EC else { return false }

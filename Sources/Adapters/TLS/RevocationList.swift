@@ -16,6 +16,9 @@ public struct RevocationList: Equatable, Sendable {
     /// When the list was issued.
     public var thisUpdate: Timestamp { parsed.thisUpdate }
 
+    /// The CRL number; 0 if it has none.
+    package var number: Int64 { version[1] }
+
     /// Every list in PEM text. `name` stands for the text in an error.
     public static func parse(_ pem: String, name: String) throws(TLSError) -> [RevocationList] {
         try X509RevocationList.parse(pem: Array(pem.utf8), file: name).map(RevocationList.init)
