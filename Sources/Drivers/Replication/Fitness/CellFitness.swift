@@ -33,6 +33,8 @@ final class CellFitness {
 
     var others: [CellMember] { replica?.members.filter { $0.id != setup.own.id } ?? [] }
 
+    private var isPreferred: Bool { setup.members.preferredLeader == setup.own.name }
+
     private var otherVoters: [UInt64] { others.filter(\.votes).map(\.id) }
 
     func penalty(of member: UInt64) -> UInt32 {
@@ -61,6 +63,7 @@ final class CellFitness {
         let (id, isOwn) = (status.member.id, status.member.id == setup.own.id)
         status.problems = problems(of: id)
         status.isPresent = isOwn || isPresent(status.member)
+        status.isPreferred = isOwn ? isPreferred : reports[id]?.isPreferred == true
         status.clockLead = (isOwn ? walls.ownLead : walls.lead(of: id)).map { .milliseconds($0) }
     }
 
@@ -157,7 +160,8 @@ final class CellFitness {
             format: StoreMark.newestFormat,
             penalty: penalty,
             problems: problems,
-            reading: cellClock.reading
+            reading: cellClock.reading,
+            isPreferred: isPreferred
         )
     }
 

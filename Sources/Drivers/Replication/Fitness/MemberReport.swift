@@ -16,9 +16,12 @@ struct MemberReport: Equatable {
     var penalty: UInt32 = 0
     var problems: [MemberProblem] = []
     var reading: ClockReading?
+    /// Whether the sender is its own ``CellSettings/preferredLeader``.
+    var isPreferred: Bool = false
 
     /// Reports share the channels of Raft. To versions without reports, this is a message of an unknown kind, which they ignore.
     private static let prefix: [UInt8] = [0, 0, 0, 0, 0x46]
+    private static let preferredTag: UInt8 = 0x50
     private static let maximumTextBytes: Int = 1024
 
     /// A later version may append fields.
@@ -35,6 +38,7 @@ struct MemberReport: Equatable {
             bytes += part
         }
         reading?.encode(into: &bytes)
+        if isPreferred { bytes.append(Self.preferredTag) }
         return bytes
     }
 }
@@ -55,9 +59,11 @@ extension MemberReport {
             // The text explains a cause of a later version.
             problems.append(MemberProblem(cause: UnfitCause(rawValue: name) ?? .settings, text: text))
         }
-        guard flags[3] else { return }
-        guard let found = ClockReading(from: &reader) else { return nil }
-        reading = found
+        if flags[3] {
+            guard let found = ClockReading(from: &reader) else { return nil }
+            reading = found
+        }
+        isPreferred = reader.byte() == Self.preferredTag
     }
 
     private static func text(_ reader: inout ByteReader) -> String? {

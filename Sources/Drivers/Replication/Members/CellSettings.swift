@@ -20,6 +20,10 @@ package struct CellSettings: Sendable, Equatable {
     package var configured: [String] { members.map { "\($0.name) \($0.endpoint)" } }
     /// Bytes of the log that are kept after its changes are in the store.
     package var logBytes = 1 << 30
+    /// The member that leads whenever it can; see ``ReturnPolicy``.
+    package var preferredLeader: String?
+    /// How long all members must be healthy before the leadership returns to it.
+    package var returnDelay: Duration = .seconds(60)
 
     package init(members: [Member]) { self.members = members }
 }

@@ -22,6 +22,8 @@ package struct CellStatus: Sendable {
         package var problems: [MemberProblem]?
         /// How far its wall clock is ahead of the time on which the members agree.
         package var clockLead: Duration?
+        /// Whether its own configuration names it as the preferred leader.
+        package var isPreferred: Bool = false
     }
 
     /// The name of the asked member.
