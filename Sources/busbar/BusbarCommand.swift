@@ -14,7 +14,7 @@ struct BusbarCommand: AsyncParsableCommand {
             PrincipalCommand.self,
             KeyCommand.self,
             VersionCommand.self, SimulateCommand.self, BackupCommand.self, RestoreCommand.self, StoreCommand.self,
-            DrainCommand.self, DoctorCommand.self, JoinCommand.self,
+            DrainCommand.self, DoctorCommand.self, JoinCommand.self, EdgeCommand.self,
             TenantCommand.self, FunctionCommand.self, ScheduleCommand.self,
             ReplayCommand.self, ArchiveCommand.self, DeadLetterCommand.self, TailCommand.self, TopCommand.self,
             MetricsCommand.self,

@@ -54,7 +54,7 @@ import Testing
 
     @Test func laterVersionsAndKindsAskForAnUpgrade() throws {
         var edge = try token()
-        edge.kind = "edge"
+        edge.kind = "witness"
         for text in [try edge.text(), "busbar2.anything"] {
             #expect(refusal { try JoinToken(text: text) }.contains("upgrade"))
         }

@@ -24,6 +24,8 @@ public final class AccountUsage {
     public private(set) var queues = 0
     /// API calls without an answer.
     public private(set) var callsUnderWay = 0
+    /// API calls that were admitted.
+    public private(set) var callCount: UInt64 = 0
     /// Open connections whose latest signed call was the account's.
     public private(set) var connections = 0
     /// How often each quota refused something.
@@ -185,6 +187,7 @@ extension AccountUsage {
             calls?.giveBack()
             return refuse(.kilobytesPerSecond, quotas[.kilobytesPerSecond] ?? 0)
         }
+        callCount &+= 1
         callsUnderWay += 1
         node.callsUnderWay += 1
         return nil

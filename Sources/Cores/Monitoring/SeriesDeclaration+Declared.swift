@@ -3,7 +3,7 @@ import Metrics
 extension SeriesDeclaration {
     /// All series of `/metrics`.
     public static let declared: [SeriesDeclaration] =
-        eventSeries + tenantSeries + storeSeries + listenerSeries + peerSeries + membershipSeries
+        eventSeries + fleetSeries + tenantSeries + storeSeries + listenerSeries + peerSeries + membershipSeries
 
     /// The declaration of a series of `/metrics`; nil for an unknown name.
     public static func named(_ name: String) -> SeriesDeclaration? { byName[name] }

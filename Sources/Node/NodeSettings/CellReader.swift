@@ -30,7 +30,20 @@ package enum CellReader {
         }
         let megabytes = section.integer("logMegabytes", in: 64...1_000_000)
         if let megabytes { configuration.cellMembers?.logBytes = megabytes << 20 }
+        readPreference(section, into: &configuration.cellMembers)
         section.finish()
+    }
+
+    private static func readPreference(_ section: ConfigurationReader, into settings: inout CellSettings?) {
+        let name = section.string("preferredLeader")
+        settings?.preferredLeader = name
+        // Not an error, because a node must still start after that member was replaced.
+        if let name, settings?.members.contains(where: { $0.name == name }) == false {
+            section.warn("is \(name), which is not in cell.members", key: "preferredLeader")
+        }
+        guard let seconds = section.integer("returnSeconds", in: 1...3_600) else { return }
+        settings?.returnDelay = .seconds(seconds)
+        if name == nil { section.miss("preferredLeader", "is missing: returnSeconds needs it") }
     }
 
     private static func members(_ section: ConfigurationReader, _ configuration: NodeConfiguration) -> CellSettings? {

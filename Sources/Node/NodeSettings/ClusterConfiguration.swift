@@ -13,6 +13,8 @@ extension NodeConfiguration {
         package var gossip: Gossip?
         /// The uplink of an edge; nil for a cell that others can reach.
         package var uplink: Uplink?
+        /// Nil if the cell issues no certificates to edges.
+        package var enrollment: Enrollment?
         /// Cells that are known without gossip.
         package var cells: [Cell] = []
 
@@ -114,6 +116,8 @@ extension NodeConfiguration {
 
         /// Peer listeners to dial; each gets an uplink.
         package var seeds: [NodeEndpoint]
+        /// Nil if the certificate is from an outside CA.
+        package var registrar: Registrar?
         /// Settings that override those of `peers`.
         package var queues = PeerQueues()
     }

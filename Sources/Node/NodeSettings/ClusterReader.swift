@@ -53,6 +53,11 @@ enum ClusterReader {
         check(cells, reader, domain, configuration)
         guard let peers else { return nil }
         if gossip != nil { checkHost(peers, section) }
+        if uplink?.registrar != nil, peers.revocationLists.count != 1 || peers.key == peers.certificate {
+            let text =
+                "needs one file each for certificate, key, roots and revocationLists, because of uplink.enrolledBy"
+            section?.note(text, unless: ["peers.revocationLists"])
+        }
         let cluster = NodeConfiguration.Cluster(
             trustDomain: domain,
             peers: peers,
@@ -317,6 +322,7 @@ enum UplinkReader {
         }
         var uplink = NodeConfiguration.Uplink(seeds: seeds)
         uplink.queues = queues(reader)
+        uplink.registrar = reader.nested("enrolledBy").flatMap(EnrollmentReader.registrar)
         reader.finish()
         return seeds.isEmpty ? nil : uplink
     }

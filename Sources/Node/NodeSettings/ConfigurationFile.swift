@@ -92,6 +92,7 @@ package enum ConfigurationFile {
         readNode(reader, environment, into: &configuration)
         configuration.cluster = ClusterReader.cluster(reader, configuration)
         CellReader.check(reader, configuration)
+        EnrollmentReader.read(reader, into: &configuration)
         configuration.proxy = ProxyReader.read(reader.nested("proxy"), environment)
         readDelivery(reader, into: &configuration)
         if let store = reader.nested("store") { read(store, into: &configuration.store) }

@@ -7,32 +7,22 @@ package struct JoinInstaller {
     package let claim: String
 
     private let layout: JoinLayout
-    private let claimFile: String
     private let isResumed: Bool
 
     /// Checks that the machine has no node yet, and stores the claim before the token is spent.
     package init(_ layout: JoinLayout) throws {
-        let exists = FileManager.default.fileExists(atPath:)
-        guard !exists(layout.configuration) else {
-            throw JoinFailure("\(layout.configuration) exists; move it away, or name another file with --config")
-        }
-        guard !["cell", "journal", "rocksdb"].contains(where: { exists("\(layout.data)/\($0)") }) else {
-            throw JoinFailure(
-                "\(layout.data) has the data of a node; move it away, or name another directory with --data"
-            )
-        }
+        try layout.checkUnused()
         self.layout = layout
-        claimFile = layout.configuration + ".joining"
-        isResumed = exists(claimFile)
+        isResumed = FileManager.default.fileExists(atPath: layout.claimFile)
         var random = SystemRandomNumberGenerator()
-        claim = isResumed ? try TextFile.read(claimFile) : JoinToken.makeSecret(using: &random)
-        try makeDirectory(layout.folder)
-        try write(Data(claim.utf8), to: claimFile)
+        claim = isResumed ? try TextFile.read(layout.claimFile) : JoinToken.makeSecret(using: &random)
+        try layout.makeDirectory(layout.folder)
+        try layout.write(Data(claim.utf8), to: layout.claimFile)
     }
 
     /// Cleans up after the cell has refused the token.
     package func abandon() {
-        if !isResumed { unlink(claimFile) }
+        if !isResumed { unlink(layout.claimFile) }
     }
 
     /// Writes the files, and returns a line about each.
@@ -46,14 +36,14 @@ package struct JoinInstaller {
         if let file = different.first(where: { !$0.mayReplace }) {
             throw JoinFailure("\(file.path) differs from the cell's file; move it away if no other node uses it")
         }
-        try makeDirectory(layout.data)
+        try layout.makeDirectory(layout.data)
         var lines: [String] = []
         for file in different {
             guard rename(file.path, file.path + ".before-join") == 0 else { throw DurableFile.failure(file.path) }
             lines.append("Kept the former file as \(file.path).before-join")
         }
         for file in plan.files where !FileManager.default.fileExists(atPath: file.path) {
-            try write(file.content, to: file.path)
+            try layout.write(file.content, to: file.path)
             lines.append("Wrote \(file.path)")
         }
         let environment = TenantFiles.environment([:], beside: layout.configuration)
@@ -67,32 +57,8 @@ package struct JoinInstaller {
         guard problems.isEmpty else {
             throw ConfigurationFile.Invalid(file: "The cell's configuration", problems: problems)
         }
-        try write(Data(plan.configuration.utf8), to: layout.configuration)
-        unlink(claimFile)
+        try layout.write(Data(plan.configuration.utf8), to: layout.configuration)
+        unlink(layout.claimFile)
         return lines + ["Wrote \(layout.configuration)"]
-    }
-
-    /// The user of the node, if root acts for it: the owner of the private key, or else `busbar`.
-    private var owner: (user: uid_t, group: gid_t)? {
-        guard geteuid() == 0 else { return nil }
-        var key = stat()
-        if stat(layout.key, &key) == 0, key.st_uid != 0 { return (key.st_uid, key.st_gid) }
-        return getpwnam("busbar").map { ($0.pointee.pw_uid, $0.pointee.pw_gid) }
-    }
-
-    private func makeDirectory(_ path: String) throws {
-        guard !FileManager.default.fileExists(atPath: path) else { return }
-        // If this fails, so does the next step, with the reason.
-        try? FileManager.default.createDirectory(
-            at: URL(fileURLWithPath: path).deletingLastPathComponent(),
-            withIntermediateDirectories: true
-        )
-        guard mkdir(path, 0o700) == 0, owner.map({ lchown(path, $0.user, $0.group) }) ?? 0 == 0 else {
-            throw DurableFile.failure(path)
-        }
-    }
-
-    private func write(_ content: Data, to path: String) throws {
-        try DurableFile.write([UInt8](content), to: path, owner: owner)
     }
 }

@@ -14,7 +14,7 @@ package struct JoinFailure: Error, Equatable, CustomStringConvertible {
 /// The payload is JSON in base64url, and readers skip unknown fields. The checksum only detects copying errors. The cell stores a
 /// digest of the whole text, which detects deliberate changes.
 package struct JoinToken: Codable, Equatable, Sendable {
-    /// What the invited node becomes. This version knows only ``memberKind``.
+    /// What the invited node becomes: ``memberKind`` or ``edgeKind``.
     package var kind: String = JoinToken.memberKind
     /// Identifies the invitation in the store and in the audit log.
     package var id: String
@@ -22,17 +22,19 @@ package struct JoinToken: Codable, Equatable, Sendable {
     /// The host in the URIs of the members' certificates.
     package var authority: String
     package var cell: String
-    /// The peer address of each member, by name.
+    /// The peer address of each member, by name; for an edge, its enrollment address.
     package var members: [String: String]
-    /// The SHA-256 fingerprints of the root certificates that the cell trusts.
+    /// The SHA-256 fingerprints of the root certificates that the cell trusts; empty for an edge.
     package var roots: [String]
     /// Milliseconds since 1970.
     package var expires: Int64
+    package var edge: EdgeInvitation?
 
     static let memberKind: String = "member"
+    package static let edgeKind: String = "edge"
     private static let prefix: String = "busbar"
     private static let version: Int = 1
-    private static let maximumBytes: Int = 64 << 10
+    package static let maximumBytes: Int = 64 << 10
 
     package init(
         cellOf issuer: NodeIdentity,
@@ -52,7 +54,7 @@ package struct JoinToken: Codable, Equatable, Sendable {
         let parts = Self.compact(text).split(separator: ".", omittingEmptySubsequences: false)
         guard text.utf8.count <= Self.maximumBytes, let head = parts.first, head.hasPrefix(Self.prefix),
             let version = Int(head.dropFirst(Self.prefix.count))
-        else { throw JoinFailure("this is not a join token; `busbar cell invite` prints one") }
+        else { throw JoinFailure("this is not a join token; `busbar cell invite` or `busbar edge invite` prints one") }
         guard version == Self.version else {
             throw JoinFailure("the token has version \(version), which this program cannot read; upgrade Busbar here")
         }
@@ -63,11 +65,12 @@ package struct JoinToken: Codable, Equatable, Sendable {
         guard let payload = Data(base64Encoded: base64),
             let kind = (try? JSONValue(parsing: [UInt8](payload)))?.object?["kind"]?.string
         else { throw altered }
-        guard kind == Self.memberKind else {
+        guard kind == Self.memberKind || kind == Self.edgeKind else {
             throw JoinFailure("the token invites a kind of node that this program cannot set up; upgrade Busbar here")
         }
         guard let token = try? JSONDecoder().decode(Self.self, from: payload), !token.members.isEmpty,
-            token.peers.count == token.members.count, Hexadecimal.bytes(token.id)?.count == 8
+            token.peers.count == token.members.count, Hexadecimal.bytes(token.id)?.count == 8,
+            (token.edge != nil) == (kind == Self.edgeKind), token.edge?.problem == nil
         else { throw altered }
         self = token
     }

@@ -10,6 +10,7 @@ struct ListenerCheck {
         if let admin = configuration.admin { all.append((key: "admin", listener: admin)) }
         if let monitoring = configuration.monitoring { all.append((key: "monitoring", listener: monitoring)) }
         if let peers = configuration.cluster?.peers.listener { all.append((key: "peers", listener: peers)) }
+        if let edges = configuration.cluster?.enrollment?.listener { all.append((key: "enrollment", listener: edges)) }
         listeners = all
     }
 

@@ -58,7 +58,13 @@ struct PeerCertificateCheck {
         do throws(TLSError) {
             let verifier = try ChainVerifier(store)
             for usage in [CertificateUsage.server, .client] {
-                _ = try verifier.verify(chain, usage: usage, now: now)
+                // An enrolled edge must start with an expired certificate, to accept events and to renew it.
+                _ = try verifier.verify(
+                    chain,
+                    usage: usage,
+                    now: now,
+                    ignoringValidity: cluster.uplink?.registrar != nil
+                )
             }
         } catch {
             problems.append(("certificate", "would be refused by other nodes: \(error)"))

@@ -151,7 +151,8 @@ extension CellCommand {
         var behind = isActive ? "-" : number("missingEntries")
         if let trouble = member["trouble"]?.string { behind += ", \(trouble)" }
         return [
-            member["name"]?.string ?? "", role, member["address"]?.string ?? "", number("lastIndex"), behind,
+            member["name"]?.string ?? "", role + (member["preferred"]?.bool == true ? ", preferred" : ""),
+            member["address"]?.string ?? "", number("lastIndex"), behind,
         ]
     }
 }

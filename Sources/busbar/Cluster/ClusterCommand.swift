@@ -5,8 +5,9 @@ import NodeSettings
 struct ClusterCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cluster",
-        abstract: "See how a node sees the other nodes, make it leave, and replace the keys of gossip.",
-        subcommands: [Members.self, Watch.self, Leave.self, Keys.self]
+        abstract:
+            "See how a node sees the other nodes, make it leave, replace the keys of gossip, and balance the load.",
+        subcommands: [Members.self, Watch.self, Leave.self, Keys.self, BalanceCommand.self]
     )
 
     struct Members: AsyncParsableCommand {

@@ -8,10 +8,12 @@ import SansIO
 struct JoinCommand: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "join",
-        abstract: "Make this machine a member of a cell, with a token from `busbar cell invite`.",
+        abstract: "Make this machine a member of a cell or an edge, with a token from `cell invite` or `edge invite`.",
         discussion: CommandScope.node.help(
             """
-            Install the node's certificate first: it names the node. The command fetches the cell's settings and shared keys over \
+            An edge needs only the token: the command makes its key, gets a certificate, and writes its configuration.
+
+            For a member, install the node's certificate first: it names the node. The command fetches the cell's settings and shared keys over \
             mutual TLS, and writes them. When the node starts, the cell adds it, and it copies the store. If the command fails \
             before it has written the configuration, correct the cause and run it again.
             """
@@ -42,10 +44,19 @@ struct JoinCommand: AsyncParsableCommand {
     @Option(help: "The cell's root certificates; by default ca.pem beside the configuration.")
     var roots: String?
 
-    @Flag(help: "Enable and start the systemd unit busbar@NAME, and wait until the node has caught up.")
+    @Option(help: "For an edge: HOST:PORT of its API; by default 127.0.0.1:8080.")
+    var listen: String?
+
+    @Option(help: "For an edge: HOST:PORT of its admin API; by default 127.0.0.1:9090.")
+    var adminListen: String?
+
+    @Option(help: "For an edge: the URL of an HTTP proxy, or env to follow HTTPS_PROXY.")
+    var proxy: String?
+
+    @Flag(help: "Enable and start the systemd unit busbar@NAME, and wait until the node has caught up or connected.")
     var start: Bool = false
 
-    @Option(help: "With --start: seconds to wait for the node to catch up.")
+    @Option(help: "With --start: seconds to wait for that.")
     var wait: Int = 600
 
     func validate() throws {
@@ -55,6 +66,9 @@ struct JoinCommand: AsyncParsableCommand {
             throw ValidationError("--start needs a configuration that the systemd unit reads: /etc/busbar/NAME.yaml")
         }
         guard (0...86_400).contains(wait) else { throw ValidationError("--wait takes 0 to 86400 seconds") }
+        if [listen, adminListen].compactMap({ $0 }).contains(where: { NodeEndpoint(text: $0) == nil }) {
+            throw ValidationError("--listen and --admin-listen must be like 127.0.0.1:8080")
+        }
         if let address, NodeEndpoint(text: address) == nil {
             throw ValidationError("--address must be like 10.0.0.4:7401")
         }
@@ -62,9 +76,14 @@ struct JoinCommand: AsyncParsableCommand {
 
     func run() async throws {
         let text = token == "-" ? try TextFile.read("/dev/stdin") : token
-        let cell = try JoinToken(text: text).cell
+        let invitation = try JoinToken(text: text)
+        let cell = invitation.edge?.name ?? invitation.cell
         let file = config ?? ProcessInfo.processInfo.environment["BUSBAR_CONFIG"] ?? "/etc/busbar/\(cell).yaml"
         let layout = JoinLayout(configuration: file, data: data, certificate: certificate, key: key, roots: roots)
+        if let edge = invitation.edge { return try await enroll(text, invitation, edge, layout) }
+        guard listen == nil, adminListen == nil, proxy == nil else {
+            throw ValidationError("The token invites a member, which takes no --listen, --admin-listen or --proxy")
+        }
         let client = try JoinClient(token: text, layout: layout)
         let installer = try JoinInstaller(layout)
         let bundle: JoinBundle
@@ -99,12 +118,12 @@ struct JoinCommand: AsyncParsableCommand {
         print("\(client.node) has caught up, and is a member of cell \(cell).")
     }
 
-    private static func execute(_ command: [String]) throws {
+    static func execute(_ command: [String]) throws {
         let process = try Process.run(URL(fileURLWithPath: "/usr/bin/env"), arguments: command)
         process.waitUntilExit()
         guard process.terminationStatus == 0 else {
             throw JoinFailure(
-                "`\(command.joined(separator: " "))` failed. The files are complete: start the node within an hour"
+                "`\(command.joined(separator: " "))` failed. The files are complete: start the node, a member within an hour"
             )
         }
     }

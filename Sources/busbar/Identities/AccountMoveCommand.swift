@@ -28,20 +28,27 @@ extension AccountCommand {
             guard (to == nil) == undo else { throw ValidationError("Name the cell with --to, or give --undo.") }
         }
 
-        func run() async throws {
-            let client = try node.client()
+        /// Begins a move, or undoes it if `to` is nil. Reports its progress, and returns its last status.
+        static func follow(_ account: String, to: String?, at client: AdminClient, report: (String) -> Void)
+            async throws -> JSONObject
+        {
             var body: JSONObject = ["account": .string(account)]
             body["to"] = to.map(JSONValue.string)
             var view = try client.post("/moves", body)
             var told = ""
             while view["state"]?.string == "moving" {
                 let line = Self.line(view)
-                if line != told { print(line) }
+                if line != told { report(line) }
                 told = line
                 try await Task.sleep(for: .milliseconds(500))
                 view = try client.get("/moves/\(account)")
             }
-            print(Self.line(view))
+            report(Self.line(view))
+            return view
+        }
+
+        func run() async throws {
+            let view = try await Self.follow(account, to: to, at: node.client()) { print($0) }
             guard view["state"]?.string == (undo ? "stayed" : "moved") else { throw ExitCode(1) }
             guard let to else { return }
             print("Its clients must call cell \(to) from now on, with the same access keys.")

@@ -59,6 +59,7 @@ struct RestoreCommand: AsyncParsableCommand {
             try Self.restore(backup, to: directory, log: log, until: until.flatMap { Timestamp(rfc3339: $0) })
         }
         CellDirectory.noteReplacedStore(in: directory)
+        try InviterFile.remove(in: directory)
         for line in lines { print(line) }
     }
 

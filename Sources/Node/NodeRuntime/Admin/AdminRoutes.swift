@@ -13,6 +13,7 @@ enum AdminRoutes {
         "GET /cell": .viewer, "GET /cell/members": .viewer, "GET /store": .viewer, "GET /cell/state": .viewer,
         "GET /drain": .viewer, "GET /backup": .viewer, "GET /moves/": .viewer, "GET /replays/": .viewer,
         "GET /drain/": .viewer, "GET /doctor": .viewer,
+        "GET /edges": .viewer, "GET /edges/revocations": .viewer, "GET /load": .viewer,
         // These show the contents of events.
         "GET /explain/": .operator, "POST /tail": .operator, "POST /archives/export": .operator,
         "POST /dead-letters": .operator,
@@ -22,6 +23,7 @@ enum AdminRoutes {
         "POST /drain": .operator, "POST /backup": .operator, "POST /moves": .operator, "POST /replays": .operator,
         "POST /archives/import": .operator, "POST /config/reload": .operator, "POST /store/scrub": .operator,
         "POST /drain/": .operator, "POST /cell/invitations": .operator,
+        "POST /edges/invitations": .operator, "POST /edges/revocations": .operator,
         // The command asks for the status first, so a viewer is refused before any file changes.
         "GET /purges/": .operator, "POST /purges": .operator,
     ]

@@ -28,6 +28,8 @@ struct OperatorChanges {
         letters: ["action", "queue", "reason", "target", "rule", "before"],
         archiveImport: ["archive", "firstLine"],
         "/moves": ["account", "to", "cancel"],
+        "/edges/invitations": ["name", "accounts", "organization", "seeds", "seconds"],
+        "/edges/revocations": ["name"],
         "/purges": ["account"],
         "/backup": ["directory"],
         "/replays": ["archive", "from", "before", "bus", "rules", "pattern", "rate", "name", "dryRun"],

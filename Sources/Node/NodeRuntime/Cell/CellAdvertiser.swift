@@ -6,6 +6,7 @@ import NodeSettings
 import PeerProtocol
 import Replication
 import SansIO
+import TLS
 
 /// Tells other cells, edges and workers where the members of this cell are, and which one leads. Belongs to the shard.
 ///
@@ -20,6 +21,7 @@ final class CellAdvertiser {
     private let cell: String
     /// What the members advertise, by their IDs.
     private var advertised: [UInt64: CellRoster.Member] = [:]
+    private var certificates: [UInt64: CertificateIdentity] = [:]
     private var ticks: UInt64 = 0
 
     private static let interval: Duration = .seconds(1)
@@ -32,13 +34,22 @@ final class CellAdvertiser {
         advertised[setup.member.own.id] = Self.describe(setup.member.own, setup.configuration)
     }
 
-    /// Begins to respond on the listeners, which keep the advertiser.
-    func serve(_ api: CellFront, _ peers: CellPeerHandler) {
+    /// Begins to respond on the listeners, which keep the advertiser. Returns a function that lists the members.
+    func serve(_ api: CellFront, _ peers: CellPeerHandler) -> () -> [AdvertisedMember] {
         self.api = api
         isServing = { [weak peers] in peers?.node != nil }
         peers.rosters = RosterPublisher(trustDomain: setup.identities.trustDomain, clock: clock) { self.roster }
         api.pages = answerPing
         tick()
+        return members
+    }
+
+    private func members() -> [AdvertisedMember] {
+        certificates[setup.member.own.id] = setup.certificates.ownChain.first?.identity
+        return setup.board.status.members.map(\.member).map {
+            let endpoint = advertised[$0.id]?.endpoint ?? $0.endpoint
+            return AdvertisedMember(id: $0.id, name: $0.name, endpoint: endpoint, certificate: certificates[$0.id])
+        }
     }
 
     /// Responds to the ping of a worker; false for any other request. A standby relays pings like calls.
@@ -68,13 +79,16 @@ final class CellAdvertiser {
         advertised = advertised.filter { id, _ in id == own || members.contains { $0.id == id } }
         updateHints()
         for member in members where member.id != own {
-            if advertised[member.id] == nil || ticks % Self.ticksPerRefresh == 0 { ask(member) }
+            if advertised[member.id] == nil || certificates[member.id] == nil || ticks % Self.ticksPerRefresh == 0 {
+                ask(member)
+            }
         }
     }
 
     private func ask(_ member: CellMember) {
         guard let address = setup.identities.address(of: member.name, at: member.endpoint) else { return }
         links.exchange([], path: PeerPath.roster, with: address, timeout: Self.interval) { [weak self] result in
+            self?.certificates[member.id] = try? result.get().identity
             // A member that is down, or of an earlier release, keeps the address that is known.
             guard let body = try? result.get().body, let roster = try? CellRoster(decoding: body),
                 let entry = roster.members.first(where: { $0.name == member.name })

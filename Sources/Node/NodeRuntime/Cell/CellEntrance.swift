@@ -57,7 +57,7 @@ final class CellEntrance {
         let requests = RelayedRequests()
         peers = CellPeerHandler(setup, driver, requests, checkpoints, clock: clock)
         (peers.history, peers.state) = (history, state)
-        CellAdvertiser(setup, links: links, clock: clock).serve(api, peers)
+        operations.members = CellAdvertiser(setup, links: links, clock: clock).serve(api, peers)
         peers.operations = operations
         requests.handlers = { [api, admin] listener in listener == .api ? api : admin }
         requests.admitAdmin = { [weak self] in gate.admit($0, $1, isRelayed: true, audit: self?.core?.admin.changes) }

@@ -3,6 +3,8 @@ import Replication
 
 /// What operators can ask of a member. Belongs to the shard.
 final class CellNodeControl: CellControl {
+    /// Nil unless this member leads.
+    weak var leaderReturn: LeaderReturn?
     private let setup: CellSetup
     private let driver: NIOLoopBound<CellDriver>
     private let checkpoints: CheckpointSource
@@ -34,6 +36,12 @@ final class CellNodeControl: CellControl {
 
     /// Completes when the hand-over begins, because it waits for all requests under way, the one that asks for it included.
     func handOver(to name: String?, completion: @escaping (String?) -> Void) {
+        guard let leaderReturn else { return beginHandOver(to: name, completion: completion) }
+        leaderReturn.hold { [self] in beginHandOver(to: name, completion: completion) }
+    }
+
+    /// The same when no operator has asked for it.
+    func beginHandOver(to name: String?, completion: @escaping (String?) -> Void) {
         ask(completion) { driver, answer in answer(driver.beginHandOver(to: name)) }
     }
 

@@ -61,6 +61,7 @@ final class CellNode: Sendable {
             case .api: entrance.value.api
             case .admin: entrance.value.operations
             case .monitoring: MonitoringEndpoints(entrance.value.operations)
+            case .enrollment: EnrollmentListener { entrance.value.core?.fleet }
             case .peers: entrance.value.peers
             }
         }

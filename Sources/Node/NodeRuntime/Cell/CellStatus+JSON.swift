@@ -30,6 +30,7 @@ extension CellStatus {
         ]
         if let lastIndex = status.lastIndex { object["lastIndex"] = .integer(lastIndex) }
         if let missing = missingEntries(of: status) { object["missingEntries"] = .integer(missing) }
+        if status.isPreferred { object["preferred"] = true }
         if let format = status.format { object["format"] = .integer(format) }
         if let silence = status.silence { object["silentSeconds"] = .integer(silence.components.seconds) }
         if isActive, let trouble = trouble(of: status) { object["trouble"] = .string(trouble) }

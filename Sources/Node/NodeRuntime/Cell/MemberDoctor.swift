@@ -18,7 +18,7 @@ final class MemberDoctor {
     private static let timeout: Duration = .seconds(15)
 
     /// Nil unless this member leads.
-    var leading: (core: NodeCore, joins: JoinService)?
+    var leading: (core: NodeCore, joins: JoinService, placement: LeaderReturn)?
     /// The certificates of all listeners.
     var certificates: [CertificateStore] = []
 
@@ -117,13 +117,14 @@ final class MemberDoctor {
                 facts: MemberFacts(
                     users: gate.accessInForce.users ?? [],
                     roots: setup.certificates.authorities,
-                    settings: written?.settings
+                    settings: written?.settings,
+                    edgeAuthority: written?.cluster?.enrollment?.certificate
                 )
             )
         } then: { [self] report in
             checkState { [self] findings in
                 var diagnosis = report.diagnosis
-                diagnosis.findings += findings + joinFindings
+                diagnosis.findings += findings + joinFindings + (leading?.placement.findings ?? [])
                 let finish = { (diagnosis: Diagnosis) in completion(Report(diagnosis: diagnosis, facts: report.facts)) }
                 guard let core = leading?.core else { return finish(diagnosis) }
                 core.diagnose(adding: diagnosis, completion: finish)

@@ -13,14 +13,15 @@ import StorePorts
 /// operator has addressed.
 final class MemberOperations: HTTPRequestHandler {
     let doctor: MemberDoctor
+    var members: () -> [AdvertisedMember] = { [] }
 
     private let setup: CellSetup
     private let front: CellFront
-    private let control: any CellControl
+    private let control: CellNodeControl
     private let drain: MemberDrain
     private let file: String?
     /// Nil unless this member leads.
-    private var leading: (core: NodeCore, joins: JoinService)? {
+    private var leading: (core: NodeCore, joins: JoinService, placement: LeaderReturn)? {
         didSet { doctor.leading = leading }
     }
 
@@ -28,7 +29,7 @@ final class MemberOperations: HTTPRequestHandler {
         _ setup: CellSetup,
         _ driver: NIOLoopBound<CellDriver>,
         front: CellFront,
-        control: any CellControl,
+        control: CellNodeControl,
         doctor: MemberDoctor,
         file: String?
     ) {
@@ -75,7 +76,11 @@ final class MemberOperations: HTTPRequestHandler {
             core.store.configuration(prefix: prefix) { entries.completeWith($0.mapError { $0 }) }
             return entries.futureResult
         }
-        return read(StoredDrain.key).and(read(Invitations.prefix)).assumeIsolated().map { [self] drains, invitations in
+        let fleet = core.serveFleet(file: file, on: setup.shard, members: members)
+        let reads = [StoredDrain.key, Invitations.prefix, LeaderReturn.key].map(read)
+        return EventLoopFuture.whenAllSucceed(reads, on: setup.shard).and(fleet).assumeIsolated().map {
+            [self] found, _ in
+            let (drains, invitations, returns) = (found[0], found[1], found[2])
             let stored = StoredDrain(drains.first, store: core.store) { [control] in
                 control.status.members.map(\.member.id)
             }
@@ -84,7 +89,7 @@ final class MemberOperations: HTTPRequestHandler {
             core.admin.routes["POST /cell/invitations"] = { [weak joins] in joins?.invite($0, $1) }
             // A standby of an earlier version relays this request.
             core.admin.routes["GET /doctor"] = { [doctor] in doctor.answer($1) }
-            leading = (core, joins)
+            leading = (core, joins, LeaderReturn(setup, core, control, entry: returns.first))
         }.nonisolated()
     }
 

@@ -19,7 +19,7 @@ struct MemberReload: Sendable {
     /// With another value of one of these, the process might not find its data or fail to listen.
     private static let fixed: [String] = [
         "cell", "node", "data", "trustDomain", "listeners", "monitoring", "admin.host", "admin.port",
-        "peers.host", "peers.port",
+        "peers.host", "peers.port", "enrollment.host", "enrollment.port",
     ]
 
     init(_ loaded: LoadedConfiguration, running: NodeConfiguration, _ own: LocalReload, peers: CertificateStore) {
@@ -58,9 +58,9 @@ struct MemberReload: Sendable {
     /// Tells whether the certificate in use covers an account.
     var coverage: (AccountID) -> Bool { own.coverage }
 
-    /// The revocation lists in the member's files, as entries of the cell state.
+    /// The revocation lists in the member's files and those of edge CAs, as entries of the cell state.
     var revocationLists: [String: String] {
-        SharedRevocations.peers.entries(for: peers.ownRevocationLists, now: .system)
+        SharedRevocations.peers.entries(for: peers.ownRevocationLists + peers.relayedRevocationLists, now: .system)
             .merging(SharedRevocations.clients.entries(for: listeners.flatMap(\.ownRevocationLists), now: .system)) {
                 $1
             }

@@ -27,6 +27,8 @@ final class ClusterNode {
     let follower: CellFollower
     /// Keeps what the follower learns across restarts; set before ``start()``.
     var cache: RemoteCellCache?
+    /// Further handlers for the requests of other nodes, by path.
+    var routes: [String: (HTTPRequest, any HTTPReply) -> Void] = [:]
     /// The follower's requests stay open, so they have links that can close without waiting for them.
     private let rosterLinks: PeerLinks
     /// The part of the node in gossip; nil until the socket is open, and without gossip.
@@ -345,6 +347,7 @@ private final class PeerEndpoints: HTTPRequestHandler {
     func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
         // A member of a cell serves this path before the request gets here.
         if request.target == PeerPath.roster { return reply.send(HTTPResponse(status: 204)) }
+        if let handler = cluster.routes[request.target] { return handler(request, reply) }
         if let gossip = cluster.gossip, gossip.answer(request, reply) { return }
         cluster.receiver.handle(request, reply)
     }

@@ -18,7 +18,8 @@ struct MemberFacts: Codable, Equatable, Sendable {
     private static let compared: [String] = [
         "trustDomain", "cell.logMegabytes", "limits", "store", "audit.enabled", "audit.events", "traces.service",
         "gossip.preset", "peers.limits", "peers.requireRevocationLists", "peers.clockSkewSeconds",
-        "peers.revocationStalenessHours",
+        "peers.revocationStalenessHours", "cell.preferredLeader", "cell.returnSeconds", "enrollment.certificateSeconds",
+        "enrollment.graceDays",
     ]
     /// Sections whose values may differ, but that all members or none should have.
     private static let optionalSections: [String] = ["traces", "proxy", "monitoring"]
@@ -73,7 +74,7 @@ struct MemberFacts: Codable, Equatable, Sendable {
 
 extension MemberFacts {
     /// Reads the token files.
-    init(users: [AdminUser], roots: [X509Certificate], settings: FileSettings?) {
+    init(users: [AdminUser], roots: [X509Certificate], settings: FileSettings?, edgeAuthority: String? = nil) {
         func digest(_ texts: [String]) -> String {
             Hexadecimal.text(OpenSSLDigest.sha256(Array(texts.sorted().joined(separator: "\n").utf8)))
         }
@@ -88,6 +89,7 @@ extension MemberFacts {
         for section in Self.optionalSections where values.keys.contains(where: { $0.isWithin(section) }) {
             digests[section] = "present"
         }
+        digests["enrollment.certificate"] = edgeAuthority.flatMap { try? TextFile.read($0) }.map(JoinToken.digest)
         self.settings = digests
     }
 }

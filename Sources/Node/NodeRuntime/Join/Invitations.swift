@@ -31,19 +31,35 @@ struct Invitation: Codable, Equatable, Sendable {
 /// A change applies here at once, so that of two concurrent uses only the first succeeds. The caller responds only when the returned
 /// changes are replicated.
 struct Invitations {
+    /// Each kind has its own entries, so that a token of one is unknown to the other.
+    struct Kind {
+        let prefix: String
+        let maximumCount: Int
+        let command: String
+
+        static let member: Kind = Kind(
+            prefix: Invitations.prefix,
+            maximumCount: Invitations.maximumCount,
+            command: "cell invite"
+        )
+        static let edge: Kind = Kind(prefix: "edge-invitation/", maximumCount: 10_000, command: "edge invite")
+    }
+
     static let prefix: String = "invitation/"
     static let maximumCount: Int = 100
     /// How long after the token's expiry the leader still adds the node that has used it.
     static let grace: Duration = .seconds(3_600)
 
+    private let kind: Kind
     private var all: [String: Invitation] = [:]
     /// The ids of entries that the next change deletes.
     private var void: [String] = []
 
-    /// Reads the entries with ``prefix``. `members` are the ids of the present members.
-    init(_ entries: [ConfigurationEntry], members: [UInt64]) {
+    /// Reads the entries with the prefix of a kind. `members` are the ids of the present members.
+    init(_ entries: [ConfigurationEntry], members: [UInt64], kind: Kind = .member) {
+        self.kind = kind
         for entry in entries {
-            let id = String(entry.key.dropFirst(Self.prefix.count))
+            let id = String(entry.key.dropFirst(kind.prefix.count))
             let invitation = try? JSONDecoder().decode(Invitation.self, from: Data(entry.value))
             if invitation?.issuers.contains(where: members.contains) == true {
                 all[id] = invitation
@@ -59,11 +75,11 @@ struct Invitations {
     mutating func add(_ invitation: Invitation, id: String, now: Timestamp) throws -> [ConfigurationChange] {
         let awaited = Set(pending(now: now).map(\.id))
         let over = all.filter { $0.value.expires <= now.milliseconds && !awaited.contains($0.key) }.keys.sorted()
-        guard all.count - over.count < Self.maximumCount else {
-            throw JoinFailure("the cell has \(Self.maximumCount) invitations; wait until some have expired")
+        guard all.count - over.count < kind.maximumCount else {
+            throw JoinFailure("the cell has \(kind.maximumCount) invitations; wait until some have expired")
         }
         for id in over { all[id] = nil }
-        let deletions = (void + over).map { ConfigurationChange(key: Self.prefix + $0, value: nil) }
+        let deletions = (void + over).map { ConfigurationChange(key: kind.prefix + $0, value: nil) }
         void = []
         all[id] = invitation
         return deletions + (try changes(of: [id]))
@@ -72,7 +88,7 @@ struct Invitations {
     /// Checks that a node may use a token, and returns the id of the invitation.
     func check(_ request: JoinRequest, from node: String, now: Timestamp) throws(JoinFailure) -> String {
         let token = try JoinToken(text: request.token)
-        let advice = "`busbar cell invite` prints a new one"
+        let advice = "`busbar \(kind.command)` prints a new one"
         let expired = JoinFailure("the token has expired; \(advice)")
         guard let invitation = all[token.id] else {
             if token.expires <= now.milliseconds { throw expired }
@@ -99,7 +115,7 @@ struct Invitations {
         -> [ConfigurationChange]
     {
         let id = try check(request, from: node, now: now)
-        let earlier = try close(for: node).filter { $0.key != Self.prefix + id }
+        let earlier = try close(for: node).filter { $0.key != kind.prefix + id }
         all[id]?.use = Invitation.Use(node: node, address: address, claimDigest: JoinToken.digest(request.claim))
         return earlier + (try changes(of: [id]))
     }
@@ -113,15 +129,15 @@ struct Invitations {
 
     /// The nodes that have used a token, and are not added yet.
     func pending(now: Timestamp) -> [(id: String, use: Invitation.Use)] {
-        all.sorted { $0.key < $1.key }.compactMap { id, invitation in
+        all.compactMap { id, invitation -> (id: String, use: Invitation.Use)? in
             guard let use = invitation.use, !use.isClosed,
                 now < Timestamp(milliseconds: invitation.expires) + Self.grace
             else { return nil }
             return (id, use)
-        }
+        }.sorted { $0.id < $1.id }
     }
 
     private func changes(of ids: [String]) throws -> [ConfigurationChange] {
-        try ids.map { ConfigurationChange(key: Self.prefix + $0, value: [UInt8](try JSONEncoder().encode(all[$0]))) }
+        try ids.map { ConfigurationChange(key: kind.prefix + $0, value: [UInt8](try JSONEncoder().encode(all[$0]))) }
     }
 }

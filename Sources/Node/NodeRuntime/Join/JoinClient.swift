@@ -8,7 +8,7 @@ import SansIO
 import TLS
 import Transport
 
-/// Redeems a token over mutual TLS. It trusts only the roots that the token pins, and only the members that it names.
+/// Redeems a token over TLS. It trusts only the roots that the token pins, and only the members that it names.
 package struct JoinClient {
     /// The leader has refused the request.
     package struct Refusal: Error, CustomStringConvertible {
@@ -20,6 +20,7 @@ package struct JoinClient {
     private let text: String
     private let token: JoinToken
     private let tls: TLSContext
+    private var proxy: ProxySelector?
 
     /// Long enough for a failover.
     private static let patience: Duration = .seconds(20)
@@ -64,20 +65,44 @@ package struct JoinClient {
         (node, self.text, self.token) = (own.node, text, token)
     }
 
-    /// Asks the members in turn until the leader responds. The claim makes it safe to repeat the request.
+    /// For an edge, which has no certificate yet.
+    package init(token text: String, installer: EdgeInstaller) throws {
+        token = try JoinToken(text: text)
+        tls = try installer.makeTrust().makeContext(
+            role: .client,
+            verification: .required,
+            minimumVersion: .tls13,
+            applicationProtocols: .http2
+        )
+        (node, self.text) = (token.edge?.name ?? "", text)
+        proxy = installer.proxy.forConfiguredServers
+    }
+
+    /// Fetches the files of a member. The claim makes it safe to repeat the request.
+    package func redeem(claim: String, address: String?) async throws -> JoinBundle {
+        try await askLeader(JoinRequest(token: text, claim: claim, address: address), path: JoinRequest.path)
+    }
+
+    /// Fetches the certificate of an edge. The request can be repeated with the same key.
+    package func enroll(key: String) async throws -> EdgeCredentials {
+        let request = EnrollmentRequest(signingRequest: try SigningRequest.make(key: key), token: text)
+        return try await askLeader(request, path: EnrollmentRequest.path)
+    }
+
+    /// Asks the members in turn until the leader responds.
     ///
     /// - Throws: ``Refusal``, or `JoinFailure` if no leader responds.
-    package func redeem(claim: String, address: String?) async throws -> JoinBundle {
-        let body = [UInt8](try JSONEncoder().encode(JoinRequest(token: text, claim: claim, address: address)))
+    private func askLeader<Response: Decodable>(_ request: some Encodable, path: String) async throws -> Response {
+        let body = [UInt8](try JSONEncoder().encode(request))
         let deadline = ContinuousClock.now + Self.patience
         while true {
             var reasons: [String] = []
             var isAnyReached = false
             for peer in token.peers {
-                switch await exchange(body, path: JoinRequest.path, with: peer) {
+                switch await exchange(body, path: path, with: peer) {
                 case .failure(let error): reasons.append("\(peer.endpoint): \(error.message)")
                 case .success(let reply) where reply.status == 200:
-                    return try JSONDecoder().decode(JoinBundle.self, from: Data(reply.body))
+                    return try JSONDecoder().decode(Response.self, from: Data(reply.body))
                 case .success(let reply):
                     let reason = String(decoding: reply.body, as: UTF8.self).trimmingCharacters(in: .newlines)
                     if reply.status == JoinRequest.refusedStatus { throw Refusal(description: reason) }
@@ -114,12 +139,13 @@ package struct JoinClient {
         PeerReply, PeerLinkError
     > {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
-        return await withCheckedContinuation { [tls] continuation in
+        return await withCheckedContinuation { [tls, proxy] continuation in
             loop.execute {
-                var settings = PeerLinkSettings.cell
+                // The links of edges can be slow.
+                var settings: PeerLinkSettings = path == EnrollmentRequest.path ? .init() : .cell
                 settings.http2.maximumBodyBytes = 4 * JoinBundle.maximumBytes
                 settings.http2.maximumBufferedBytes = 8 * JoinBundle.maximumBytes
-                let links = PeerLinks(eventLoop: loop, tls: tls, settings: settings, seed: 0)
+                let links = PeerLinks(eventLoop: loop, tls: tls, settings: settings, seed: 0, proxy: proxy)
                 links.exchange(body, path: path, with: peer, timeout: Self.patience) { result in
                     links.close(within: .zero).whenComplete { _ in continuation.resume(returning: result) }
                 }

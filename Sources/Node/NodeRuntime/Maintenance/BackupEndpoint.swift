@@ -78,6 +78,8 @@ final class BackupEndpoint {
         return path.hasPrefix(data) ? [String(path.dropFirst(data.count))] : []
     }
 
+    var isRunning: Bool { latest.map { $0.outcome == nil } ?? false }
+
     private var view: JSONObject {
         guard let latest else { return ["state": "none"] }
         var view: JSONObject = ["id": .integer(latest.id), "directory": .string(latest.directory)]

@@ -10,6 +10,7 @@ extension MetricsPage {
         single("busbar_cell_takeovers_total", status.takeovers)
         single("busbar_cell_active_changes_total", status.changesOfActive)
         single("busbar_cell_members", status.members.count)
+        single("busbar_cell_preferred_leader", status.members.count { $0.isPreferred && $0.member.name == status.node })
         single("busbar_cell_commit_index", status.commitIndex)
         single("busbar_cell_applied_index", status.appliedIndex)
         let entries = Self.count(from: status.firstIndex, to: status.commitIndex)

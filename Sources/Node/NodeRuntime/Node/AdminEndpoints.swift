@@ -30,6 +30,7 @@ final class AdminEndpoints: HTTPRequestHandler {
     /// The listener for other nodes, which has its own counters.
     var peerServer: HTTPServer?
     var certificates: [CertificateStore] = []
+    var fleet: FleetNode?
     var questions: PolicyEndpoints?
     var maintenance: MaintenanceEndpoints?
     /// Handlers that need more than the router, by method and path.
@@ -192,6 +193,7 @@ final class AdminEndpoints: HTTPRequestHandler {
         if let peerServer { page.add(peerServer.counters, prefix: "busbar_peer_listener") }
         if !certificates.isEmpty { page.add(certificates.map(\.status), now: .system) }
         if let cluster { page.add(cluster) }
+        fleet?.addMetrics(to: &page)
         if let cellStatus { page.add(cellStatus()) }
         page.add(reloads.last)
         page.add(audit?.counters ?? .init())

@@ -38,7 +38,7 @@ extension NodeCore {
     /// Checks the intake and the other cells, and connects to each of their nodes.
     func diagnose(adding found: Diagnosis, completion: @escaping (Diagnosis) -> Void) {
         var diagnosis = found
-        diagnosis.findings += servingFindings
+        diagnosis.findings += servingFindings + (fleet?.findings ?? [])
         guard let cluster else { return completion(diagnosis) }
         let remote = RemoteChecks(ClusterEndpoints(cluster: cluster).view, own: cluster.identity, now: router.now)
         diagnosis.add(remote.diagnosis)

@@ -33,6 +33,8 @@ final class NodeCore {
     let admin: AdminEndpoints
     /// The node's part in the cluster; nil without a cluster.
     let cluster: ClusterNode?
+    /// Its part in the fleet of edges; nil without a cluster, and before the start.
+    var fleet: FleetNode?
     /// The audit log; nil if the configuration wants none.
     let audit: NodeAudit?
     private let calls: OutboundCalls
@@ -245,6 +247,7 @@ final class NodeCore {
     func stop(_ promise: EventLoopPromise<Void>) {
         admin.isReady = false
         router.stop()
+        fleet?.stop()
         functions?.stop()
         let end = { [audit, router, history] in
             router.history?.flush()

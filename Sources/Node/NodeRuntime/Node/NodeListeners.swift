@@ -17,6 +17,8 @@ package struct NodeListeners: Sendable {
         case monitoring
         /// Other nodes.
         case peers
+        /// Edges without a valid certificate.
+        case enrollment
     }
 
     /// Decides who may use the admin API.
@@ -29,6 +31,7 @@ package struct NodeListeners: Sendable {
     private(set) var monitoring: HTTPServer?
     /// The listener for other nodes.
     private(set) var peers: HTTPServer?
+    private(set) var enrollment: HTTPServer?
     /// The certificates of the API listeners.
     private(set) var certificates: [CertificateStore] = []
 
@@ -76,6 +79,11 @@ package struct NodeListeners: Sendable {
                 handler(.peers)
             }
         }
+        if let listener = configuration.cluster?.enrollment?.listener, let peerCertificates {
+            let tls = try peerCertificates.makeContext(role: .server, verification: .none, minimumVersion: .tls13)
+            let limits = EnrollmentListener.limits
+            opened.enrollment = try await bind(listener, kept, tls, limits, group) { _ in handler(.enrollment) }
+        }
         opened.certificates = shown.stores
         return opened
     }
@@ -108,6 +116,9 @@ package struct NodeListeners: Sendable {
     /// Tells the operator where the node listens.
     func report(to log: Logger, _ configuration: NodeConfiguration) {
         if let peers { log.info("serving peers", metadata: ["address": "\(peers.host):\(peers.port)"]) }
+        if let enrollment {
+            log.info("enrolling edges", metadata: ["address": "\(enrollment.host):\(enrollment.port)"])
+        }
         for (server, listener) in zip(servers, configuration.listeners) {
             log.info(
                 "serving the API",
@@ -129,6 +140,7 @@ package struct NodeListeners: Sendable {
         let others = [
             (admin, configuration.admin), (monitoring, configuration.monitoring),
             (peers, configuration.cluster?.peers.listener),
+            (enrollment, configuration.cluster?.enrollment?.listener),
         ]
         var all = Array(zip(servers, configuration.listeners))
         for case (let server?, let listener?) in others { all.append((server, listener)) }
@@ -151,14 +163,14 @@ package struct NodeListeners: Sendable {
     /// answered at once.
     func close(within limit: Duration) async {
         await Self.close(servers + [peers], within: limit, endsWaits: true)
-        await Self.close([admin, monitoring], within: Self.adminTimeout)
+        await Self.close([admin, monitoring, enrollment], within: Self.adminTimeout)
     }
 
     /// The same for a member of a cell. The requests may wait for another member to take over, and only its messages to the listener for
     /// peers tell when it has. So this listener closes after them.
     func closeInCell(within limit: Duration) async {
         await Self.close(servers, within: limit)
-        await Self.close([peers, admin, monitoring], within: Self.adminTimeout, endsWaits: true)
+        await Self.close([peers, admin, monitoring, enrollment], within: Self.adminTimeout, endsWaits: true)
     }
 
     /// Finishes the requests of clients before a former leader restarts, and returns the sockets at which new connections wait.

@@ -62,18 +62,6 @@ extension RunningNode {
     func report(_ event: CertificateEvent) { event.write(to: log) }
 }
 
-extension CertificateEvent {
-    func write(to log: Logger) {
-        let level: Logger.Level =
-            switch severity {
-            case .info: .notice
-            case .warning: .warning
-            case .error: .error
-            }
-        log.log(level: level, "certificates", metadata: ["what": "\(self)"])
-    }
-}
-
 /// Checks the certificate files regularly while the node runs.
 struct CertificateService: Service {
     let store: CertificateStore

@@ -66,10 +66,14 @@ package final class RunningNode: Sendable {
             case .api: core.value.front
             case .admin: core.value.admin
             case .monitoring: MonitoringEndpoints(core.value.admin)
+            case .enrollment: EnrollmentListener { core.value.fleet }
             case .peers: core.value.cluster?.peerHandler() ?? NoPeers()
             }
         }
         listeners.report(to: log, configuration)
+        try await eventLoop.submit {
+            try core.value.serveFleet(file: file, on: eventLoop, peerPort: listeners.peers?.port)
+        }.get().get()
         return try await serve(configuration, listeners, certificates, core, on: eventLoop, log)
     }
 
@@ -132,6 +136,7 @@ package final class RunningNode: Sendable {
             core.store.onFailure = onStoreFailure
             return NIOLoopBound(core, eventLoop: eventLoop)
         }.get()
+        try await eventLoop.submit { try core.value.openFleet(on: eventLoop) }.get().get()
         let started = eventLoop.makePromise(of: Void.self)
         eventLoop.execute { core.value.start(started) }
         try await started.futureResult.get()

@@ -1,0 +1,23 @@
+import Metrics
+
+/// Enrolled edges, and the placement of leaders.
+extension SeriesDeclaration {
+    static let fleetSeries: [SeriesDeclaration] = [
+        .init("busbar_edges_enrolled", .gauge, labels: ["state"], "Edges that this cell has enrolled, by state."),
+        .init(
+            "busbar_edge_certificates_total",
+            .counter,
+            labels: ["outcome"],
+            "Certificates issued or refused to edges."
+        ),
+        .init(
+            "busbar_edge_authority_expires_in_seconds",
+            .gauge,
+            unit: .seconds,
+            "Time until the edge CA expires; 0 if it cannot be used."
+        ),
+        .init("busbar_edge_revocations", .gauge, "Revoked edges that this node knows."),
+        .init("busbar_edge_revocations_lagging_cells", .gauge, "Cells that have not confirmed the revoked edges."),
+        .init("busbar_cell_preferred_leader", .gauge, "1 if this member is the preferred leader of its cell."),
+    ]
+}

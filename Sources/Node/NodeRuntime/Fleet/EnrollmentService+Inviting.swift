@@ -1,0 +1,96 @@
+import EventModel
+import NodeSettings
+import SansIO
+import StorePorts
+import TLS
+
+extension EnrollmentService {
+    private struct Request: JSONRecord {
+        var accounts: [String]
+        var seconds: Int
+        var name: String?
+        var organization: String?
+        var seeds: [String]?
+
+        static let fields: Set<String> = ["accounts", "seconds", "name", "organization", "seeds"]
+    }
+
+    /// Answers `POST /edges/invitations`.
+    func invite(_ request: HTTPRequest, members: [AdvertisedMember], _ reply: any HTTPReply) {
+        guard request.jsonBody?.members.allSatisfy({ Request.fields.contains($0.key) }) == true,
+            let body = Request(json: request.body), (1...604_800).contains(body.seconds)
+        else {
+            let text =
+                #"the body must be {"accounts": [ID], "seconds": 1 to 604800}, optionally with "name", "organization" and "#
+                + #""seeds", sent as application/json"#
+            return MaintenanceEndpoints.refuse(text, reply)
+        }
+        let given = body.seeds ?? []
+        var edge = EdgeInvitation(
+            name: body.name ?? "edge-\(body.accounts.first ?? "")",
+            accounts: body.accounts,
+            organization: body.organization,
+            seeds: given.isEmpty ? Set(members.map { "\($0.endpoint)" }).sorted() : given
+        )
+        edge.trustDomain = cluster.configuration.trustDomain
+        if let problem = edge.problem { return MaintenanceEndpoints.refuse(problem, reply) }
+        // The operator may just have replaced the CA.
+        refresh { [self, edge] failure in
+            do {
+                if let failure { throw JoinFailure("the edge CA cannot be used: \(failure)") }
+                let token = try makeToken(for: edge, members: members, lifetime: .seconds(body.seconds))
+                let (text, user) = (try token.text(), request.header(AdminGate.userHeader))
+                let invitation = Invitation(
+                    tokenDigest: JoinToken.digest(text),
+                    expires: token.expires,
+                    issuers: members.map(\.id),
+                    invitedBy: user
+                )
+                store.configure(try invitations.add(invitation, id: token.id, now: now)) { result in
+                    if case .failure(let error) = result {
+                        return MaintenanceEndpoints.refuse(
+                            "the invitation cannot be stored: \(error)",
+                            status: 503,
+                            reply
+                        )
+                    }
+                    let end = CivilTime(Timestamp(milliseconds: token.expires)).iso8601
+                    let response: JSONObject = [
+                        "token": .string(text), "id": .string(token.id), "name": .string(edge.name),
+                        "expires": .string(end),
+                    ]
+                    reply.send(AdminResponse.json(response))
+                }
+            } catch {
+                MaintenanceEndpoints.refuse("\(error)", status: 409, reply)
+            }
+        }
+    }
+
+    private func makeToken(for edge: EdgeInvitation, members: [AdvertisedMember], lifetime: Duration) throws
+        -> JoinToken
+    {
+        let signer = try signer.get()
+        try checkRoom(for: edge, key: nil, signer)
+        // A trial with a key that is thrown away, so that the operator learns of a problem before the token travels.
+        _ = try signer.enroll(edge, SigningRequest(pem: SigningRequest.make(key: SigningRequest.makeKey())), now: now)
+        let port = UInt16(clamping: settings.listener.port)
+        let addresses = members.map {
+            ($0.name, "\(settings.addresses[$0.name] ?? NodeEndpoint(host: $0.endpoint.host, port: port))")
+        }
+        var random = SystemRandomNumberGenerator()
+        var token = JoinToken(
+            cellOf: cluster.identity,
+            members: Dictionary(addresses) { first, _ in first },
+            roots: [],
+            expires: now + lifetime,
+            using: &random
+        )
+        (token.kind, token.edge) = (JoinToken.edgeKind, edge)
+        token.edge?.roots = signer.common.roots
+        guard try token.text().utf8.count <= JoinToken.maximumBytes else {
+            throw JoinFailure("peers.roots has too many certificates for a token")
+        }
+        return token
+    }
+}

@@ -1,0 +1,51 @@
+import EventModel
+import NIOCore
+import NodeSettings
+import SansIO
+import TLS
+
+extension NodeCore {
+    /// Puts the revocations of edges in force, before the node talks to any peer.
+    func openFleet(on eventLoop: any EventLoop) throws -> EventLoopFuture<Void> {
+        fleet = try cluster.map { try FleetNode($0, store: store, proxy: configuration.proxy, eventLoop: eventLoop) }
+        return fleet?.loadRevocations() ?? eventLoop.makeSucceededVoidFuture()
+    }
+
+    /// Starts what needs to know the nodes of this cell: the fleet of edges, and the report of the load.
+    func serveFleet(file: String?, on eventLoop: any EventLoop, members: @escaping () -> [AdvertisedMember])
+        -> EventLoopFuture<Void>
+    {
+        guard let fleet else {
+            let text = "this node stands alone: its configuration has no `peers`, so it has no edges"
+            for route in FleetNode.routes {
+                admin.routes[route] = { MaintenanceEndpoints.refuse(text, status: 404, $1) }
+            }
+            return eventLoop.makeSucceededVoidFuture()
+        }
+        for route in FleetNode.routes { admin.routes[route] = fleet.answer }
+        admin.routes["GET /load"] =
+            LoadEndpoint(cluster: fleet.cluster, file: file, side: fleet.side, members: members).answer
+        admin.fleet = fleet
+        return fleet.start(members: members, audit: admin.changes)
+    }
+
+    /// The same for a lone node.
+    func serveFleet(file: String?, on eventLoop: any EventLoop, peerPort: Int?) throws -> EventLoopFuture<Void> {
+        let (peers, name) = (configuration.cluster?.peers, configuration.node)
+        let id = configuration.cluster?.enrollment == nil ? 0 : try InviterFile.id(in: configuration.dataDirectory)
+        let endpoint = NodeEndpoint(
+            host: peers?.advertiseHost ?? peers?.listener?.host ?? "",
+            port: UInt16(clamping: peers?.advertisePort ?? peerPort ?? 0)
+        )
+        return serveFleet(file: file, on: eventLoop) { [certificates = cluster?.certificates] in
+            [
+                AdvertisedMember(
+                    id: id,
+                    name: name,
+                    endpoint: endpoint,
+                    certificate: certificates?.ownChain.first?.identity
+                )
+            ]
+        }
+    }
+}

@@ -1,0 +1,42 @@
+import Foundation
+import TLS
+
+/// What an edge gets when it enrolls or renews, as PEM text. None of it is secret.
+package struct EdgeCredentials: Codable, Equatable, Sendable {
+    /// The edge's certificate, and that of the edge CA.
+    package var chain: String
+    package var roots: String
+    /// All lists that the cell uses.
+    package var revocationLists: String
+
+    package init(chain: String, roots: String, revocationLists: String) {
+        (self.chain, self.roots, self.revocationLists) = (chain, roots, revocationLists)
+    }
+
+    /// Replaces the files of an edge, if it could start with the new ones. The key stays, and the lists go into the first list file.
+    package func install(in files: CertificateFiles) throws { try install(in: files, owner: nil) }
+
+    func install(in files: CertificateFiles, owner: (user: uid_t, group: gid_t)?) throws {
+        guard let certificate = files.certificateChainFile, let authorities = files.authorityFiles.first,
+            let lists = files.revocationListFiles.first
+        else { throw JoinFailure("peers must name a certificate, roots and a revocation list") }
+        // The roots come first, because the others may depend on a new one.
+        let contents = [(authorities, roots), (lists, revocationLists), (certificate, chain)]
+        let suffix = ".received"
+        defer { for (path, _) in contents { unlink(path + suffix) } }
+        for (path, text) in contents { try DurableFile.write(Array(text.utf8), to: path + suffix, owner: owner) }
+        let trial = try CertificateStore(
+            files: CertificateFiles(
+                certificateChainFile: certificate + suffix,
+                privateKeyFile: files.privateKeyFile,
+                authorityFiles: [authorities + suffix],
+                revocationListFiles: [lists + suffix]
+            )
+        )
+        _ = try ChainVerifier(trial).verify(trial.ownChain, usage: .client, now: .system)
+        for (path, _) in contents {
+            guard rename(path + suffix, path) == 0 else { throw DurableFile.failure(path) }
+            try DurableFile.syncDirectory(of: path)
+        }
+    }
+}

@@ -1,0 +1,140 @@
+import EventModel
+import Foundation
+import SansIO
+import TLS
+
+/// Writes the files of an edge that enrolls. An edge that was enrolled before keeps its configuration, data and access keys.
+package struct EdgeInstaller {
+    /// The settings of a new configuration.
+    package struct Options {
+        var api: NodeEndpoint?
+        var admin: NodeEndpoint?
+        var proxy: String?
+
+        package init(api: NodeEndpoint?, admin: NodeEndpoint?, proxy: String?) {
+            (self.api, self.admin, self.proxy) = (api, admin, proxy)
+        }
+    }
+
+    /// The new private key as PEM text. It is stored before the token is spent, so an interrupted join can be repeated.
+    package let key: String
+    package let proxy: ProxySettings
+    /// Whether the configuration existed.
+    package let isReplacing: Bool
+
+    private let layout: JoinLayout
+    private let edge: EdgeInvitation
+    private let files: CertificateFiles
+    private let configuration: String
+    /// The file of ``key`` until the join is complete. Each token has its own, because an earlier key may be revoked.
+    private let pendingKey: String
+    private let isResumed: Bool
+
+    package init(_ token: JoinToken, _ edge: EdgeInvitation, layout given: JoinLayout, options: Options) throws {
+        var layout = given
+        let existing = try? TextFile.read(layout.configuration)
+        configuration = existing ?? Self.configuration(token, edge, layout, options)
+        let environment = TenantFiles.environment(ProcessInfo.processInfo.environment, beside: layout.configuration)
+        // Its certificate may be missing, expired or revoked, so most problems do not count yet.
+        let reading = try ConfigurationFile.read(configuration, file: layout.configuration, environment: environment)
+        isReplacing =
+            existing != nil && reading.configuration.node == edge.name
+            && reading.tree["uplink"]?["enrolledBy"]?["cell"]?.text == "\(token.authority)/\(token.cell)"
+        if !isReplacing { try layout.checkUnused() }
+        let problems =
+            reading.problems.filter { $0.path == "admin" || ["proxy", "listeners"].contains(where: $0.path.isWithin) }
+            .map(\.description) + AddressCheck.problems(of: reading)
+        guard problems.isEmpty, let files = reading.certificateFiles, let keyFile = files.privateKeyFile else {
+            let all = problems.isEmpty ? reading.problems.map(\.description) : problems
+            throw ConfigurationFile.Invalid(file: "The edge's configuration", problems: all)
+        }
+        (layout.data, layout.key) = (reading.configuration.dataDirectory, keyFile)
+        (self.layout, self.edge, self.files, proxy) = (layout, edge, files, reading.configuration.proxy)
+        pendingKey = "\(layout.claimFile)-\(token.id)"
+        isResumed = FileManager.default.fileExists(atPath: pendingKey)
+        key = isResumed ? try TextFile.read(pendingKey) : try SigningRequest.makeKey()
+        try layout.makeDirectory(layout.folder)
+        try layout.write(key.utf8, to: pendingKey)
+    }
+
+    /// A store that trusts the roots of the token, and has no certificate.
+    package func makeTrust() throws -> CertificateStore {
+        let path = pendingKey + ".roots"
+        defer { unlink(path) }
+        try layout.write(edge.roots.utf8, to: path)
+        return try CertificateStore(
+            files: .init(certificateChainFile: nil, privateKeyFile: nil, authorityFiles: [path])
+        )
+    }
+
+    /// Cleans up after the cell has refused the token.
+    package func abandon() {
+        if !isResumed { unlink(pendingKey) }
+    }
+
+    /// Writes the files and creates the missing accounts. `report` gets each line at once, because secrets are shown only once.
+    package func install(_ credentials: EdgeCredentials, report: (String) -> Void) throws {
+        try layout.makeDirectory(layout.data)
+        try layout.write(key.utf8, to: layout.key)
+        try credentials.install(in: files, owner: layout.owner)
+        report("Wrote the key and the certificate of \(edge.name) to \(layout.data)")
+        if isReplacing {
+            report("Kept \(layout.configuration) as it is, whatever the options and the token's seeds are")
+        } else {
+            let token = "\(layout.folder)/admin.token"
+            if !FileManager.default.fileExists(atPath: token) {
+                try layout.write((SealingKey.generate() + "\n").utf8, to: token)
+            }
+            try layout.write(configuration.utf8, to: layout.configuration)
+            report("Wrote \(layout.configuration)")
+        }
+        let tenants = try TenantFiles(layout.configuration)
+        let present = try tenants.tenants().map(\.account)
+        for account in edge.accounts.compactMap({ AccountID($0) }) where !present.contains(account) {
+            let organization = edge.organization.map { IdentityFile.Organization(id: $0, paths: []) }
+            let key = try tenants.add(account, name: nil, organization: organization)
+            report("The access key of account \(account), which is not shown again:")
+            report("  export AWS_ACCESS_KEY_ID=\(key.id) AWS_SECRET_ACCESS_KEY=\(key.secret)")
+        }
+        unlink(pendingKey)
+    }
+
+    private static func configuration(
+        _ token: JoinToken,
+        _ edge: EdgeInvitation,
+        _ layout: JoinLayout,
+        _ options: Options
+    ) -> String {
+        func quoted(_ text: String) -> String { JSONValue.string(text).text }
+        func list(_ texts: [String]) -> String { "[\(texts.map(quoted).joined(separator: ", "))]" }
+        return """
+            cell: \(quoted(edge.name))
+            node: \(quoted(edge.name))
+            data: \(quoted(layout.data))
+            trustDomain: \(quoted(edge.trustDomain))
+            role: edge
+            listeners:
+              - host: \(quoted(options.api?.host ?? "127.0.0.1"))  # other machines need HTTPS: add `tls`
+                port: \(options.api?.port ?? 8080)
+            admin:
+              host: \(quoted(options.admin?.host ?? "127.0.0.1"))
+              port: \(options.admin?.port ?? 9090)
+              users:
+                - {name: admin, role: operator, tokenFile: \(quoted(layout.folder + "/admin.token"))}
+            identities:
+              file: \(quoted(layout.data + "/identities.json"))
+              sealingKeyFile: \(quoted(layout.folder + "/identities.key"))
+            peers:  # the node keeps these files up to date
+              certificate: \(quoted(layout.data + "/node.pem"))
+              key: \(quoted(layout.data + "/node.key"))
+              roots: \(quoted(layout.data + "/ca.pem"))
+              revocationLists: \(list([layout.data + "/crl.pem"]))
+            uplink:
+              seeds: \(list(edge.seeds))
+              enrolledBy:
+                cell: \(quoted("\(token.authority)/\(token.cell)"))
+                addresses: \(list(Set(token.members.values).sorted()))
+            \(options.proxy.map { $0 == "env" ? "proxy: {fromEnvironment: true}\n" : "proxy: {url: \(quoted($0))}\n" } ?? "")
+            """
+    }
+}

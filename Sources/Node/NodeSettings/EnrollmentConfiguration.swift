@@ -1,0 +1,92 @@
+import EventModel
+import Replication
+import SansIO
+import TLS
+
+extension NodeConfiguration {
+    /// How a cell issues certificates to edges.
+    package struct Enrollment: Sendable {
+        /// For edges without a valid certificate. It shows the node's certificate for peers.
+        package var listener: Listener
+        /// The PEM files of the edge CA.
+        package var certificate: String
+        package var key: String
+        /// Where edges reach the listener of a member, if not at its advertised host with this node's port.
+        package var addresses: [String: NodeEndpoint] = [:]
+        package var lifetime: Duration = .seconds(30 * 86_400)
+        /// How long after its expiry a certificate is still renewed.
+        package var grace: Duration = .seconds(90 * 86_400)
+
+        package static let maximumGraceDays: Int = 365
+    }
+
+    /// The cell that renews the certificate of this edge.
+    package struct Registrar: Sendable {
+        /// `AUTHORITY/CELL`.
+        package var cell: String
+        /// Its enrollment listeners.
+        package var addresses: [NodeEndpoint]
+    }
+}
+
+/// Reads `enrollment` and `uplink.enrolledBy`.
+enum EnrollmentReader {
+    /// `configuration` must already have the cluster.
+    static func read(_ root: ConfigurationReader, into configuration: inout NodeConfiguration) {
+        guard let reader = root.nested("enrollment") else { return }
+        let peers = configuration.cluster?.peers
+        let host = reader.host("host") ?? peers?.listener?.host ?? "127.0.0.1"
+        let port = reader.integer("port", in: 1...65_535)
+        if port == nil { reader.miss("port") }
+        let (certificate, key) = (reader.file("certificate", isRequired: true), reader.file("key", isRequired: true))
+        let seconds = reader.integer("certificateSeconds", in: 6...(366 * 86_400))
+        let days = reader.integer("graceDays", in: 0...NodeConfiguration.Enrollment.maximumGraceDays)
+        let addresses = addresses(reader, configuration)
+        reader.finish()
+        guard let cluster = configuration.cluster, let listener = peers?.listener else {
+            return reader.note("needs a peer listener, which the edges dial", unless: ["peers", "trustDomain"])
+        }
+        if peers?.advertiseHost == nil, ["0.0.0.0", "::"].contains(listener.host) {
+            reader.note("needs peers.advertiseHost: edges cannot dial \(listener.host)", unless: ["peers"])
+        }
+        guard let port, let certificate, let key else { return }
+        reader.warnOfReaders(key, key: "key")
+        var enrollment = NodeConfiguration.Enrollment(
+            listener: .init(host: host, port: port),
+            certificate: certificate,
+            key: key,
+            addresses: addresses
+        )
+        if let seconds { enrollment.lifetime = .seconds(seconds) }
+        if let days { enrollment.grace = .seconds(days * 86_400) }
+        configuration.cluster?.enrollment = enrollment
+        // Unusable files of peers are reported there.
+        guard let store = try? CertificateStore(files: cluster.peers.certificateFiles) else { return }
+        do {
+            _ = try EdgeAuthority(enrollment, peers: store, trustDomain: cluster.trustDomain)
+        } catch {
+            reader.obstruct("cannot be used: \(error)", key: "certificate")
+        }
+    }
+
+    private static func addresses(_ reader: ConfigurationReader, _ node: NodeConfiguration) -> [String: NodeEndpoint] {
+        let members = node.cellMembers?.members.map(\.name) ?? [node.node]
+        return reader.texts("addresses").reduce(into: [:]) { addresses, entry in
+            addresses[entry.key] = reader.nested("addresses")?.endpoint(entry.key)
+            if !members.contains(entry.key) { reader.warn("names \(entry.key), which is no member", key: "addresses") }
+        }
+    }
+
+    static func registrar(_ reader: ConfigurationReader) -> NodeConfiguration.Registrar? {
+        let (cell, addresses) = (reader.string("cell"), reader.endpoints("addresses"))
+        reader.finish()
+        if addresses.isEmpty { reader.miss("addresses", "needs at least one entry") }
+        guard let cell, case let parts = cell.split(separator: "/").map(String.init), parts.count == 2,
+            NodeIdentity(authority: parts[0], cell: parts[1], node: "n") != nil
+        else {
+            reader.miss("cell", "must be like example.com/hub")
+            return nil
+        }
+        return NodeConfiguration.Registrar(cell: cell, addresses: addresses)
+    }
+}

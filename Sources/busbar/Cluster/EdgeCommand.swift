@@ -1,0 +1,144 @@
+import ArgumentParser
+import EventModel
+import NodeRuntime
+import NodeSettings
+import SansIO
+
+struct EdgeCommand: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "edge",
+        abstract: "Invite, list and revoke edges.",
+        subcommands: [Invite.self, List.self, Revoke.self, CRL.self]
+    )
+
+    struct Invite: AsyncParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "invite",
+            abstract: "Print a token with which one machine becomes an edge.",
+            discussion: CommandScope.cell.help(
+                """
+                Run `busbar join TOKEN` on that machine. The cell needs `enrollment` in its configuration. Keep the token secret: \
+                whoever uses it first can send and receive the events of its accounts.
+                """
+            )
+        )
+
+        @Option(parsing: .singleValue, help: "An account that the edge hosts; repeat it for several.")
+        var account: [String]
+
+        @Option(help: "The name of the edge; by default edge-ACCOUNT.")
+        var name: String?
+
+        @Option(help: "The organization of its accounts, for aws:PrincipalOrgID.")
+        var organization: String?
+
+        @Option(
+            parsing: .singleValue,
+            help: "HOST:PORT that the edge dials; repeat it for several. By default this cell's members."
+        )
+        var seed: [String] = []
+
+        @Option(help: "Seconds until the token expires, at most 604800.")
+        var ttl: Int = 3_600
+
+        @OptionGroup var node: AdminOptions
+
+        func validate() throws {
+            guard (1...604_800).contains(ttl) else { throw ValidationError("--ttl takes 1 to 604800 seconds") }
+            let edge = EdgeInvitation(name: name ?? "edge", accounts: account, organization: organization, seeds: seed)
+            if let problem = edge.problem { throw ValidationError(problem) }
+        }
+
+        func run() async throws {
+            var body: JSONObject = [
+                "accounts": .array(account.map(JSONValue.string)), "seconds": .integer(ttl),
+                "seeds": .array(seed.map(JSONValue.string)),
+            ]
+            body["name"] = name.map(JSONValue.string)
+            body["organization"] = organization.map(JSONValue.string)
+            let response = try node.client().post("/edges/invitations", body)
+            func text(_ field: String) -> String { response[field]?.string ?? "" }
+            print(text("token"))
+            StandardStreams.say(
+                "Invitation \(text("id")) for \(text("name")) expires at \(text("expires")). On the edge: sudo busbar join TOKEN --start"
+            )
+        }
+    }
+
+    struct List: AsyncParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "list",
+            abstract: "List the edges that a cell has enrolled or that dial it.",
+            discussion: CommandScope.cell.help(
+                "BACKLOG counts the events that waited on the edge at its last contact, and WAITING those that wait in this cell for it."
+            )
+        )
+
+        @OptionGroup var node: AdminOptions
+
+        @Flag(help: "Print everything as JSON.")
+        var json: Bool = false
+
+        func run() async throws {
+            let response = JSONValue.object(try node.client().get("/edges"))
+            if json { return print(response.text) }
+            guard let listing = EdgeListing(json: response.bytes) else {
+                throw AdminClient.Failure(description: "this program cannot read the node's response; use --json")
+            }
+            guard !listing.edges.isEmpty else { return print("This cell has no edges.") }
+            let now = Timestamp(milliseconds: listing.time)
+            let rows = listing.edges.map { edge -> [String] in
+                let contact = edge.lastContact.map { ShortText.age(Int($0), now: now) + " ago" }
+                let expiry = edge.expires.map { CivilTime(Timestamp(milliseconds: $0)).iso8601 }
+                let fields: [String?] = [
+                    edge.name, edge.state.rawValue, edge.version, edge.backlog.map { "\($0)" }, "\(edge.waiting)",
+                    contact, expiry,
+                    edge.isEnrolled ? "this cell" : "other",
+                    ShortText.cut(edge.accounts.joined(separator: " "), to: 40),
+                ]
+                return fields.map { $0 ?? "-" }
+            }
+            let head = ["EDGE", "STATE", "VERSION", "BACKLOG", "WAITING", "LAST CONTACT", "EXPIRES", "CA", "ACCOUNTS"]
+            for line in TextTable.lines([head] + rows) { print(line) }
+        }
+    }
+
+    struct Revoke: AsyncParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "revoke",
+            abstract: "Revoke an enrolled edge in all cells and edges.",
+            discussion: CommandScope.cell.help(
+                "Run it at the cell that has enrolled the edge. It cannot be undone, but the machine can enroll again with a new token."
+            )
+        )
+
+        @Argument(help: "The name of the edge.")
+        var name: String
+
+        @OptionGroup var node: AdminOptions
+
+        func run() async throws {
+            let response = try node.client().post("/edges/revocations", ["name": .string(name)])
+            print("\(name) is revoked. Its open connections end within a minute.")
+            for warning in (response["warnings"]?.array ?? []).compactMap(\.string) {
+                StandardStreams.say("warning: \(warning)")
+            }
+        }
+    }
+
+    struct CRL: AsyncParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "crl",
+            abstract: "Print the revocation lists of the edge CAs as PEM text.",
+            discussion: CommandScope.cell.help("Nodes of earlier releases need them in peers.revocationLists.")
+        )
+
+        @OptionGroup var node: AdminOptions
+
+        func run() async throws {
+            let lists = (try node.client().get("/edges/revocations")["lists"]?.array ?? []).compactMap(\.string)
+            guard !lists.isEmpty else { throw AdminClient.Failure(description: "this cell knows no edge CA") }
+            for line in lists.joined().split(separator: "\n") { print(String(line)) }
+        }
+    }
+}

@@ -1,0 +1,57 @@
+import ArgumentParser
+import EventModel
+import NodeRuntime
+import NodeSettings
+import SansIO
+
+extension JoinCommand {
+    /// Makes this machine an edge.
+    func enroll(_ text: String, _ token: JoinToken, _ edge: EdgeInvitation, _ layout: JoinLayout) async throws {
+        guard [address, certificate, key, roots].allSatisfy({ $0 == nil }) else {
+            throw ValidationError(
+                "The token invites an edge, which takes no --address, --certificate, --key or --roots"
+            )
+        }
+        let options = EdgeInstaller.Options(
+            api: listen.flatMap { NodeEndpoint(text: $0) },
+            admin: adminListen.flatMap { NodeEndpoint(text: $0) },
+            proxy: proxy
+        )
+        let installer = try EdgeInstaller(token, edge, layout: layout, options: options)
+        let credentials: EdgeCredentials
+        do {
+            credentials = try await JoinClient(token: text, installer: installer).enroll(key: installer.key)
+        } catch let refusal as JoinClient.Refusal {
+            installer.abandon()
+            throw refusal
+        }
+        do {
+            try installer.install(credentials) { print($0) }
+        } catch {
+            StandardStreams.say("Correct the following, and run the command again with the same token.")
+            throw error
+        }
+        let command =
+            ["systemctl"] + (installer.isReplacing ? ["restart"] : ["enable", "--now"]) + ["busbar@\(layout.instance)"]
+        guard start else {
+            return print(
+                "Connect it with `\(command.joined(separator: " "))`, or `busbar serve --config \(layout.configuration)`."
+            )
+        }
+        _ = StandardStreams.flush()
+        try Self.execute(command)
+        let client = try AdminOptions.parse(["--config", layout.configuration]).client(nil)
+        let deadline = ContinuousClock.now + .seconds(wait)
+        while try client.getIfAvailable("/cluster")?["dialled"]?.array?.contains(where: Self.isUp) != true {
+            guard .now < deadline else {
+                throw JoinFailure(
+                    "\(edge.name) has no uplink after \(wait) s, and keeps trying; `busbar doctor` shows why"
+                )
+            }
+            try await Task.sleep(for: .milliseconds(500))
+        }
+        print("\(edge.name) is connected.")
+    }
+
+    private static func isUp(_ uplink: JSONValue) -> Bool { uplink.object?["isUp"]?.bool == true }
+}
