@@ -1,0 +1,389 @@
+# Three cells on three machines, behind one address. Each pod has a member of each cell, and leads one of them. The members of cell a
+# are the gateways. docs/operations/load-balancing.md says how to make the certificates and secrets first.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: busbar
+data:
+  busbar-0-a.yaml: |
+    cell:
+      name: a
+      preferredLeader: a-0
+      members: {a-0: "busbar-0.busbar-nodes:7401", a-1: "busbar-1.busbar-nodes:7401", a-2: "busbar-2.busbar-nodes:7401"}
+    node: a-0
+    data: /var/lib/busbar/a
+    trustDomain: example.com
+    gateway: {enabled: true}
+    listeners: [{host: 0.0.0.0, port: 8443, tls: {certificate: /etc/busbar/api.pem, key: /etc/busbar/api.key}}]
+    admin: {host: 127.0.0.1, port: 9091, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
+    monitoring: {host: 0.0.0.0, port: 9101}
+    peers: {host: 0.0.0.0, port: 7401, certificate: /etc/busbar/a-0.pem, key: /etc/busbar/a-0.key, roots: /etc/busbar/ca.pem}
+    gossip:
+      host: busbar-0
+      port: 7501
+      keyRing: /etc/busbar/gossip.keys
+      seeds: ["busbar-0.busbar-nodes:7402", "busbar-1.busbar-nodes:7402", "busbar-2.busbar-nodes:7402"]
+    identities: {file: /var/lib/busbar/a/identities.json, sealingKeyFile: /etc/busbar/identities.key}
+    log: {format: json}
+  busbar-1-a.yaml: |
+    cell:
+      name: a
+      preferredLeader: a-0
+      members: {a-0: "busbar-0.busbar-nodes:7401", a-1: "busbar-1.busbar-nodes:7401", a-2: "busbar-2.busbar-nodes:7401"}
+    node: a-1
+    data: /var/lib/busbar/a
+    trustDomain: example.com
+    gateway: {enabled: true}
+    listeners: [{host: 0.0.0.0, port: 8443, tls: {certificate: /etc/busbar/api.pem, key: /etc/busbar/api.key}}]
+    admin: {host: 127.0.0.1, port: 9091, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
+    monitoring: {host: 0.0.0.0, port: 9101}
+    peers: {host: 0.0.0.0, port: 7401, certificate: /etc/busbar/a-1.pem, key: /etc/busbar/a-1.key, roots: /etc/busbar/ca.pem}
+    gossip:
+      host: busbar-1
+      port: 7501
+      keyRing: /etc/busbar/gossip.keys
+      seeds: ["busbar-0.busbar-nodes:7402", "busbar-1.busbar-nodes:7402", "busbar-2.busbar-nodes:7402"]
+    identities: {file: /var/lib/busbar/a/identities.json, sealingKeyFile: /etc/busbar/identities.key}
+    log: {format: json}
+  busbar-2-a.yaml: |
+    cell:
+      name: a
+      preferredLeader: a-0
+      members: {a-0: "busbar-0.busbar-nodes:7401", a-1: "busbar-1.busbar-nodes:7401", a-2: "busbar-2.busbar-nodes:7401"}
+    node: a-2
+    data: /var/lib/busbar/a
+    trustDomain: example.com
+    gateway: {enabled: true}
+    listeners: [{host: 0.0.0.0, port: 8443, tls: {certificate: /etc/busbar/api.pem, key: /etc/busbar/api.key}}]
+    admin: {host: 127.0.0.1, port: 9091, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
+    monitoring: {host: 0.0.0.0, port: 9101}
+    peers: {host: 0.0.0.0, port: 7401, certificate: /etc/busbar/a-2.pem, key: /etc/busbar/a-2.key, roots: /etc/busbar/ca.pem}
+    gossip:
+      host: busbar-2
+      port: 7501
+      keyRing: /etc/busbar/gossip.keys
+      seeds: ["busbar-0.busbar-nodes:7402", "busbar-1.busbar-nodes:7402", "busbar-2.busbar-nodes:7402"]
+    identities: {file: /var/lib/busbar/a/identities.json, sealingKeyFile: /etc/busbar/identities.key}
+    log: {format: json}
+  busbar-0-b.yaml: |
+    cell:
+      name: b
+      preferredLeader: b-1
+      members: {b-0: "busbar-0.busbar-nodes:7402", b-1: "busbar-1.busbar-nodes:7402", b-2: "busbar-2.busbar-nodes:7402"}
+    node: b-0
+    data: /var/lib/busbar/b
+    trustDomain: example.com
+    listeners: [{host: 127.0.0.1, port: 8082}]
+    admin: {host: 127.0.0.1, port: 9092, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
+    monitoring: {host: 0.0.0.0, port: 9102}
+    peers: {host: 0.0.0.0, port: 7402, certificate: /etc/busbar/b-0.pem, key: /etc/busbar/b-0.key, roots: /etc/busbar/ca.pem}
+    gossip:
+      host: busbar-0
+      port: 7502
+      keyRing: /etc/busbar/gossip.keys
+      seeds: ["busbar-0.busbar-nodes:7403", "busbar-1.busbar-nodes:7403", "busbar-2.busbar-nodes:7403"]
+    identities: {file: /var/lib/busbar/b/identities.json, sealingKeyFile: /etc/busbar/identities.key}
+    log: {format: json}
+  busbar-1-b.yaml: |
+    cell:
+      name: b
+      preferredLeader: b-1
+      members: {b-0: "busbar-0.busbar-nodes:7402", b-1: "busbar-1.busbar-nodes:7402", b-2: "busbar-2.busbar-nodes:7402"}
+    node: b-1
+    data: /var/lib/busbar/b
+    trustDomain: example.com
+    listeners: [{host: 127.0.0.1, port: 8082}]
+    admin: {host: 127.0.0.1, port: 9092, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
+    monitoring: {host: 0.0.0.0, port: 9102}
+    peers: {host: 0.0.0.0, port: 7402, certificate: /etc/busbar/b-1.pem, key: /etc/busbar/b-1.key, roots: /etc/busbar/ca.pem}
+    gossip:
+      host: busbar-1
+      port: 7502
+      keyRing: /etc/busbar/gossip.keys
+      seeds: ["busbar-0.busbar-nodes:7403", "busbar-1.busbar-nodes:7403", "busbar-2.busbar-nodes:7403"]
+    identities: {file: /var/lib/busbar/b/identities.json, sealingKeyFile: /etc/busbar/identities.key}
+    log: {format: json}
+  busbar-2-b.yaml: |
+    cell:
+      name: b
+      preferredLeader: b-1
+      members: {b-0: "busbar-0.busbar-nodes:7402", b-1: "busbar-1.busbar-nodes:7402", b-2: "busbar-2.busbar-nodes:7402"}
+    node: b-2
+    data: /var/lib/busbar/b
+    trustDomain: example.com
+    listeners: [{host: 127.0.0.1, port: 8082}]
+    admin: {host: 127.0.0.1, port: 9092, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
+    monitoring: {host: 0.0.0.0, port: 9102}
+    peers: {host: 0.0.0.0, port: 7402, certificate: /etc/busbar/b-2.pem, key: /etc/busbar/b-2.key, roots: /etc/busbar/ca.pem}
+    gossip:
+      host: busbar-2
+      port: 7502
+      keyRing: /etc/busbar/gossip.keys
+      seeds: ["busbar-0.busbar-nodes:7403", "busbar-1.busbar-nodes:7403", "busbar-2.busbar-nodes:7403"]
+    identities: {file: /var/lib/busbar/b/identities.json, sealingKeyFile: /etc/busbar/identities.key}
+    log: {format: json}
+  busbar-0-c.yaml: |
+    cell:
+      name: c
+      preferredLeader: c-2
+      members: {c-0: "busbar-0.busbar-nodes:7403", c-1: "busbar-1.busbar-nodes:7403", c-2: "busbar-2.busbar-nodes:7403"}
+    node: c-0
+    data: /var/lib/busbar/c
+    trustDomain: example.com
+    listeners: [{host: 127.0.0.1, port: 8083}]
+    admin: {host: 127.0.0.1, port: 9093, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
+    monitoring: {host: 0.0.0.0, port: 9103}
+    peers: {host: 0.0.0.0, port: 7403, certificate: /etc/busbar/c-0.pem, key: /etc/busbar/c-0.key, roots: /etc/busbar/ca.pem}
+    gossip:
+      host: busbar-0
+      port: 7503
+      keyRing: /etc/busbar/gossip.keys
+      seeds: ["busbar-0.busbar-nodes:7401", "busbar-1.busbar-nodes:7401", "busbar-2.busbar-nodes:7401"]
+    identities: {file: /var/lib/busbar/c/identities.json, sealingKeyFile: /etc/busbar/identities.key}
+    log: {format: json}
+  busbar-1-c.yaml: |
+    cell:
+      name: c
+      preferredLeader: c-2
+      members: {c-0: "busbar-0.busbar-nodes:7403", c-1: "busbar-1.busbar-nodes:7403", c-2: "busbar-2.busbar-nodes:7403"}
+    node: c-1
+    data: /var/lib/busbar/c
+    trustDomain: example.com
+    listeners: [{host: 127.0.0.1, port: 8083}]
+    admin: {host: 127.0.0.1, port: 9093, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
+    monitoring: {host: 0.0.0.0, port: 9103}
+    peers: {host: 0.0.0.0, port: 7403, certificate: /etc/busbar/c-1.pem, key: /etc/busbar/c-1.key, roots: /etc/busbar/ca.pem}
+    gossip:
+      host: busbar-1
+      port: 7503
+      keyRing: /etc/busbar/gossip.keys
+      seeds: ["busbar-0.busbar-nodes:7401", "busbar-1.busbar-nodes:7401", "busbar-2.busbar-nodes:7401"]
+    identities: {file: /var/lib/busbar/c/identities.json, sealingKeyFile: /etc/busbar/identities.key}
+    log: {format: json}
+  busbar-2-c.yaml: |
+    cell:
+      name: c
+      preferredLeader: c-2
+      members: {c-0: "busbar-0.busbar-nodes:7403", c-1: "busbar-1.busbar-nodes:7403", c-2: "busbar-2.busbar-nodes:7403"}
+    node: c-2
+    data: /var/lib/busbar/c
+    trustDomain: example.com
+    listeners: [{host: 127.0.0.1, port: 8083}]
+    admin: {host: 127.0.0.1, port: 9093, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
+    monitoring: {host: 0.0.0.0, port: 9103}
+    peers: {host: 0.0.0.0, port: 7403, certificate: /etc/busbar/c-2.pem, key: /etc/busbar/c-2.key, roots: /etc/busbar/ca.pem}
+    gossip:
+      host: busbar-2
+      port: 7503
+      keyRing: /etc/busbar/gossip.keys
+      seeds: ["busbar-0.busbar-nodes:7401", "busbar-1.busbar-nodes:7401", "busbar-2.busbar-nodes:7401"]
+    identities: {file: /var/lib/busbar/c/identities.json, sealingKeyFile: /etc/busbar/identities.key}
+    log: {format: json}
+---
+# For clients: leads to all gateways that can serve.
+apiVersion: v1
+kind: Service
+metadata:
+  name: busbar
+spec:
+  selector: {app: busbar}
+  ports:
+    - {name: api, port: 443, targetPort: api}
+---
+# Gives each pod a name, such as busbar-0.busbar-nodes, also before it is ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: busbar-nodes
+spec:
+  selector: {app: busbar}
+  clusterIP: None
+  publishNotReadyAddresses: true
+  ports:
+    - {name: peers-a, port: 7401, targetPort: peers-a}
+    - {name: peers-b, port: 7402, targetPort: peers-b}
+    - {name: peers-c, port: 7403, targetPort: peers-c}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: busbar
+spec:
+  serviceName: busbar-nodes
+  replicas: 3
+  # The cell begins when all nodes have found each other, so none waits for another one to be ready.
+  podManagementPolicy: Parallel
+  # In an update, a node has this long to catch up before the next one is restarted.
+  minReadySeconds: 30
+  selector:
+    matchLabels: {app: busbar}
+  template:
+    metadata:
+      labels: {app: busbar}
+    spec:
+      affinity:                  # each pod on a machine of its own
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app: busbar}
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      # A stop takes at most twice stopTimeoutSeconds and 11 s.
+      terminationGracePeriodSeconds: 60
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: a
+          image: busbar:latest
+          imagePullPolicy: IfNotPresent
+          args: [serve, --config, /etc/busbar/$(POD_NAME)-a.yaml]
+          env:                   # for `kubectl exec busbar-0 -c a -- busbar ...`
+            - name: POD_NAME
+              valueFrom: {fieldRef: {apiVersion: v1, fieldPath: metadata.name}}
+            - {name: BUSBAR_CONFIG, value: /etc/busbar/$(POD_NAME)-a.yaml}
+            - {name: BUSBAR_ADMIN, value: "http://127.0.0.1:9091"}
+          ports:
+            - {name: api, containerPort: 8443}
+            - {name: monitoring-a, containerPort: 9101}
+            - {name: peers-a, containerPort: 7401}
+            - {name: gossip-a, containerPort: 7501, protocol: UDP}
+          startupProbe:          # a large store may take minutes to open after a crash
+            httpGet: {path: /livez, port: monitoring-a}
+            periodSeconds: 5
+            failureThreshold: 720
+          livenessProbe:         # a member that becomes active opens its store first
+            httpGet: {path: /livez, port: monitoring-a}
+            periodSeconds: 10
+            timeoutSeconds: 10
+            failureThreshold: 60
+          readinessProbe:        # only of the gateway, so that an outage of b or c leaves the other accounts reachable
+            httpGet: {path: /readyz, port: monitoring-a}
+            periodSeconds: 5
+            timeoutSeconds: 5
+          resources:
+            requests: {cpu: 500m, memory: 512Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: files, mountPath: /etc/busbar, readOnly: true}
+            - {name: data, mountPath: /var/lib/busbar}
+        - name: b
+          image: busbar:latest
+          imagePullPolicy: IfNotPresent
+          args: [serve, --config, /etc/busbar/$(POD_NAME)-b.yaml]
+          env:                   # for `kubectl exec busbar-0 -c b -- busbar ...`
+            - name: POD_NAME
+              valueFrom: {fieldRef: {apiVersion: v1, fieldPath: metadata.name}}
+            - {name: BUSBAR_CONFIG, value: /etc/busbar/$(POD_NAME)-b.yaml}
+            - {name: BUSBAR_ADMIN, value: "http://127.0.0.1:9092"}
+          ports:
+            - {name: monitoring-b, containerPort: 9102}
+            - {name: peers-b, containerPort: 7402}
+            - {name: gossip-b, containerPort: 7502, protocol: UDP}
+          startupProbe:          # a large store may take minutes to open after a crash
+            httpGet: {path: /livez, port: monitoring-b}
+            periodSeconds: 5
+            failureThreshold: 720
+          livenessProbe:         # a member that becomes active opens its store first
+            httpGet: {path: /livez, port: monitoring-b}
+            periodSeconds: 10
+            timeoutSeconds: 10
+            failureThreshold: 60
+          resources:
+            requests: {cpu: 500m, memory: 512Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: files, mountPath: /etc/busbar, readOnly: true}
+            - {name: data, mountPath: /var/lib/busbar}
+        - name: c
+          image: busbar:latest
+          imagePullPolicy: IfNotPresent
+          args: [serve, --config, /etc/busbar/$(POD_NAME)-c.yaml]
+          env:                   # for `kubectl exec busbar-0 -c c -- busbar ...`
+            - name: POD_NAME
+              valueFrom: {fieldRef: {apiVersion: v1, fieldPath: metadata.name}}
+            - {name: BUSBAR_CONFIG, value: /etc/busbar/$(POD_NAME)-c.yaml}
+            - {name: BUSBAR_ADMIN, value: "http://127.0.0.1:9093"}
+          ports:
+            - {name: monitoring-c, containerPort: 9103}
+            - {name: peers-c, containerPort: 7403}
+            - {name: gossip-c, containerPort: 7503, protocol: UDP}
+          startupProbe:          # a large store may take minutes to open after a crash
+            httpGet: {path: /livez, port: monitoring-c}
+            periodSeconds: 5
+            failureThreshold: 720
+          livenessProbe:         # a member that becomes active opens its store first
+            httpGet: {path: /livez, port: monitoring-c}
+            periodSeconds: 10
+            timeoutSeconds: 10
+            failureThreshold: 60
+          resources:
+            requests: {cpu: 500m, memory: 512Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: files, mountPath: /etc/busbar, readOnly: true}
+            - {name: data, mountPath: /var/lib/busbar}
+      volumes:
+        - name: files
+          projected:
+            defaultMode: 0440
+            sources:
+              - configMap: {name: busbar}
+              - secret: {name: busbar}
+              - secret:
+                  name: busbar-api
+                  items: [{key: tls.crt, path: api.pem}, {key: tls.key, path: api.key}]
+  volumeClaimTemplates:          # with all defaults, so that `kubectl apply` changes nothing when nothing has changed
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        volumeMode: Filesystem
+        resources:
+          requests: {storage: 60Gi}
+      status: {phase: Pending}
+---
+# A drain of machines takes one pod at a time, because two of the three must run.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: busbar
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: busbar}
+---
+# Who may connect. The admin address is on loopback, so nobody can reach it from outside of the pod.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: busbar
+spec:
+  podSelector:
+    matchLabels: {app: busbar}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{protocol: TCP, port: api}]
+    - from:
+        - podSelector:
+            matchLabels: {app: busbar}
+    - ports: [{protocol: TCP, port: monitoring-a}, {protocol: TCP, port: monitoring-b}, {protocol: TCP, port: monitoring-c}]
+      from:                      # the namespace of Prometheus
+        - namespaceSelector:
+            matchLabels: {kubernetes.io/metadata.name: monitoring}
