@@ -89,6 +89,9 @@ public final class EventRouter {
     /// The owners of account data. Add to them before the start.
     package let durableServices: ServiceList = ServiceList()
 
+    /// The handlers for calls from other cells.
+    package let calls: CallHandlers = CallHandlers()
+
     /// Moves and purges accounts; nil if the node does neither. Set it before the start.
     package var migration: (any MigrationPort)?
 

@@ -22,26 +22,59 @@ extension PeerForwarder {
         told: @escaping (String) -> Void = { _ in },
         completion: @escaping Completion
     ) {
-        let route = directory.route(to: account)
-        guard let cell = uplinks?.cell(hosting: account) ?? route?.cell else {
-            return later(completion, .noRoute(to: account))
-        }
-        let finish = { [self] (result: Result<PeerReply, PeerLinkError>) in
-            completion(verdict(result, cell, account, told))
-        }
-        let nodes = route?.cell == cell ? route?.nodes ?? [] : []
-        if let session = choose(from: uplinks?.sessions(of: cell) ?? []) {
-            session.ask(question(entry, session.peer), kind: .inquiry, timeout: timeout, completion: finish)
-        } else if let node = follower?[cell]?.leader ?? choose(from: nodes) {
-            let body = question(entry, node.identity)
-            links.exchange(body, path: PeerPath.explain, with: node.address, timeout: timeout, completion: finish)
-        } else {
-            later(completion, ForwardFailure(.offline, Self.offlineText(cell, route?.sponsors ?? [])))
+        ask(cellOf: account, timeout: timeout, frame: { [self] in question(entry, $0) }) { [self] result in
+            completion(result.flatMap { verdict($0, told) })
         }
     }
 
-    private func later(_ completion: @escaping Completion, _ failure: ForwardFailure) {
-        _ = clock.schedule(after: .zero) { completion(.failure(failure)) }
+    /// Sends one inquiry or call to the cell that hosts an account, and completes on a later turn. Only a node whose certificate
+    /// covers the account can reply.
+    func ask(
+        cellOf account: AccountID,
+        timeout: Duration,
+        frame: @escaping (NodeIdentity) -> [UInt8],
+        completion: @escaping (Result<PeerReply, ForwardFailure>) -> Void
+    ) {
+        let fail = { [clock] (failure: ForwardFailure) in
+            _ = clock.schedule(after: .zero) { completion(.failure(failure)) }
+        }
+        let listed = directory.route(to: account)
+        let route = listed ?? lastRoute(to: account)
+        let edge = uplinks?.cell(hosting: account)
+        guard let cell = edge ?? route?.cell else { return fail(.noRoute(to: account)) }
+        let lane = lane(to: cell, of: account, route: route, isListed: listed != nil)
+        if edge != nil, let session = choose(from: uplinks?.sessions(of: cell) ?? []) {
+            let finish = begin(at: session.peer, of: lane, for: account, completion)
+            session.ask(frame(session.peer), kind: .inquiry, timeout: timeout, completion: finish)
+        } else if let node = follower?[cell]?.leader ?? choose(from: lane.candidates) {
+            let (body, finish) = (frame(node.identity), begin(at: node.identity, of: lane, for: account, completion))
+            links.exchange(body, path: PeerPath.explain, with: node.address, timeout: timeout, completion: finish)
+        } else {
+            fail(ForwardFailure(.offline, Self.offlineText(cell, route?.sponsors ?? [])))
+        }
+    }
+
+    /// Counts a request to a node, and returns what handles its result. The next request avoids a node that has failed.
+    private func begin(
+        at node: NodeIdentity,
+        of lane: Lane,
+        for account: AccountID,
+        _ completion: @escaping (Result<PeerReply, ForwardFailure>) -> Void
+    ) -> (Result<PeerReply, PeerLinkError>) -> Void {
+        table.began(node)
+        return { [self] result in
+            table.ended(node)
+            if (try? result.get())?.status ?? 503 == 503 {
+                table.failed(node, now: clock.now, coolDown: settings.coolDown)
+                // A lone node may have become a standby.
+                for known in lane.nodes where known.identity == node { follower?.refresh(known.endpoint) }
+            }
+            if case .success(let reply) = result, !scopes.scope(of: reply.identity).covers(account) {
+                let text = "The certificate of cell \(lane.cell) does not cover account \(account)."
+                return completion(.failure(ForwardFailure(.untrusted, text, mayHaveArrived: true)))
+            }
+            completion(result.mapError { ForwardFailure($0) })
+        }
     }
 
     private func choose<Destination: PeerDestination>(from destinations: [Destination]) -> Destination? {
@@ -57,28 +90,15 @@ extension PeerForwarder {
         )
     }
 
-    private func verdict(
-        _ result: Result<PeerReply, PeerLinkError>,
-        _ cell: CellIdentity,
-        _ account: AccountID,
-        _ told: (String) -> Void
-    ) -> Result<PeerVerdict, ForwardFailure> {
-        switch result {
-        case .failure(let error): return .failure(ForwardFailure(error))
-        case .success(let reply):
-            guard let frame = try? VerdictFrame(decoding: reply.body, limits: settings.limits) else {
-                let text = "The node answers no questions (status \(reply.status)); its release may be an earlier one."
-                return .failure(ForwardFailure(.misunderstood, text))
-            }
-            guard frame.status == .answered, frame.verdicts.count == 1 else {
-                return .failure(ForwardFailure(.refused, frame.message))
-            }
-            guard AccountScope(reply.identity, trustDomain: settings.trustDomain).covers(account) else {
-                let text = "The certificate of cell \(cell) does not cover account \(account)."
-                return .failure(ForwardFailure(.untrusted, text))
-            }
-            if !frame.message.isEmpty { told(frame.message) }
-            return .success(frame.verdicts[0])
+    private func verdict(_ reply: PeerReply, _ told: (String) -> Void) -> Result<PeerVerdict, ForwardFailure> {
+        guard let frame = try? VerdictFrame(decoding: reply.body, limits: settings.limits) else {
+            let text = "The node answers no questions (status \(reply.status)); its release may be an earlier one."
+            return .failure(ForwardFailure(.misunderstood, text))
         }
+        guard frame.status == .answered, frame.verdicts.count == 1 else {
+            return .failure(ForwardFailure(.refused, frame.message))
+        }
+        if !frame.message.isEmpty { told(frame.message) }
+        return .success(frame.verdicts[0])
     }
 }

@@ -177,14 +177,7 @@ public final class PeerForwarder {
             for item in items { fail(item, ForwardFailure(.untrusted, text)) }
             return
         }
-        let lane = lane(to: cell)
-        if let route, route.cell == cell {
-            if lane.nodes != route.nodes, !route.nodes.isEmpty { follower?.use(route: route.nodes, of: cell) }
-            if listed != nil, lane.failover.cell != nil { lastRoutes[account] = (route, clock.now) }
-            lane.nodes = route.nodes
-            if lane.sponsors != route.sponsors { lane.sponsors = route.sponsors }
-        }
-        lane.isTouched = true
+        let lane = lane(to: cell, of: account, route: route, isListed: listed != nil)
         if deadline != nil { lane.hasDeadlines = true }
         for item in items {
             switch lane.batcher.add(item, of: item.entry.sourceAccount, bytes: item.entry.size) {
@@ -264,6 +257,19 @@ public final class PeerForwarder {
 
 /// A lane is created for the first event to a cell, and removed after a time without events.
 extension PeerForwarder {
+    /// The lane to the cell of an account, updated with its route. `isListed` is false for a route that the directory has lost.
+    func lane(to cell: CellIdentity, of account: AccountID, route: AccountRoute?, isListed: Bool) -> Lane {
+        let lane = lane(to: cell)
+        if let route, route.cell == cell {
+            if lane.nodes != route.nodes, !route.nodes.isEmpty { follower?.use(route: route.nodes, of: cell) }
+            if isListed, lane.failover.cell != nil { lastRoutes[account] = (route, clock.now) }
+            lane.nodes = route.nodes
+            if lane.sponsors != route.sponsors { lane.sponsors = route.sponsors }
+        }
+        lane.isTouched = true
+        return lane
+    }
+
     private func lane(to cell: CellIdentity) -> Lane {
         if let lane = lanes[cell] { return lane }
         let lane = Lane(cell, settings)

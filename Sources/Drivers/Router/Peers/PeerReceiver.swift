@@ -90,13 +90,35 @@ public final class PeerReceiver: PeerFrameHandler {
     }
 
     /// Tells what would happen to the events of a frame. They pass the same checks, up to the one for duplicates; no event is
-    /// taken in, counted for its bus or reported to the operator.
+    /// taken in, counted for its bus or reported to the operator. A ``CallFrame`` goes to its handler instead.
     public func explain(
         _ frame: [UInt8],
         from identity: CertificateIdentity,
         completion: @escaping ([UInt8]) -> Void
     ) {
+        if takeCall(frame, from: identity, completion: completion) { return }
         handle(frame, from: identity, isQuestion: true) { [self] in completion(encode($0)) }
+    }
+
+    /// Handles a call. Returns false for other frames, and if this node refuses every frame of the sender.
+    private func takeCall(
+        _ bytes: [UInt8],
+        from identity: CertificateIdentity,
+        completion: @escaping ([UInt8]) -> Void
+    ) -> Bool {
+        guard CallFrame.isCall(bytes), router.isServing,
+            let node = NodeIdentity(identity, trustDomain: settings.trustDomain)
+        else { return false }
+        router.context.statistics.peers.questions += 1
+        let authority = PeerAuthority(node: node, scope: scopes.scope(of: identity), trustDomain: settings.trustDomain)
+        do throws(FrameError) {
+            let (frame, payer) = (try CallFrame(decoding: bytes), payer(for: CellIdentity(of: node)))
+            router.calls.handle(frame, from: authority, payer: payer, in: router.context) { completion($0.encoded) }
+        } catch {
+            let isNewer = error.code == .unsupportedVersion
+            completion((isNewer ? CallResponse.unsupported : .rejected("The call cannot be read: \(error).")).encoded)
+        }
+        return true
     }
 
     /// Takes in a frame and answers with the verdicts; for a question, with the verdicts that the events would get.
@@ -216,6 +238,10 @@ extension PeerReceiver: HTTPRequestHandler {
         if case .bodyTooLarge(let limit)? = request.fault {
             let error = FrameError(.tooLarge, "a frame of more than \(limit) bytes")
             return reply.send(response(VerdictFrame(refusing: error, pressure: pressure)))
+        }
+        if isQuestion {
+            let respond = { (body: [UInt8]) in reply.send(HTTPResponse(status: 200, body: body)) }
+            if takeCall(request.body, from: identity, completion: respond) { return }
         }
         handle(request.body, from: identity, isQuestion: isQuestion) { [self] in reply.send(response($0)) }
     }
