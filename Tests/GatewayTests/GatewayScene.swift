@@ -1,6 +1,5 @@
 import EventModel
 import SansIO
-import Testing
 
 @testable import Gateway
 @testable import Simulation
@@ -20,8 +19,9 @@ final class GatewayScene {
         func endSoon() {}
     }
 
-    static let tenant = AccountID("111122223333")!
-    static let other = AccountID("444455556666")!
+    private static let accounts = ["111122223333", "444455556666"].compactMap { AccountID($0) }
+    static let tenant = accounts[0]
+    static let other = accounts[1]
 
     let world = World(seed: 1)
     let directory = ScriptedDirectory()
@@ -55,7 +55,10 @@ final class GatewayScene {
 
     deinit { world.end() }
 
-    var driver: GatewayDriver { (gateway.node as! SimulatedGateway).driver }
+    var driver: GatewayDriver {
+        guard let node = gateway.node as? SimulatedGateway else { preconditionFailure("the gateway is down") }
+        return node.driver
+    }
 
     func run(_ seconds: Int) { world.run(for: .seconds(seconds)) }
 
