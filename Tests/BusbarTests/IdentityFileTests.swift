@@ -64,7 +64,11 @@ import Testing
         try withFile {
             let account = try account()
             let sealing = try SealingKey(hexadecimal: SealingKey.generate())
-            let made = try IdentityFile.makeKey(sealing: sealing, now: "2026-01-01T00:00:00Z")
+            let made = try IdentityFile.makeKey(
+                of: IdentityFile.Subject("111122223333").account,
+                sealing: sealing,
+                now: "2026-01-01T00:00:00Z"
+            )
             try IdentityFile.edit(path) { file in
                 file.putAccount(account, organization: .init(id: "o-1", paths: ["o-1/r/"]))
                 try file.put(user([allow]), in: account)
@@ -186,7 +190,9 @@ import Testing
         file.putAccount(try account(), organization: nil)
         try file.put(user(), in: account())
         let subject = try IdentityFile.Subject(alice)
-        let keys = try (0..<3).map { _ in try IdentityFile.makeKey(sealing: sealing, now: "").key }
+        let keys = try (0..<3).map { _ in
+            try IdentityFile.makeKey(of: IdentityFile.Subject("111122223333").account, sealing: sealing, now: "").key
+        }
         try file.add(keys[0], to: subject)
         try file.add(keys[1], to: subject)
         #expect(throws: IdentityFile.Failure.self) { try file.add(keys[2], to: subject) }

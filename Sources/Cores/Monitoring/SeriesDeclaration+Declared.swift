@@ -3,7 +3,8 @@ import Metrics
 extension SeriesDeclaration {
     /// All series of `/metrics`.
     public static let declared: [SeriesDeclaration] =
-        eventSeries + fleetSeries + tenantSeries + storeSeries + listenerSeries + peerSeries + membershipSeries
+        eventSeries + fleetSeries + tenantSeries + storeSeries + listenerSeries + peerSeries + gatewaySeries
+        + membershipSeries
 
     /// The declaration of a series of `/metrics`; nil for an unknown name.
     public static func named(_ name: String) -> SeriesDeclaration? { byName[name] }

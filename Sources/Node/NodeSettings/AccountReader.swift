@@ -194,7 +194,7 @@ extension NodeConfiguration {
         identityAccounts = added
         accounts.merge(added)
         problems += accounts.duplicates.map { "accounts \($0)" }
-        if accounts.isEmpty { problems.append("there is no account") }
+        if accounts.isEmpty, gateway == nil { problems.append("there is no account") }
         if let cluster {
             let check = PeerCertificateCheck(cluster, cell: cell, node: node)
             for account in added where !check.covers(account.id) {

@@ -57,6 +57,8 @@ extension NodeConfiguration {
         package var newAccountTime = Duration.seconds(600)
         /// Events per second that remote cells may send in the name of one account; nil for no limit.
         package var accountEventsPerSecond: Int?
+        /// Whether gateways may relay requests to this cell.
+        package var acceptsGateways: Bool = true
         /// The queues towards remote cells.
         package var queues = PeerQueues()
         /// How often the files are checked for changes.

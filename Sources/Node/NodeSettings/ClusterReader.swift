@@ -178,6 +178,7 @@ enum ClusterReader {
         peers.putTimeout = duration("putTimeoutSeconds", 1...300, unit: 1) ?? defaults.putTimeout
         peers.newAccountTime = duration("newAccountMinutes", 0...1_440, unit: 60) ?? defaults.newAccountTime
         peers.accountEventsPerSecond = reader?.integer("accountEventsPerSecond", in: 1...1_000_000)
+        peers.acceptsGateways = reader?.bool("acceptGateways") ?? defaults.acceptsGateways
         peers.queues = reader.map(UplinkReader.queues) ?? defaults.queues
     }
 

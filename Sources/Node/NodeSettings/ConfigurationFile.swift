@@ -95,6 +95,7 @@ package enum ConfigurationFile {
         EnrollmentReader.read(reader, into: &configuration)
         configuration.proxy = ProxyReader.read(reader.nested("proxy"), environment)
         readDelivery(reader, into: &configuration)
+        GatewayReader.check(reader, configuration)
         if let store = reader.nested("store") { read(store, into: &configuration.store) }
         readLogs(reader, into: &configuration)
         if let seconds = reader.integer("stopTimeoutSeconds", in: 0...3_600) {
@@ -144,8 +145,8 @@ package enum ConfigurationFile {
         configuration.identities = reader.nested("identities").flatMap { AccountReader.identities($0) }
         configuration.endpoints = EndpointReader.read(reader, configuration.identities, environment)
         configuration.services = reader.list("services").compactMap { ServiceReader.service($0, environment) }
-        if configuration.accounts.isEmpty, configuration.identities == nil {
-            reader.miss("accounts", "needs at least one entry", unless: ["identities"])
+        if configuration.accounts.isEmpty, configuration.identities == nil, !reader.has("gateway") {
+            reader.miss("accounts", "needs at least one entry", unless: ["identities", "gateway"])
         }
     }
 
@@ -157,6 +158,7 @@ package enum ConfigurationFile {
         configuration.catalogMegabytes = defaults.catalogMegabytes
         if let limits = reader.nested("limits") { read(limits, into: &configuration) }
         configuration.functions = reader.list("functions").compactMap { FunctionURLReader.function($0) }
+        configuration.gateway = GatewayReader.read(reader.nested("gateway"))
         configuration.accountQuotas = QuotaReader.read(reader.nested("quotas"))
         if let schedules = reader.nested("schedules") { read(schedules, into: &configuration.schedules) }
         let archives = reader.nested("archives")

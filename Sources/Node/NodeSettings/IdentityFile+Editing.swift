@@ -135,7 +135,7 @@ extension IdentityFile {
 
     /// Creates an access key of an account or a user. The secret is returned once and only kept encrypted.
     package mutating func createKey(for subject: Subject, sealing: SealingKey) throws -> (id: String, secret: String) {
-        let made = try Self.makeKey(sealing: sealing, now: CivilTime(Timestamp.system).iso8601)
+        let made = try Self.makeKey(of: subject.account, sealing: sealing, now: CivilTime(Timestamp.system).iso8601)
         try add(made.key, to: subject)
         // Do not write a file that the node could not read, for example with secrets sealed by different keys.
         var problems: [String] = []
@@ -182,8 +182,9 @@ extension IdentityFile {
     }
 
     /// Creates a key with its secret. The secret is shown once and only kept encrypted.
-    static func makeKey(sealing: SealingKey, now: String) throws -> (key: Key, secret: String) {
-        let id = "AKIA" + RandomText.make(16, of: RandomText.identifier)
+    static func makeKey(of account: AccountID, sealing: SealingKey, now: String) throws -> (key: Key, secret: String) {
+        var random = SystemRandomNumberGenerator()
+        let id = AccessKeyID.make(.longTerm, account: account, using: &random)
         let secret = RandomText.make(40, of: RandomText.secret)
         return (Key(id: id, sealed: try sealing.seal(secret, keyID: id), active: true, created: now), secret)
     }

@@ -4,6 +4,7 @@ import Authorization
 import EmbeddedStore
 import EventModel
 import Functions
+import Gateway
 import Logging
 import Replication
 import Router
@@ -121,6 +122,8 @@ package struct NodeConfiguration: Sendable {
     package var functions: [FunctionURL] = []
     /// How to talk to remote cells; nil for a node without a cluster.
     package var cluster: Cluster?
+    /// Nil unless the node is a gateway.
+    package var gateway: GatewaySettings?
     package var quotas = Quotas()
     package var schedules = ScheduleSettings()
     /// How long events are gathered before they are written to an archive.

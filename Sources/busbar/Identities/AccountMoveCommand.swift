@@ -51,7 +51,7 @@ extension AccountCommand {
             let view = try await Self.follow(account, to: to, at: node.client()) { print($0) }
             guard view["state"]?.string == (undo ? "stayed" : "moved") else { throw ExitCode(1) }
             guard let to else { return }
-            print("Its clients must call cell \(to) from now on, with the same access keys.")
+            print("Its clients must call cell \(to) from now on, with the same access keys, unless they use a gateway.")
             for line in (view["advice"]?.array ?? []).compactMap(\.string) { print(line) }
         }
 

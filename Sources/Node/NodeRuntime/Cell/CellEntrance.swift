@@ -109,7 +109,8 @@ final class CellEntrance {
         peers.node = core.cluster?.peerHandler()
         core.admin.cellStatus = { [control] in control.status }
         state.connect(core.admin)
-        api.own = core.front
+        core.gateway?.api.member = ({ [weak api] in api?.isServing ?? false }, { [weak api] in api?.serve($0, $1) })
+        api.own = core.api
         admin.own = core.admin
     }
 

@@ -1,3 +1,4 @@
+import Gateway
 import NIOCore
 import PeerProtocol
 import Replication
@@ -48,7 +49,8 @@ final class CellPeerHandler: HTTPStreamHandler {
     }
 
     func takesInParts(method: String, target: String) -> Bool {
-        method == "POST" && (target == CellChannels.path || target == PeerPath.uplink)
+        method == "POST"
+            && (target == CellChannels.path || target == PeerPath.uplink || target == GatewayProtocol.channelPath)
     }
 
     func handle(_ head: HTTPRequest, _ stream: any HTTPServerStream) {

@@ -51,7 +51,8 @@ final class RelayedRequests {
         guard front?.isServing ?? true else { return false }
         let connection = RelayedConnection()
         // The connection counts for the account again while it has a request here.
-        if let account = relayed.account, let api = (front?.own ?? handler) as? APIFront,
+        let own = front?.own ?? handler
+        if let account = relayed.account, let api = own as? APIFront ?? (own as? GatewayEntrance)?.front,
             case .success(let claim) = api.ledger[account].claimConnection()
         {
             connection.claim = claim

@@ -1,4 +1,5 @@
 import EventModel
+import Gateway
 import NodeSettings
 import Replication
 import SansIO
@@ -57,6 +58,11 @@ struct MemberReload: Sendable {
 
     /// Tells whether the certificate in use covers an account.
     var coverage: (AccountID) -> Bool { own.coverage }
+
+    var hasGatewayCertificate: Bool {
+        guard let own = peers.ownChain.first, let domain = configuration.cluster?.trustDomain else { return false }
+        return GatewayProtocol.isGateway(own.identity, trustDomain: domain)
+    }
 
     /// The revocation lists in the member's files and those of edge CAs, as entries of the cell state.
     var revocationLists: [String: String] {

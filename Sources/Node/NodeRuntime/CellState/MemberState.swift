@@ -204,6 +204,9 @@ final class MemberState {
         if let leader, leader.needsHandOver, let setting = leader.needsRestart.first {
             problems[.settings] = "it leads with an earlier value of \(setting)"
         }
+        if resolved.node.gateway != nil, !local.hasGatewayCertificate {
+            problems[.settings] = "the cell is a gateway, but its certificate lacks the name gateway.role"
+        }
         for cause in [UnfitCause.sealingKey, .certificateCoverage, .settings] { report(cause, problems[cause]) }
     }
 

@@ -2,6 +2,7 @@ import Cluster
 import Compression
 import Delivery
 import EventModel
+import Gateway
 import Logging
 import Membership
 import NIOCore
@@ -25,6 +26,12 @@ final class ClusterNode {
     let uplinks: UplinkRegistry
     let receiver: PeerReceiver
     let follower: CellFollower
+    /// Accepts the channels of gateways.
+    private(set) lazy var gateways: GatewayHost = GatewayHost(
+        trustDomain: configuration.trustDomain,
+        acceptsGateways: configuration.peers.acceptsGateways,
+        clock: router.clock
+    )
     /// Keeps what the follower learns across restarts; set before ``start()``.
     var cache: RemoteCellCache?
     /// Further handlers for the requests of other nodes, by path.
@@ -248,7 +255,12 @@ final class ClusterNode {
         PeerChannelHandler(
             paths: [PeerPath.uplink],
             acceptor: uplinks,
-            otherwise: PeerEndpoints(cluster: self),
+            otherwise: PeerChannelHandler(
+                paths: [GatewayProtocol.channelPath],
+                acceptor: gateways,
+                otherwise: PeerEndpoints(cluster: self),
+                clock: clock
+            ),
             clock: clock
         )
     }
@@ -320,7 +332,7 @@ extension ClusterNode: AccountLinks {
         uplinks.cell(hosting: account) ?? (configuredOrDialled(account) ?? gossip?.route(to: account))?.cell
     }
 
-    private func configuredOrDialled(_ account: AccountID) -> AccountRoute? {
+    func configuredOrDialled(_ account: AccountID) -> AccountRoute? {
         cells.route(to: account) ?? dialledAccounts.route(to: account)
     }
 
@@ -348,6 +360,7 @@ private final class PeerEndpoints: HTTPRequestHandler {
         // A member of a cell serves this path before the request gets here.
         if request.target == PeerPath.roster { return reply.send(HTTPResponse(status: 204)) }
         if let handler = cluster.routes[request.target] { return handler(request, reply) }
+        if request.target == GatewayProtocol.preflightPath { return cluster.gateways.handle(request, reply) }
         if let gossip = cluster.gossip, gossip.answer(request, reply) { return }
         cluster.receiver.handle(request, reply)
     }

@@ -32,6 +32,7 @@ final class AdminEndpoints: HTTPRequestHandler {
     var certificates: [CertificateStore] = []
     var fleet: FleetNode?
     var questions: PolicyEndpoints?
+    var gateway: NodeGateway?
     var maintenance: MaintenanceEndpoints?
     /// Handlers that need more than the router, by method and path.
     var routes: [String: (HTTPRequest, any HTTPReply) -> Void] = [:]
@@ -195,6 +196,7 @@ final class AdminEndpoints: HTTPRequestHandler {
         if let cluster { page.add(cluster) }
         fleet?.addMetrics(to: &page)
         if let cellStatus { page.add(cellStatus()) }
+        if let gateway { page.add(gateway) }
         page.add(reloads.last)
         page.add(audit?.counters ?? .init())
         page.add(spans?.counters ?? .init())

@@ -1,3 +1,4 @@
+import Gateway
 import NodeSettings
 import SansIO
 
@@ -21,6 +22,7 @@ extension AdminGate {
     /// any `Host`.
     func fallback(to admin: AdminEndpoints) -> (HTTPRequest, any HTTPReply) -> Bool {
         { [self] request, reply in
+            guard !(reply.carrier is GatewayClient) else { return false }
             let isListed = AdminRoutes.isProbe(request) || AdminRoutes.entry(for: request) != nil
             guard isListed || foreignRefusal(of: request) == nil else { return false }
             guard let admitted = admit(request, reply, audit: admin.changes) else { return true }

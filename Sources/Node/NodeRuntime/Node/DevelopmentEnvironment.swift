@@ -47,11 +47,13 @@ package struct DevelopmentEnvironment: Sendable {
         if let data = try? Data(contentsOf: file) {
             return try JSONDecoder().decode([Profile].self, from: data)
         }
+        var random = SystemRandomNumberGenerator()
         let profiles = accounts.map { name, account in
-            Profile(
+            guard let id = AccountID(account) else { preconditionFailure("\(account) is no account") }
+            return Profile(
                 name: name,
                 account: account,
-                accessKeyID: "AKIA" + RandomText.make(16, of: RandomText.identifier),
+                accessKeyID: AccessKeyID.make(.longTerm, account: id, using: &random),
                 secret: RandomText.make(40, of: RandomText.secret)
             )
         }

@@ -8,6 +8,7 @@ import EmbeddedStore
 import EventModel
 import Explain
 import Functions
+import Gateway
 import HTTPTargets
 import Logging
 import NIOCore
@@ -33,6 +34,8 @@ final class NodeCore {
     let admin: AdminEndpoints
     /// The node's part in the cluster; nil without a cluster.
     let cluster: ClusterNode?
+    /// Nil without a cluster.
+    let gateway: NodeGateway?
     /// Its part in the fleet of edges; nil without a cluster, and before the start.
     var fleet: FleetNode?
     /// The audit log; nil if the configuration wants none.
@@ -120,6 +123,7 @@ final class NodeCore {
             drain: DrainEndpoint(router: router, links: cluster?.links, log: log),
             backup: BackupEndpoint(store: store, configuration: configuration, clock: clock, log: log)
         )
+        gateway = try NodeGateway(configuration, cluster: cluster, front: front, eventLoop: eventLoop)
         admin.join(cluster)
         movingIdentities = file.map { [admin] in
             MovingIdentities(file: $0, eventLoop: eventLoop, reloads: admin.reloads)
@@ -130,8 +134,12 @@ final class NodeCore {
         _ = admit(AccountTables(configuration.accounts, quotas: configuration.accountQuotas))
     }
 
+    /// The handler of the API listeners.
+    var api: any HTTPRequestHandler { gateway?.entrance ?? front }
+
     /// Counts API calls in the metrics and writes the router's notices to the log. Tells the router of the member's fitness.
     private func connectObservers(_ board: CellBoard?) {
+        admin.gateway = gateway
         router.context.unfitCause = { board?.deliveryProblem?.rawValue }
         decider.onUnreadablePolicy = { [log] fault in
             log.error("a stored policy cannot be read; it denies everything", metadata: ["fault": "\(fault)"])
@@ -211,6 +219,7 @@ final class NodeCore {
                     return promise.fail(error)
                 }
                 watchSharing()
+                gateway?.start()
                 admin.isReady = true
                 promise.succeed(())
             }
@@ -246,6 +255,7 @@ final class NodeCore {
 
     func stop(_ promise: EventLoopPromise<Void>) {
         admin.isReady = false
+        gateway?.stop()
         router.stop()
         fleet?.stop()
         functions?.stop()

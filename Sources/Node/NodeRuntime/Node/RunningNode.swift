@@ -1,5 +1,6 @@
 import AWSWire
 import EmbeddedStore
+import Gateway
 import Glibc
 import Logging
 import NIOCore
@@ -63,7 +64,7 @@ package final class RunningNode: Sendable {
             core.value.admin.changes
         } handler: { purpose in
             switch purpose {
-            case .api: core.value.front
+            case .api: core.value.api
             case .admin: core.value.admin
             case .monitoring: MonitoringEndpoints(core.value.admin)
             case .enrollment: EnrollmentListener { core.value.fleet }
@@ -199,9 +200,21 @@ package final class RunningNode: Sendable {
 
     private func end() async {
         let limit = configuration.stopTimeout
+        async let drained: Void = drainGateways(within: limit)
         await leaveCluster(within: limit)
+        await drained
         await listeners.close(within: limit)
         guard await closeCore() else { Self.endWithoutStore() }
+    }
+
+    /// Finishes relayed requests, because their channels close as soon as the peer listener does.
+    private func drainGateways(within limit: Duration) async {
+        await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
+            eventLoop.execute { [core] in
+                guard let host = core.value.gateway?.host else { return continuation.resume() }
+                host.drain(within: limit) { continuation.resume() }
+            }
+        }
     }
 
     /// Ends deliveries and closes the store. Returns false if it does not close in time.

@@ -9,7 +9,7 @@ package enum SharedSettings {
         "services", "functions", "cells", "regions", "strictCompatibility", "maximumHops", "endpoints.allowedNetworks",
         "peers.retentionHours", "peers.queueEvents", "peers.queueMegabytes", "peers.whenFull",
         "peers.drainEventsPerSecond", "peers.compression", "peers.putTimeoutSeconds", "peers.accountEventsPerSecond",
-        "peers.newAccountMinutes",
+        "peers.newAccountMinutes", "peers.acceptGateways", "gateway",
     ]
     /// Sections whose keys are shared one by one.
     private static let sections: [String] = ["quotas", "limits", "schedules", "archives"]

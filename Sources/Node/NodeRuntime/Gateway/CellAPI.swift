@@ -1,0 +1,48 @@
+import AWSWire
+import Accounting
+import EventModel
+import Gateway
+import Router
+import SansIO
+import SigV4
+
+/// This cell's API, for the requests that gateways relay.
+final class CellAPI: HostedAPI {
+    let front: APIFront
+    var legacyKeys: KeyList = KeyList()
+    /// In a cell of several members, requests pass the member's front, so that they obey its lease and a handover waits for them.
+    var member: (isServing: () -> Bool, run: (HTTPRequest, any HTTPReply) -> Void)?
+
+    private let router: EventRouter
+    private let maximumBodyBytes: Int
+
+    init(front: APIFront, router: EventRouter, maximumBodyBytes: Int, isMember: Bool) {
+        (self.front, self.router, self.maximumBodyBytes) = (front, router, maximumBodyBytes)
+        // A new leader serves only once its front is connected.
+        if isMember { member = ({ false }, { _, _ in }) }
+    }
+
+    var isServing: Bool { member?.isServing() ?? true }
+
+    func hosting(of account: AccountID) -> AccountHosting {
+        guard router.catalog.state.accounts.contains(account) else { return .absent }
+        return front.isPaused(account) ? .paused : .serving
+    }
+
+    func proof(for challenge: KeyChallenge) -> [UInt8]? {
+        guard let key = front.keys[challenge.keyID], key.caller.account == challenge.account else { return nil }
+        return ClaimedKey.proof(for: challenge.text, id: challenge.keyID, key: key, digest: front.digest)?.bytes
+    }
+
+    func run(relayed request: HTTPRequest, _ reply: any HTTPReply, knownAccount: AccountID?) {
+        var request = request
+        if request.body.count > maximumBodyBytes {
+            (request.body, request.fault) = ([], .bodyTooLarge(limit: maximumBodyBytes))
+        }
+        // Without a claim, the front tries again and reports the exceeded quota.
+        if let knownAccount, case .success(let claim) = front.ledger[knownAccount].claimConnection() {
+            reply.carrier?.claim = claim
+        }
+        if let member { member.run(request, reply) } else { front.handle(request, reply) }
+    }
+}

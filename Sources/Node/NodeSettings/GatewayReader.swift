@@ -1,0 +1,34 @@
+import Gateway
+import SansIO
+
+/// Reads the section `gateway`.
+enum GatewayReader {
+    /// Nil unless the gateway is enabled.
+    static func read(_ reader: ConfigurationReader?) -> GatewaySettings? {
+        guard let reader else { return nil }
+        var settings = GatewaySettings()
+        let isEnabled = reader.bool("enabled")
+        if !reader.has("enabled") { reader.miss("enabled", "is missing: write true or false") }
+        if let seconds = reader.integer("holdSeconds", in: 2...300) { settings.holdTime = .seconds(seconds) }
+        if let megabytes = reader.integer("memoryMegabytes", in: 64...4_096) { settings.memoryBytes = megabytes << 20 }
+        reader.finish()
+        return isEnabled == true ? settings : nil
+    }
+
+    /// Checks that a gateway is a core node whose certificate other cells will accept.
+    static func check(_ reader: ConfigurationReader, _ configuration: NodeConfiguration) {
+        guard configuration.gateway != nil else { return }
+        guard reader.has("peers") else {
+            return reader.note("needs peers: a gateway relays to other cells", key: "gateway", unless: ["peers"])
+        }
+        guard let cluster = configuration.cluster else { return }
+        guard cluster.role == .core else {
+            return reader.note("is not possible on an edge, which does not know all cells", key: "gateway")
+        }
+        guard let identity = PeerCertificateCheck(cluster, cell: configuration.cell, node: configuration.node).identity,
+            !GatewayProtocol.isGateway(identity, trustDomain: cluster.trustDomain)
+        else { return }
+        let name = GatewayProtocol.certificateName(trustDomain: cluster.trustDomain)
+        reader.note("needs the DNS name \(name) in the certificate of peers", key: "gateway")
+    }
+}
