@@ -6,6 +6,9 @@ etc=$cluster/etc
 nodes=(central partner edge)
 declare -A pids=()
 offset=0
+offsets=(0 100 200 300 400 500)
+# The tenant that moves between the centre and the partner.
+tenant=222233334444
 
 # port_of NAME: the port of an endpoint in the examples, moved by this run's offset.
 port_of() {
@@ -27,7 +30,7 @@ port_of() {
 
 choose_ports() {
     local name taken
-    for offset in 0 100 200 300 400 500; do
+    for offset in "${offsets[@]}"; do
         taken=
         for name in edge central partner edge-admin central-admin partner-admin central-peers partner-peers; do
             if port_is_taken "$(port_of "$name")"; then taken=$(port_of "$name"); fi
@@ -48,7 +51,7 @@ prepare_cluster() {
     chmod 700 "$cluster" "$etc"
     say "Certificates of three cells in ${etc#"$root"/}"
     "$root/certs/make-cluster-certs" "$etc" edge/edge-1=111122223333 \
-        central/central-1=444455556666,555566667777 partner/partner-1=777788889999
+        "central/central-1=444455556666,555566667777,$tenant+gateway" "partner/partner-1=777788889999,$tenant"
     (
         umask 077
         for name in shop orders billing partner; do
@@ -70,10 +73,19 @@ prepare_cluster() {
                     out = out substr($0, 1, RSTART - 1) substr(text, 1, length(text) - 4) number
                     $0 = substr($0, RSTART + RLENGTH) }
                   print out $0; out = "" }' >"$etc/$name.yaml"
+        [ "$name" = edge ] || allow_tenants "$name"
+        [ "$name" != central ] || printf 'gateway:\n  enabled: true\n' >>"$etc/$name.yaml"
         "$busbar" config check "$etc/$name.yaml"
     done
     export BUSBAR_ADMIN_TOKEN_FILE=$etc/admin.token
     write_cluster_profiles
+}
+
+# allow_tenants NAME: gives a cell an identity file, which accounts need in order to move.
+allow_tenants() {
+    [ -s "$cluster/$1/identities.json" ] || (umask 077 && echo '{"version": 1, "accounts": []}' >"$cluster/$1/identities.json")
+    [ -s "$etc/$1.sealing" ] || (umask 077 && openssl rand -hex 32 >"$etc/$1.sealing")
+    printf 'identities:\n  file: %s\n  sealingKeyFile: %s\n' "$cluster/$1/identities.json" "$etc/$1.sealing" >>"$etc/$1.yaml"
 }
 
 write_cluster_profiles() {
@@ -268,6 +280,22 @@ show_cells() {
     say "Order $((number + 1)) crossed three cells and outlived one of them"
 }
 
+# Moves the tenant to the partner, or back if an earlier run left it there.
+show_move() {
+    local from=central to=partner gateway
+    gateway=http://127.0.0.1:$(port_of central)
+    say "The centre is a gateway: $gateway serves the accounts of all three cells"
+    if [ ! -s "$etc/tenant.json" ]; then
+        (umask 077 && "$busbar" tenant add "$tenant" --json --config "$etc/central.yaml" >"$etc/tenant.json")
+    fi
+    if grep -qs "$tenant" "$cluster/partner/identities.json"; then from=partner to=central; fi
+    say "A boto3 producer and consumer of tenant $tenant use that address, while the tenant moves from $from to $to"
+    local move=(account move "$tenant" --to "$to" --admin "http://127.0.0.1:$(port_of "$from-admin")")
+    printf '\n$ busbar %s\n' "${move[*]}"
+    "$BUSBAR_PYTHON" "$root/deploy/lib/move_demonstration.py" "$etc/tenant.json" "$gateway" "$busbar" "${move[@]}" ||
+        die "the demonstration failed; the logs of the nodes are in ${cluster#"$root"/}"
+}
+
 run_cluster() {
     stop_earlier_cells
     choose_ports
@@ -278,6 +306,7 @@ run_cluster() {
     trap 'exit 143' TERM
     for name in "${nodes[@]}"; do start_cell "$name"; done
     show_cells
+    show_move
     if [ "$stop_after" = yes ]; then
         say "Stopping the nodes, as --exit asks"
         stop_cells

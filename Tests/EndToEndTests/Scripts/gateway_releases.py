@@ -1,0 +1,27 @@
+"""A cell and an edge of the program in the argument, which has no gateways, behind a gateway. Then they are upgraded."""
+
+import sys
+
+import gateway_scene as scene  # First, because it prepares what the others read.
+from gateway_scene import TENANT, client, legacy_key
+from harness import A, B, fails
+
+scene.issue("east/east=*", f"shop/shop={B}")
+door = scene.start_gateway()
+east = scene.hosting_node("east", [A], gossip={"seeds": [door.peer_address]})
+shop = scene.hosting_node("shop", [], peers=False, uplink={"seeds": [door.peer_address]})
+keys = {east: scene.add_tenant(east, TENANT), shop: scene.add_tenant(shop, B)}
+for node in keys:
+    node.program = sys.argv[1]
+    node.start()
+
+TEXT = "a release that does not support gateways"
+fails("UnrecognizedClientException", TEXT, client(door, "events", legacy_key(A)).list_rules)
+for node, key in keys.items():
+    client(node, "events", key).list_rules()
+    fails("NotImplemented", TEXT, client(door, "events", key).list_rules)
+    node.stop()
+    node.program = door.program
+    node.start()
+    client(door, "events", key).list_rules()
+client(door, "events", legacy_key(A)).list_rules()
