@@ -122,7 +122,7 @@ final class DenyScene {
         role.trustPolicy = policy("{'Effect':'Allow','Action':'sts:AssumeRole','Principal':\(services)}")
         var declaration = AccountDeclaration(account: api.accounts[0])
         declaration.principals = [user, role]
-        (router.decider as? PolicyDecider)?.directory = IdentityDirectory([declaration])
+        router.decider.directory = IdentityDirectory([declaration])
     }
 
     /// All operations that a node serves, by `service:Operation`.

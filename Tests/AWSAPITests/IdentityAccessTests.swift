@@ -33,7 +33,7 @@ import Testing
             role.trustPolicy = trust
             declaration.principals.append(role)
         }
-        (scene.router.decider as? PolicyDecider)?.directory = IdentityDirectory([declaration])
+        scene.router.decider.directory = IdentityDirectory([declaration])
         return scene
     }
 

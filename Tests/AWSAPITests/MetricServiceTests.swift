@@ -241,7 +241,7 @@ import Testing
         user.policies = [#"{"Version":"2012-10-17","Statement":[\#(statement)]}"#]
         var declaration = AccountDeclaration(account: account)
         declaration.principals = [user]
-        (scene.router.decider as? PolicyDecider)?.directory = IdentityDirectory([declaration])
+        scene.router.decider.directory = IdentityDirectory([declaration])
         #expect(call("ListMetrics", "{}", as: "b").status == 200)
         let refused = call("GetMetricStatistics", question("Invocations", []), as: "b")
         #expect(refused.status == 403)

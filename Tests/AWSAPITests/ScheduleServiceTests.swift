@@ -142,7 +142,7 @@ import Testing
         user.policies = [#"{"Version":"2012-10-17","Statement":\#(statement)}"#]
         var declaration = AccountDeclaration(account: account)
         declaration.principals = [user]
-        (scene.router.decider as? PolicyDecider)?.directory = IdentityDirectory([declaration])
+        scene.router.decider.directory = IdentityDirectory([declaration])
     }
 
     @Test func usersNeedTheRightsOfWhatTheyCause() throws {

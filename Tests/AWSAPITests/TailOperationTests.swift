@@ -26,7 +26,7 @@ import Testing
         user.policies = [#"{"Version":"2012-10-17","Statement":[\#(statements.joined(separator: ","))]}"#]
         var declaration = AccountDeclaration(account: account)
         declaration.principals = [user]
-        (scene.router.decider as? PolicyDecider)?.directory = IdentityDirectory([declaration])
+        scene.router.decider.directory = IdentityDirectory([declaration])
     }
 
     private let allow = #"{"Effect":"Allow","Action":"busbar:TailEvents","Resource":"*"}"#

@@ -12,7 +12,7 @@ import Testing
     @Test func whatCannotBeReadRefusesAlarmsAndCanBeReplaced() throws {
         let scene = APIScene()
         var alarms: [String] = []
-        (scene.router.decider as? PolicyDecider)?.onUnreadablePolicy = { alarms.append($0) }
+        scene.router.decider.onUnreadablePolicy = { alarms.append($0) }
         let account = try #require(AccountID("111122223333"))
         let bus = BusAddress(region: "us-east-1", account: account, name: "default")
         scene.router.catalog.updateBus(bus) { bus in

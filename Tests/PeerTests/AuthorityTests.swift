@@ -145,7 +145,7 @@ import Testing
         scene.addCell([b])
         scene.collect(b, on: 1)
         scene.allow(c, on: b, of: 1)
-        let decider = try #require(scene.cell(1).router.decider as? PolicyDecider)
+        let decider = scene.cell(1).router.decider
         var declared = AccountDeclaration(account: a)
         declared.organizationID = "o-1"
         decider.directory = IdentityDirectory([declared])

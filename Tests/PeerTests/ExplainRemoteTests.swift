@@ -115,7 +115,7 @@ import Testing
         ]
         var declaration = AccountDeclaration(account: a)
         declaration.principals = [role]
-        (router.decider as? PolicyDecider)?.directory = IdentityDirectory([declaration])
+        router.decider.directory = IdentityDirectory([declaration])
         let request = AccessRequest(
             subject: .role(arn: role.arn(in: a), session: "out", account: a),
             action: "events:PutEvents",

@@ -61,7 +61,7 @@ import Testing
         role.policies = [Self.denying.replacing(#""Principal":"*","#, with: "")]
         var declared = AccountDeclaration(account: b)
         declared.principals = [role]
-        let decider = try #require(scene.cell(1).router.decider as? PolicyDecider)
+        let decider = scene.cell(1).router.decider
         decider.directory = IdentityDirectory([declared])
         scene.forward(b, on: 1, to: c, role: role.arn(in: b))
         scene.collect(c, on: 2)

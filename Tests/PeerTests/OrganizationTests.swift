@@ -43,7 +43,7 @@ import Testing
         var declaration = AccountDeclaration(account: account)
         declaration.organizationID = place?.id
         declaration.organizationPaths = place?.paths ?? []
-        (scene.cell(index).router.decider as? PolicyDecider)?.directory = IdentityDirectory([declaration])
+        scene.cell(index).router.decider.directory = IdentityDirectory([declaration])
     }
 
     /// The reason in the dead letter of an event that a forwards; nil if the event arrived.

@@ -53,7 +53,7 @@ import Testing
         var declaration = AccountDeclaration(account: a)
         declaration.principals = [role, user]
         let router = scene.cell(0).router
-        (router.decider as? PolicyDecider)?.directory = IdentityDirectory([declaration])
+        router.decider.directory = IdentityDirectory([declaration])
         let target = Self.arn.replacing("aws-cn", with: partition)
         scene.putRule(
             "out",

@@ -208,7 +208,7 @@ import Testing
         ]
         var declaration = AccountDeclaration(account: a)
         declaration.principals = [role]
-        (scene.cell(0).router.decider as? PolicyDecider)?.directory = IdentityDirectory([declaration])
+        scene.cell(0).router.decider.directory = IdentityDirectory([declaration])
         let session = "arn:aws:sts::\(a):assumed-role/r/out"
         let policy =
             #"{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"AWS":"\#(session)"},"#
@@ -259,7 +259,7 @@ import Testing
         user.policies = [#"{"Version":"2012-10-17","Statement":[]}"#]
         var declaration = AccountDeclaration(account: a)
         declaration.principals = [user]
-        (scene.cell(0).router.decider as? PolicyDecider)?.directory = IdentityDirectory([declaration])
+        scene.cell(0).router.decider.directory = IdentityDirectory([declaration])
         let refused = try explain(scene, scene.bus(b), by: user.arn(in: a))
         #expect(!refused.verdict.isAllowed && !refused.isOpen, "\(refused)")
         #expect(scene.cell(1).router.statistics.peers.questions == 0)

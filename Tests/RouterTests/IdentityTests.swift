@@ -48,7 +48,7 @@ import Testing
         #expect(scene.refusal("shop", by: alice)?.contains("no permissions boundary allows") == true)
         scene.declare([Declared.user("alice", Declared.allow("*"), "{}")])
         #expect(scene.refusal("shop", by: alice)?.hasSuffix("(one of its policies cannot be read)") == true)
-        let decider = try #require(scene.router.decider as? PolicyDecider)
+        let decider = scene.router.decider
         #expect(decider.directory.faults.count == 1)
         #expect(decider.directory.faults.first?.hasPrefix("identity policy 2 of \(alice) cannot be read") == true)
     }
@@ -145,7 +145,7 @@ import Testing
 
     @Test func aRoleOfAnotherAccountIsNobodysHere() throws {
         let scene = RouterScene()
-        let decider = try #require(scene.router.decider as? PolicyDecider)
+        let decider = scene.router.decider
         var foreign = AccountDeclaration(account: RouterScene.b)
         foreign.principals = [Declared.role("forward", trust: Declared.trust(sourceARN: "*"), Declared.allow("*"))]
         decider.directory = IdentityDirectory([foreign])

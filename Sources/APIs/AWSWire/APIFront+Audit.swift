@@ -110,7 +110,7 @@ extension APIFront {
         var record = blank(call, source: exchange.route.service?.model.signingName ?? "")
         add(exchange, to: &record)
         let key = Self.signed(exchange.request)?.accessKeyID
-        record.actor = .principal(call.caller, accessKeyID: key.flatMap { keys[$0] == nil ? nil : $0 })
+        record.actor = .principal(call.caller, accessKeyID: key.flatMap { self.key($0) == nil ? nil : $0 })
         record.response = Self.shown(output, call.rule)
         return record
     }
@@ -162,10 +162,10 @@ extension APIFront {
         // A secret that was taken for the id of a key has lower-case letters.
         let key = signed.flatMap { signed in
             let isID = signed.accessKeyID.utf8.allSatisfy { (0x30...0x39).contains($0) || (0x41...0x5A).contains($0) }
-            return keys[signed.accessKeyID] != nil || isID ? signed.accessKeyID : nil
+            return self.key(signed.accessKeyID) != nil || isID ? signed.accessKeyID : nil
         }
         record.actor = .unknown(accessKeyID: key)
-        record.recipient = signed.flatMap { keys[$0.accessKeyID]?.caller.account }
+        record.recipient = signed.flatMap { self.key($0.accessKeyID)?.caller.account }
         return record
     }
 

@@ -41,6 +41,7 @@ public final class APIFront: HTTPRequestHandler {
     }
     /// The keys that may sign.
     public var keys: AccessKeys
+    package private(set) var storedKeys: (any StoredKeys)?
     /// Whether the calls of an account are refused for now, because it is moving to or from another cell.
     public var isPaused: (AccountID) -> Bool = { _ in false }
     /// What each account uses, and its quotas.
@@ -97,6 +98,7 @@ public final class APIFront: HTTPRequestHandler {
     /// Adds a service, or replaces the one of the same name.
     public func serve(_ service: any APIService) {
         services.add(service, warnings: ignoredFields)
+        if let keys = service as? any StoredKeys { storedKeys = keys }
     }
 
     /// Takes one request and sees to it that `reply` is answered exactly once.
@@ -141,7 +143,7 @@ public final class APIFront: HTTPRequestHandler {
     /// for its turn before that. All others are verified at once, so that nobody can use up what another one may use.
     private func knownSender(_ parsed: Result<SignedRequest, SigV4Failure>, _ exchange: Exchange) -> AccountUsage? {
         guard let usage = (exchange.reply.carrier?.claim as? ConnectionClaim)?.usage,
-            case .success(let signed) = parsed, keys[signed.accessKeyID]?.caller.account == usage.account
+            case .success(let signed) = parsed, key(signed.accessKeyID)?.caller.account == usage.account
         else { return nil }
         return usage
     }
@@ -253,7 +255,11 @@ public final class APIFront: HTTPRequestHandler {
         case .success(let signed):
             // A signature always leads to a service, or the route has refused it.
             guard let service = route.service else { break }
-            let key = keys[signed.accessKeyID]
+            let key = key(signed.accessKeyID)
+            var (verifier, region) = (verifier, signed.region)
+            if service.model.isGlobal, verifier.validRegions?.contains(region) == false {
+                (verifier.validRegions, region) = (nil, defaultRegion)
+            }
             let verdict = verifier.verify(
                 signed,
                 credential: key?.credential,
@@ -265,7 +271,8 @@ public final class APIFront: HTTPRequestHandler {
             switch verdict {
             case .refused(let fault): failure = fault
             case .verified:
-                if let key { return (service, key.caller.named(in: signed.region), signed.region) }
+                storedKeys?.noteUse(of: signed.accessKeyID, service: service.model.signingName, region: region)
+                if let key { return (service, key.caller.named(in: region), region) }
                 failure = .unknownAccessKey
             }
         }

@@ -89,10 +89,12 @@ package struct AuditMembers: Sendable, ExpressibleByStringLiteral {
     func answer(_ object: JSONObject, within room: inout AuditRoom) -> JSONObject {
         var result = JSONObject()
         for member in object.members {
-            let isHidden = entries.contains { entry in
-                if case .hidden = entry.form { entry.name == member.key } else { false }
-            }
-            let value = isHidden ? Self.hiddenValue : room.cut(member.value)
+            let value: JSONValue =
+                switch (entries.first { $0.name == member.key }?.form, member.value) {
+                case (.hidden?, _): Self.hiddenValue
+                case (.parts(let parts)?, .object(let nested)): .object(parts.answer(nested, within: &room))
+                default: room.cut(member.value)
+                }
             result.members.append(.init(key: AuditRoom.lowered(member.key), value: value))
         }
         return result

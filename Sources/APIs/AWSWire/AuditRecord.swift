@@ -128,7 +128,7 @@ public struct AuditRecord: Sendable {
                     ])
                 ])
             } else if type == "IAMUser" {
-                identity["userName"] = .string(caller.userID)
+                identity["userName"] = caller.arn.split(separator: "/").last.map { .string(String($0)) }
             }
             return identity
         }

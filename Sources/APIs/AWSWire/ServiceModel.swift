@@ -30,6 +30,8 @@ public struct ServiceModel {
     package var ignoredFields: [IgnoredField] = []
     /// Requests that the service takes in a protocol of its own.
     package var customRoutes: [CustomRoute] = []
+    /// Whether signatures may name any region. One that the node does not have stands for its default region.
+    package var isGlobal: Bool = false
 
     /// Creates a model; the signing name is the name unless given.
     public init(

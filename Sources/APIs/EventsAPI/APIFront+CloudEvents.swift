@@ -96,12 +96,14 @@ extension APIFront {
                 throw AWSError(AWSErrorKind(error.kind.code, status: 401), error.message)
             }
         }
-        guard let token = BearerToken.parse(text), let key = keys[token.accessKeyID],
+        guard let token = BearerToken.parse(text), let key = key(token.accessKeyID),
             key.credential.session == nil, BearerToken.matches(token.code, secret: key.credential.secret, digest)
         else {
             throw AWSError(.unrecognizedClient, "The bearer token is not valid.")
         }
-        return (key.caller, region(of: request))
+        let region = region(of: request)
+        storedKeys?.noteUse(of: token.accessKeyID, service: "events", region: region)
+        return (key.caller, region)
     }
 
     /// The region of a request that is not signed.

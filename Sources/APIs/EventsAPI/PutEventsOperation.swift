@@ -157,7 +157,9 @@ extension APICall {
             now: now,
             context: rest.conditionContext
         )
-        if case .role(let role, let session, _) = caller.subject { (putter.arn, putter.session) = (role, session) }
+        if let session = caller.subject.roleSession {
+            (putter.arn, putter.session, putter.subject) = (session.role, session.name, caller.subject)
+        }
         return putter
     }
 }

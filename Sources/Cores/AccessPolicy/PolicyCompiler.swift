@@ -61,6 +61,9 @@ struct PolicyCompiler {
                     principal = CompiledPrincipal(kind: .arn, account: 0, text: slice(name))
                 }
             case .service(let text): principal = CompiledPrincipal(kind: .service, account: 0, text: slice(text.utf8))
+            case .federated(let text) where text.utf8.starts(with: "arn:".utf8):
+                let name = text.utf8.dropFirst("arn:".count).drop { $0 != UInt8(ascii: ":") }
+                principal = CompiledPrincipal(kind: .federated, account: 0, text: slice(name))
             case .federated, .canonicalUser: principal = CompiledPrincipal(kind: .nobody, account: 0, text: .empty)
             }
             tables.principals.append(principal)

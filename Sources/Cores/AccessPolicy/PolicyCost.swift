@@ -37,6 +37,7 @@ extension ApplicablePolicies {
         if let resource { body(resource) }
         if let permissionsBoundary { body(permissionsBoundary) }
         if let session { body(session) }
+        for policy in otherSessionPolicies { body(policy) }
         if let serviceControl { body(serviceControl) }
         if case .policies(let policies) = identity { for policy in policies { body(policy) } }
     }

@@ -18,7 +18,7 @@ public enum PolicyKind: Int, Hashable, Sendable, CaseIterable {
 public struct StatementReference: Hashable, Sendable {
     /// The kind of policy that contains it.
     public var policy: PolicyKind
-    /// The position of that policy among the identity policies; zero for other kinds.
+    /// The position of that policy among the identity or session policies; zero for other kinds.
     public var policyIndex: Int = 0
     /// The position of the statement in the policy, from zero.
     public var statementIndex: Int
@@ -78,6 +78,8 @@ public struct ApplicablePolicies: Sendable {
     public var permissionsBoundary: CompiledPolicy?
     /// The limits of the session, if there are any.
     public var session: CompiledPolicy?
+    /// The session's policies after the first. It may do what any of them allows and none denies.
+    public var otherSessionPolicies: [CompiledPolicy] = []
     /// The organization's limit for the caller's account, if there is one.
     public var serviceControl: CompiledPolicy?
     /// Whether the resource's policy must allow the caller even if the caller's account owns the resource, for example
@@ -107,7 +109,9 @@ public struct ApplicablePolicies: Sendable {
         case .serviceControl: return serviceControl
         case .resource: return resource
         case .permissionsBoundary: return permissionsBoundary
-        case .session: return session
+        case .session:
+            return reference.policyIndex == 0
+                ? session : otherSessionPolicies.dropFirst(reference.policyIndex - 1).first
         case .identity:
             guard case .policies(let list) = identity, list.indices.contains(reference.policyIndex) else { return nil }
             return list[reference.policyIndex]

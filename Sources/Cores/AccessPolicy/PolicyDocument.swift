@@ -113,7 +113,7 @@ public struct PolicyStatement: Sendable, Hashable {
             case aws(String)
             /// A service, e.g. `events.amazonaws.com`.
             case service(String)
-            /// An identity provider. No caller can authenticate with one, so it matches nobody.
+            /// An identity provider, by its ARN.
             case federated(String)
             /// A canonical user id. Only S3 uses these, so it matches nobody.
             case canonicalUser(String)

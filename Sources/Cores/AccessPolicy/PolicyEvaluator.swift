@@ -19,6 +19,7 @@ public enum PolicyEvaluator {
             resourceAccount: policies.resourceAccount,
             permissionsBoundary: policies.permissionsBoundary,
             sessionPolicy: policies.session,
+            otherSessionPolicies: policies.otherSessionPolicies,
             serviceControlPolicy: policies.serviceControl,
             demandsResourceGrant: policies.demandsResourceGrant
         )
@@ -33,6 +34,7 @@ public enum PolicyEvaluator {
     ///   - resourceAccount: the account that owns the resource.
     ///   - permissionsBoundary: the upper limit of the caller's permissions, if there is one.
     ///   - sessionPolicy: the limits of the session, if there are any.
+    ///   - otherSessionPolicies: the session's policies after the first.
     ///   - serviceControlPolicy: the organization's limit for the caller's account, if there is one.
     ///   - demandsResourceGrant: whether the resource's policy must allow the caller even within one account.
     /// - Returns: the answer, with the statement that decided or the kind of policy that is missing.
@@ -43,15 +45,20 @@ public enum PolicyEvaluator {
         resourceAccount: AccountID,
         permissionsBoundary: CompiledPolicy? = nil,
         sessionPolicy: CompiledPolicy? = nil,
+        otherSessionPolicies: [CompiledPolicy] = [],
         serviceControlPolicy: CompiledPolicy? = nil,
         demandsResourceGrant: Bool = false
     ) -> PolicyDecision {
         let resource = verdict(.resource, resourcePolicy, request)
-        guard request.principal.kind != .service else { return decideService(resource) }
+        guard request.principal.account != nil else { return decideService(resource) }
         let control = verdict(.serviceControl, serviceControlPolicy, request)
         let identity = verdict(identityPolicies, request)
         let boundary = verdict(.permissionsBoundary, permissionsBoundary, request)
-        let session = verdict(.session, sessionPolicy, request)
+        var session = verdict(.session, sessionPolicy, request)
+        for index in otherSessionPolicies.indices where session.denied == nil {
+            let other = verdict(.session, otherSessionPolicies[index], request, policyIndex: index + 1)
+            if other.denied != nil || session.allowed == nil { session = other }
+        }
         let denied = control.denied ?? identity.denied ?? resource.denied ?? boundary.denied ?? session.denied
         if let denied { return .deny(.explicit(denied)) }
         if serviceControlPolicy != nil, control.allowed == nil { return .deny(.implicit(missing: .serviceControl)) }
@@ -76,7 +83,7 @@ public enum PolicyEvaluator {
         }
     }
 
-    /// For services, only the policy of the resource decides.
+    /// For services and identity providers, only the policy of the resource decides.
     private static func decideService(_ resource: SideVerdict) -> PolicyDecision {
         if let denied = resource.denied { return .deny(.explicit(denied)) }
         guard let allowed = resource.allowed else { return .deny(.implicit(missing: .resource)) }

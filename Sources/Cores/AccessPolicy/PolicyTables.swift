@@ -38,6 +38,8 @@ struct CompiledPrincipal: Sendable {
         case arn
         /// A service: the bytes `text`.
         case service
+        /// The ARN of an identity provider: the bytes `text`.
+        case federated
         /// A kind of principal that no caller can have.
         case nobody
     }

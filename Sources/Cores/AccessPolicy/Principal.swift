@@ -47,6 +47,8 @@ public struct Principal: Sendable, Equatable, CustomStringConvertible {
         case roleSession
         /// A service.
         case service
+        /// The holder of a token from an identity provider.
+        case federated
     }
 
     final class Storage: Sendable {
@@ -168,6 +170,22 @@ public struct Principal: Sendable, Equatable, CustomStringConvertible {
         )
     }
 
+    /// The holder of a token from the identity provider with this ARN. Only trust policies can name it.
+    public static func federated(provider arn: String) -> Principal {
+        Principal(
+            storage: Storage(
+                kind: .federated,
+                account: nil,
+                arn: arn,
+                roleARN: "",
+                rootARN: "",
+                partitionEnd: ARN(arn).map { "arn:".utf8.count + $0.partition.utf8.count } ?? 0,
+                attributes: PrincipalAttributes(),
+                context: RequestContext(reservingValues: 0, bytes: 0)
+            )
+        )
+    }
+
     /// The principal that an ARN names: an account's root, a user, or a session of a role with path `rolePath`.
     /// Nil for any other text.
     public init?(arn text: String, rolePath: String = "/", attributes: PrincipalAttributes = PrincipalAttributes()) {
@@ -194,6 +212,26 @@ public struct Principal: Sendable, Equatable, CustomStringConvertible {
             )
         default: return nil
         }
+    }
+
+    /// The principal with further condition keys that all its requests have.
+    public func adding(_ keys: [(key: String, values: [String])]) -> Principal {
+        var context = storage.context
+        for (name, values) in keys {
+            for value in values { context.add(ConditionKey(name), value) }
+        }
+        return Principal(
+            storage: Storage(
+                kind: kind,
+                account: account,
+                arn: arn,
+                roleARN: storage.roleARN,
+                rootARN: storage.rootARN,
+                partitionEnd: storage.partitionEnd,
+                attributes: attributes,
+                context: context
+            )
+        )
     }
 
     private init(storage: Storage) {

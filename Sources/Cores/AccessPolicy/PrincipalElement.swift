@@ -19,6 +19,7 @@ enum PrincipalElement {
         for member in members {
             for item in try parser.strings(member.value, member.key) {
                 switch member.key {
+                case "AWS" where parser.attachment == .trust && isUniqueID(item.text): names.append(.aws(item.text))
                 case "AWS":
                     guard let name = aws(item.text) else {
                         throw parser.error(.invalidPrincipal(item.text), at: item.offset)
@@ -32,6 +33,12 @@ enum PrincipalElement {
             }
         }
         return names
+    }
+
+    /// Whether a text is the id that a trust policy shows in place of a deleted user or role. It matches nobody.
+    private static func isUniqueID(_ text: String) -> Bool {
+        text.utf8.count == 21 && (text.hasPrefix("AIDA") || text.hasPrefix("AROA"))
+            && text.utf8.allSatisfy { (0x30...0x39).contains($0) || (0x41...0x5A).contains($0) }
     }
 
     /// An account, or an ARN of `iam` or `sts` in an account. Wildcards in the ARN are literal, and therefore match nobody.

@@ -18,6 +18,13 @@ enum PrincipalMatch: UInt8, Comparable, Sendable {
 extension PolicyTables {
     func principalMatch(_ statement: CompiledStatement, _ principal: Principal.Storage) -> PrincipalMatch {
         guard statement.hasPrincipals else { return .direct }
+        if principal.kind == .federated, !statement.isDeny {
+            // A provider may issue tokens to anybody, so no wildcard admits them.
+            let isNamed = principals[statement.principals.range].contains {
+                $0.kind == .federated && match($0, principal) == .direct
+            }
+            return isNamed && !statement.notPrincipals ? .direct : .none
+        }
         guard statement.notPrincipals else {
             var best = PrincipalMatch.none
             for index in statement.principals.range {
@@ -33,7 +40,7 @@ extension PolicyTables {
         case .everyone: return .direct
         case .account: return named.account == principal.account?.number ? .account : .none
         case .arn:
-            guard principal.kind != .service else { return .none }
+            guard principal.account != nil else { return .none }
             let name = pool.span.extracting(named.text.range)
             if matches(name, principal.rootARN, principal) { return .account }
             if matches(name, principal.arn, principal) { return .direct }
@@ -42,6 +49,9 @@ extension PolicyTables {
         case .service:
             guard principal.kind == .service else { return .none }
             return Bytes.equal(pool.span.extracting(named.text.range), principal.arn.utf8.span) ? .direct : .none
+        case .federated:
+            guard principal.kind == .federated else { return .none }
+            return matches(pool.span.extracting(named.text.range), principal.arn, principal) ? .direct : .none
         case .nobody: return .none
         }
     }
@@ -72,7 +82,7 @@ extension PolicyTables {
         }
         guard statement.isDeny else { return byItself || byRole || byAccount }
         switch principal.kind {
-        case .service: return byItself
+        case .service, .federated: return byItself
         case .root: return byAccount
         case .user: return byItself && byAccount
         case .roleSession: return byItself && byRole && byAccount

@@ -203,6 +203,8 @@ public struct ConfigurationChange: Sendable, Equatable {
     public var value: [UInt8]?
     /// The revision the entry must have now: 0 when it must not exist, nil when any will do.
     public var expectedRevision: UInt64?
+    /// The log format that all members of a cell must read, for a row that an earlier release must not skip.
+    public var minimumFormat: UInt8 = 0
 
     /// Creates a change.
     public init(key: String, value: [UInt8]?, expectedRevision: UInt64? = nil) {

@@ -38,6 +38,16 @@ extension AccessRequest.Subject {
         case .principal(_, let account), .role(_, _, let account), .remote(_, _, let account, _),
             .service(_, _, let account):
             account
+        case .session(_, let session): session.account
+        }
+    }
+
+    /// The role's ARN and the session's name, if the subject is a session of a role of this cell.
+    package var roleSession: (role: String, name: String)? {
+        switch self {
+        case .role(let arn, let name, _): (arn, name)
+        case .session(let arn, let session): (arn, session.name)
+        case .principal, .remote, .service: nil
         }
     }
 
@@ -50,6 +60,7 @@ extension AccessRequest.Subject {
         switch self {
         case .principal: return .principal(arn: arn.description, account: account)
         case .role(_, let session, _): return .role(arn: arn.description, session: session, account: account)
+        case .session(_, let session): return .session(role: arn.description, session)
         case .remote(_, let session, _, let organization):
             return .remote(arn: arn.description, session: session, account: account, organization: organization)
         case .service: return self

@@ -8,6 +8,8 @@ public struct AccessRequest: Sendable {
         case principal(arn: String, account: AccountID)
         /// A session of the role that a rule's target names (spec: control §7.5).
         case role(arn: String, session: String, account: AccountID)
+        /// A session that STS has issued, with the ARN of its role in the partition of the request.
+        case session(role: String, RoleSession)
         /// A principal of an account that a remote cell hosts and the sending node's certificate covers. The remote cell has
         /// asked the principal's own policies. Only the account is proven, so the resource's policy must allow the request,
         /// even if the account owns the resource.

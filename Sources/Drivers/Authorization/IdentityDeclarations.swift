@@ -24,6 +24,8 @@ public struct PrincipalDeclaration: Sendable, Equatable {
     public var permissionsBoundary: String?
     /// The text of a role's trust policy; nobody can assume a role without one.
     public var trustPolicy: String?
+    /// The ids of a user's active access keys, which IAM lists.
+    package var accessKeyIDs: [String] = []
 
     /// Creates a principal without policies.
     public init(kind: Kind, name: String, path: String = "/") {
@@ -67,6 +69,8 @@ public struct AccountDeclaration: Sendable, Equatable {
     /// Whether the account declares roles that are not in ``principals`` because they have a mistake. Its rules can then use no
     /// other roles either.
     public var hasRefusedRoles = false
+    /// The ids of the root's active access keys, which IAM lists.
+    package var accessKeyIDs: [String] = []
 
     /// Creates an account without declarations.
     public init(account: AccountID) {

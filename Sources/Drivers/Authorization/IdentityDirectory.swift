@@ -1,5 +1,6 @@
 import AccessPolicy
 import EventModel
+import SansIO
 
 /// The declared accounts, users and roles with their compiled policies. Each reading of the configuration makes a new one.
 public struct IdentityDirectory: Sendable {
@@ -13,6 +14,19 @@ public struct IdentityDirectory: Sendable {
         public var permissionsBoundary: CompiledPolicy?
         /// Whether a policy of the principal cannot be read. All its requests are then refused.
         public var isClosed = false
+        var origin: Origin = .configuration
+        /// The name of each identity policy, if they have names.
+        var policyNames: [String] = []
+        var sessionPolicies: [CompiledPolicy] = []
+    }
+
+    /// Who made a principal.
+    enum Origin {
+        case configuration
+        /// A tenant, through IAM or STS.
+        case tenant
+        /// Nobody: it is a role that does not exist, and has the rights of its account.
+        case placeholder
     }
 
     struct Role {
@@ -25,9 +39,13 @@ public struct IdentityDirectory: Sendable {
         var identity: Identity
         /// The partition under whose name the role was asked for.
         var partition = "aws"
+        var id: String
+        var maximumSessionSeconds: Int = RoleFacts.defaultSessionSeconds
 
         func session(_ name: String) -> Identity {
             var session = identity
+            var attributes = attributes
+            if identity.origin == .tenant { attributes.userID = "\(id):\(name)" }
             session.principal = .roleSession(
                 role: self.name,
                 path: path,
@@ -44,6 +62,9 @@ public struct IdentityDirectory: Sendable {
         var attributes: PrincipalAttributes
         var root: Identity
         var declaresRoles: Bool
+        var rootKeyIDs: [String]
+        /// In the order of their lower-case names.
+        var principals: [PrincipalDeclaration.Kind: [PrincipalDeclaration]]
     }
 
     /// The policies that cannot be read, one line each. All requests of their principals are refused.
@@ -85,6 +106,25 @@ public struct IdentityDirectory: Sendable {
         accounts[account]?.attributes ?? PrincipalAttributes()
     }
 
+    package func rootKeyIDs(of account: AccountID) -> [String] { accounts[account]?.rootKeyIDs ?? [] }
+
+    /// The users or roles of an account, in the order of their lower-case names.
+    package func principals(_ kind: PrincipalDeclaration.Kind, of account: AccountID) -> [PrincipalDeclaration] {
+        accounts[account]?.principals[kind] ?? []
+    }
+
+    /// A user or role by its name in any letter case. Of names that differ only in case, the exact one is preferred.
+    package func principal(_ kind: PrincipalDeclaration.Kind, named name: String, in account: AccountID)
+        -> PrincipalDeclaration?
+    {
+        let all = principals(kind, of: account)
+        guard !all.isEmpty else { return nil }
+        let lowered = name.lowercased()
+        let start = all.orderedIndex { $0.name.lowercased() < lowered }
+        let matches = all[start...].prefix { $0.name.lowercased() == lowered }
+        return matches.first { $0.name == name } ?? matches.first
+    }
+
     /// Whether the configuration declares the account.
     func declares(_ account: AccountID) -> Bool { accounts[account] != nil }
 
@@ -113,7 +153,11 @@ public struct IdentityDirectory: Sendable {
         accounts[account] = Account(
             attributes: attributes,
             root: Identity(principal: .root(of: account, attributes: attributes), policies: .none),
-            declaresRoles: declaration.hasRefusedRoles || declaration.principals.contains { $0.kind == .role }
+            declaresRoles: declaration.hasRefusedRoles || declaration.principals.contains { $0.kind == .role },
+            rootKeyIDs: declaration.accessKeyIDs,
+            principals: Dictionary(grouping: declaration.principals, by: \.kind).mapValues { principals in
+                principals.map { ($0.name.lowercased(), $0) }.sorted { $0.0 < $1.0 }.map(\.1)
+            }
         )
         for principal in declaration.principals {
             var own = attributes
@@ -157,7 +201,8 @@ public struct IdentityDirectory: Sendable {
                 path: declared.path,
                 account: account,
                 trust: trust,
-                identity: identity
+                identity: identity,
+                id: declared.uniqueID(in: account)
             )
         }
     }

@@ -2,22 +2,20 @@ import AccessPolicy
 import EventModel
 import SansIO
 
-/// Decides access by the caller's policies in the ``IdentityDirectory`` and by the resource's policy.
+/// Decides access by the caller's policies and by the resource's policy.
 public final class PolicyDecider: AccessDecider {
     /// Called with the fault of a stored policy that cannot be read. All requests to the resource are then refused, except that
     /// the root of a queue's account may replace the queue's policy.
     public var onUnreadablePolicy: (String) -> Void = { _ in }
     /// The known principals. A new directory takes effect with the next decision.
     public var directory: IdentityDirectory {
-        didSet { principals.removeAll() }
+        get { identities.directory }
+        set { identities.directory = newValue }
     }
-
-    private struct PrincipalKey: Hashable {
-        var arn: [UInt8]
-        var session: [UInt8]
-        var account: AccountID
-        /// What is known of the organization of a remote account; nil for a session of a role of this cell.
-        var organization: RemoteOrganization?
+    /// The identities that tenants manage. The decider does not keep it alive.
+    package var store: (any PrincipalStore)? {
+        get { identities.store }
+        set { identities.store = newValue }
     }
 
     private enum Entry {
@@ -26,22 +24,20 @@ public final class PolicyDecider: AccessDecider {
     }
 
     /// A request for the policies, or a refusal without them.
-    private enum Question {
+    enum Question {
         case ask(AuthorizationRequest, ApplicablePolicies)
         case refused(String)
     }
 
-    private let clock: any ClockPort
+    let clock: any ClockPort
+    let identities: IdentityResolver
     /// By the policy's bytes: strings compare by canonical equivalence, so one tenant's policy could stand for another's.
     private var compiled = GenerationCache<[UInt8], Entry>(limit: cachedPolicyBytes)
     /// The latest policies. To hash a long text for every event costs more than the decision.
     private var recent = RecentPolicies<Entry>()
     /// By the spelling in requests.
     private var conditionKeys: [String: ConditionKey] = [:]
-    /// Principals of remote cells and sessions of roles, kept because their condition values are reused.
-    private var principals = GenerationCache<PrincipalKey, IdentityDirectory.Identity>(limit: cachedPrincipals)
-    /// How many of each are kept: these principals, twice, and condition keys.
-    private static let cachedPrincipals = 4_096
+    private static let cachedConditionKeys: Int = 4_096
     /// Bytes of policy texts whose compiled form is kept, twice. 10,000 buses with ordinary policies need 3 MB.
     private static let cachedPolicyBytes = 8 << 20
 
@@ -51,8 +47,11 @@ public final class PolicyDecider: AccessDecider {
     /// Creates a decider.
     public init(clock: any ClockPort, directory: IdentityDirectory = IdentityDirectory()) {
         self.clock = clock
-        self.directory = directory
+        identities = IdentityResolver(directory)
     }
+
+    /// Makes the next decisions read an account's identities from the ``store`` again.
+    package func invalidate(_ account: AccountID) { identities.invalidate(account) }
 
     /// Decides a request.
     public func decide(_ request: AccessRequest) -> AccessVerdict {
@@ -82,6 +81,7 @@ public final class PolicyDecider: AccessDecider {
             return AccessExplanation(verdict: .denied(text), lines: ["refused: \(text)"])
         case .ask(let question, let policies):
             var explanation = AccessExplanation(PolicyEvaluator.explain(question, under: policies), of: question)
+            explanation.lines += origins(request.subject, explanation)
             if let remark = remark(request, policies) { explanation.lines.append(remark) }
             if request.policy != nil, Self.isAboveThePolicy(request) {
                 explanation.lines.append("No policy of a queue can refuse this to the root of the queue's account.")
@@ -90,13 +90,22 @@ public final class PolicyDecider: AccessDecider {
         }
     }
 
+    /// Says where the caller's rights come from.
+    private func origins(_ subject: AccessRequest.Subject, _ explanation: AccessExplanation) -> [String] {
+        guard let statement = explanation.statement, statement.policy == "\(PolicyKind.identity)",
+            let name = identities.identity(subject)?.policyNames.dropFirst(statement.policyIndex).first
+        else { return [] }
+        return ["Identity-based policy \(statement.policyIndex + 1) is \(name)."]
+    }
+
     /// What is known about the organization of the caller's account, if the policy of the resource depends on it.
     private func remark(_ request: AccessRequest, _ policies: ApplicablePolicies) -> String? {
         guard policies.resource?.asksForOrganization == true else { return nil }
         switch request.subject {
         case .remote(_, _, let account, let organization) where !directory.declares(account):
             return organization.remark(on: account)
-        case .principal(_, let account), .role(_, _, let account), .remote(_, _, let account, _):
+        case .principal, .role, .session, .remote:
+            let account = request.subject.account
             guard let id = directory.attributes(of: account).organizationID else {
                 return "Account \(account) is in no organization: its configuration here has no `organization`."
             }
@@ -112,8 +121,8 @@ public final class PolicyDecider: AccessDecider {
         return arn.utf8.count == 30 || ARN(arn)?.resource == "root"
     }
 
-    private func question(_ request: AccessRequest) -> Question {
-        guard let identity = identity(request.subject) else {
+    func question(_ request: AccessRequest) -> Question {
+        guard let identity = identities.identity(request.subject) else {
             return .refused("The caller's identity \(request.subject.name) is not one that policies know.")
         }
         var question = AuthorizationRequest(
@@ -127,12 +136,20 @@ public final class PolicyDecider: AccessDecider {
         if identity.isClosed {
             return .refused(Self.refusal(question, missing: .identity) + " (one of its policies cannot be read)")
         }
+        if let reason = placeholderRefusal(request, by: identity.origin) {
+            let head = "User: \(identity.principal.arn) is not authorized to perform: \(request.action)"
+            return .refused("\(head) on resource: \(request.resource) because \(reason)")
+        }
         var policies = ApplicablePolicies(
             resource: nil,
             resourceAccount: request.resourceAccount,
             identity: identity.policies,
-            permissionsBoundary: identity.permissionsBoundary
+            permissionsBoundary: identity.permissionsBoundary,
+            session: identity.sessionPolicies.first
         )
+        if identity.sessionPolicies.count > 1 {
+            policies.otherSessionPolicies = Array(identity.sessionPolicies.dropFirst())
+        }
         // A remote node owns no resource, even if its certificate covers the owner: the resource's policy must allow it.
         if case .remote = request.subject { policies.demandsResourceGrant = true }
         switch Self.isAboveThePolicy(request) ? nil : entry(request.policy) {
@@ -149,6 +166,22 @@ public final class PolicyDecider: AccessDecider {
             )
         }
         return .ask(question, policies)
+    }
+
+    /// A placeholder role has the rights of its account. So it cannot manage identities, and those that tenants make cannot
+    /// pass it, which would take them beyond their policies.
+    private func placeholderRefusal(_ request: AccessRequest, by origin: IdentityDirectory.Origin) -> String? {
+        let action = request.action.utf8
+        guard origin != .configuration, action.starts(with: "iam:".utf8) || action.starts(with: "sts:".utf8) else {
+            return nil
+        }
+        guard request.action == PolicyAction.passRole.name else {
+            return origin == .placeholder ? "its role is a placeholder" : nil
+        }
+        guard origin == .tenant,
+            identities.serviceRole(request.resource, in: request.resourceAccount)?.identity.origin == .placeholder
+        else { return nil }
+        return "the role is a placeholder. Create the role and give it a policy first."
     }
 
     /// The bytes of the policies that apply to a request, if one of them uses a condition key; otherwise nil.
@@ -176,7 +209,7 @@ public final class PolicyDecider: AccessDecider {
         PolicyDecision.deny(.implicit(missing: missing)).denialText(for: question) ?? "denied"
     }
 
-    private func context(_ keys: ConditionValues) -> RequestContext {
+    func context(_ keys: ConditionValues) -> RequestContext {
         var context = RequestContext()
         for (name, values) in keys {
             let key = conditionKey(name)
@@ -188,7 +221,7 @@ public final class PolicyDecider: AccessDecider {
     private func context(_ request: AccessRequest) -> RequestContext {
         var context = context(request.context)
         switch request.subject {
-        case .principal: context.add(.viaAWSService, false)
+        case .principal, .session: context.add(.viaAWSService, false)
         case .role, .remote: break
         case .service(_, let sourceARN, let sourceAccount): addSource(sourceARN, sourceAccount, to: &context)
         }
@@ -200,7 +233,8 @@ public final class PolicyDecider: AccessDecider {
         if let key = conditionKeys[name] { return key }
         // Only ASCII names are kept, so canonical equivalence cannot confuse two keys.
         let key = ConditionKey(name)
-        guard name.utf8.count <= 256, name.utf8.allSatisfy({ $0 < 0x80 }), conditionKeys.count < Self.cachedPrincipals
+        guard name.utf8.count <= 256, name.utf8.allSatisfy({ $0 < 0x80 }),
+            conditionKeys.count < Self.cachedConditionKeys
         else { return key }
         conditionKeys[name] = key
         return key
@@ -224,10 +258,7 @@ public final class PolicyDecider: AccessDecider {
 
     private func compiledEntry(_ policy: String) -> Entry {
         let key = Array(policy.utf8)
-        // A wildcard compiles to a search table, and a text with variables to a token for each byte.
-        let cost =
-            key.count * (key.contains(UInt8(ascii: "$")) ? 4 : 1) + 128
-            * max(0, key.count { $0 == UInt8(ascii: "*") } - 4)
+        let cost = IdentityResolver.cost(of: policy)
         if let entry = compiled.find(key, cost: cost) { return entry }
         let entry: Entry
         do throws(PolicyError) {
@@ -239,108 +270,6 @@ public final class PolicyDecider: AccessDecider {
         }
         compiled.insert(key, entry, cost: cost)
         return entry
-    }
-
-    private func identity(_ subject: AccessRequest.Subject) -> IdentityDirectory.Identity? {
-        switch subject {
-        case .principal(let arn, let account):
-            guard let identity = directory.identity(arn: arn), identity.principal.account == account else { return nil }
-            return identity
-        case .role(let arn, let session, let account): return roleSession(arn, session, account)
-        case .remote(let arn, let session, let account, let organization):
-            return remote(arn, session, account, organization)
-        case .service(let name, _, _): return IdentityDirectory.Identity(principal: .service(name), policies: .none)
-        }
-    }
-
-    /// A principal of a remote cell, known by its name only: a principal that this cell declares with the same name does not
-    /// count.
-    private func remote(
-        _ text: String,
-        _ session: String,
-        _ account: AccountID,
-        _ organization: RemoteOrganization
-    ) -> IdentityDirectory.Identity? {
-        let key = PrincipalKey(
-            arn: Array(text.utf8),
-            session: Array(session.utf8),
-            account: account,
-            organization: organization
-        )
-        if let known = principals.find(key) { return known }
-        let attributes = attributes(of: account, organization)
-        guard let principal = remotePrincipal(text, session, account, attributes) else { return nil }
-        let identity = IdentityDirectory.Identity(principal: principal, policies: .allowAll)
-        principals.insert(key, identity)
-        return identity
-    }
-
-    /// The organization of a remote account is the one that its cell proves. An account that this cell hosts too is in the
-    /// organization that this cell's configuration gives.
-    private func attributes(of account: AccountID, _ organization: RemoteOrganization) -> PrincipalAttributes {
-        guard !directory.declares(account) else { return directory.attributes(of: account) }
-        guard case .proven(let place) = organization else { return PrincipalAttributes() }
-        return PrincipalAttributes(organizationID: place.id, organizationPaths: place.paths)
-    }
-
-    private func remotePrincipal(
-        _ text: String,
-        _ session: String,
-        _ account: AccountID,
-        _ attributes: PrincipalAttributes
-    ) -> Principal? {
-        guard let arn = ARN(text), arn.service == "iam", AccountID(arn.account) == account else { return nil }
-        let partition = arn.partition
-        if arn.resource == "root" { return .root(of: account, attributes: attributes, partition: partition) }
-        guard let start = arn.resource.firstIndex(of: "/"), let slash = arn.resource.lastIndex(of: "/") else {
-            return nil
-        }
-        let path = String(arn.resource[start...slash])
-        let name = String(arn.resource[arn.resource.index(after: slash)...])
-        guard !name.isEmpty else { return nil }
-        switch arn.resource[..<start] {
-        case "user": return .user(name, path: path, of: account, attributes: attributes, partition: partition)
-        case "role" where !session.isEmpty:
-            return .roleSession(
-                role: name,
-                path: path,
-                session: session,
-                of: account,
-                attributes: attributes,
-                partition: partition
-            )
-        default: return nil
-        }
-    }
-
-    private func roleSession(_ text: String, _ session: String, _ account: AccountID) -> IdentityDirectory.Identity? {
-        let key = PrincipalKey(arn: Array(text.utf8), session: Array(session.utf8), account: account)
-        if let known = principals.find(key) { return known }
-        guard let identity = newRoleSession(text, session, account) else { return nil }
-        principals.insert(key, identity)
-        return identity
-    }
-
-    /// A session of a role. An account that declares no roles can use any role of its own, without limits.
-    private func newRoleSession(_ text: String, _ session: String, _ account: AccountID) -> IdentityDirectory.Identity?
-    {
-        if let role = directory.role(text) { return role.account == account ? role.session(session) : nil }
-        guard !directory.declaresRoles(account), let arn = ARN(text), arn.service == "iam",
-            AccountID(arn.account) == account, arn.resource.utf8.starts(with: "role/".utf8),
-            let slash = arn.resource.lastIndex(of: "/")
-        else { return nil }
-        let path = arn.resource[arn.resource.index(arn.resource.startIndex, offsetBy: 4)...slash]
-        let name = arn.resource[arn.resource.index(after: slash)...]
-        guard !name.isEmpty else { return nil }
-        let principal = Principal.roleSession(
-            role: String(name),
-            path: String(path),
-            session: session,
-            of: account,
-            attributes: directory.attributes(of: account),
-            partition: arn.partition
-        )
-        return IdentityDirectory.Identity(principal: principal, policies: .allowAll)
     }
 }
 
@@ -355,12 +284,14 @@ extension PolicyDecider {
         func refusal(_ reason: String) -> AccessVerdict {
             .denied("Provided role '\(text)' cannot be assumed by principal '\(service)'. \(reason)")
         }
-        guard let role = directory.role(text) else {
-            guard !directory.declaresRoles(account) else { return refusal("There is no such role.") }
+        guard let role = identities.serviceRole(text, in: account) else {
             let isOwn = ARN(text).map { $0.service == "iam" && AccountID($0.account) == account } ?? false
-            return isOwn ? .allowed : refusal("It is not a role of account \(account).")
+            guard isOwn else { return refusal("It is not a role of account \(account).") }
+            // An account without roles accepts any ARN of IAM.
+            let isAccepted = !directory.declaresRoles(account) && store?.acceptsPlaceholder(text, in: account) ?? true
+            return isAccepted ? .allowed : refusal("There is no such role.")
         }
-        guard role.account == account else { return refusal("It is not a role of account \(account).") }
+        if role.identity.origin == .placeholder { return .allowed }
         guard let trust = role.trust else { return refusal("It has no trust policy that can be read.") }
         var context = RequestContext()
         addSource(sourceARN, account, to: &context)
@@ -406,7 +337,7 @@ extension PolicyDecider {
 extension AccessRequest.Subject {
     var name: String {
         switch self {
-        case .principal(let arn, _), .role(let arn, _, _), .remote(let arn, _, _, _): arn
+        case .principal(let arn, _), .role(let arn, _, _), .session(let arn, _), .remote(let arn, _, _, _): arn
         case .service(let name, _, _): name
         }
     }

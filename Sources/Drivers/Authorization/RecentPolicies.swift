@@ -30,7 +30,7 @@ struct RecentPolicies<Value> {
 ///
 /// It has two generations. When the newer one is full, it becomes the older one. Its entries are lost with the next
 /// change unless they are used again.
-struct GenerationCache<Key: Hashable, Value> {
+package struct GenerationCache<Key: Hashable, Value> {
     private var newer: [Key: Value] = [:]
     private var older: [Key: Value] = [:]
     /// The cost of the entries of the newer generation.
@@ -38,17 +38,20 @@ struct GenerationCache<Key: Hashable, Value> {
     /// The most that the entries of one generation may cost.
     let limit: Int
 
-    init(limit: Int) { self.limit = limit }
+    package init(limit: Int) { self.limit = limit }
 
     /// The value of a key, which counts as used.
-    mutating func find(_ key: Key, cost: Int = 1) -> Value? {
+    package mutating func find(_ key: Key, cost: Int = 1) -> Value? { find(key) { _ in cost } }
+
+    /// The same, for values whose cost takes time to compute.
+    package mutating func find(_ key: Key, cost: (Value) -> Int) -> Value? {
         if let value = newer[key] { return value }
         guard let value = older.removeValue(forKey: key) else { return nil }
-        insert(key, value, cost: cost)
+        insert(key, value, cost: cost(value))
         return value
     }
 
-    mutating func insert(_ key: Key, _ value: Value, cost: Int = 1) {
+    package mutating func insert(_ key: Key, _ value: Value, cost: Int = 1) {
         if self.cost + cost > limit {
             older = newer
             newer = [:]
@@ -58,5 +61,5 @@ struct GenerationCache<Key: Hashable, Value> {
         self.cost += cost
     }
 
-    mutating func removeAll() { self = GenerationCache(limit: limit) }
+    package mutating func removeAll() { self = GenerationCache(limit: limit) }
 }

@@ -25,7 +25,7 @@ public final class EventRouter {
     /// Resolves addresses into the resources that policies are checked against.
     public var resources: ResourceResolver { context.resources }
     /// The policy engine.
-    public var decider: any AccessDecider { context.decider }
+    public var decider: PolicyDecider { context.decider }
     /// Counters that belong to no bus.
     public var statistics: RouterStatistics {
         var statistics = context.statistics
@@ -148,7 +148,7 @@ public final class EventRouter {
         accounts: Set<AccountID>,
         store: any StorePort,
         clock: any ClockPort,
-        decider: any AccessDecider,
+        decider: PolicyDecider,
         seed: UInt64,
         settings: RouterSettings = RouterSettings(),
         zones: any TimeZones = OnlyUTC()

@@ -95,6 +95,24 @@ extension ScheduleDriver {
         }
     }
 
+    /// Visits all schedules of an account that can be decoded. The account need not be paused.
+    package func visit(
+        _ account: AccountID,
+        from position: Position = Position(),
+        _ body: @escaping (Schedule) -> Void,
+        completion: @escaping StoreCompletion<Void>
+    ) {
+        read(account, from: position) { [self] result in
+            guard case .success(let page) = result else { return completion(result.map { _ in }) }
+            clock.inPieces(page.entries[...], of: Self.pieceLimit) { entry in
+                if let row = ScheduleRow(entry.value) { body(row.schedule) }
+            } then: { [self] in
+                guard let next = page.next else { return completion(.success(())) }
+                visit(account, from: next, body, completion: completion)
+            }
+        }
+    }
+
     /// Adds the occurrences that were taken in before a crash, which the entry may not have; nil if there are none. Their
     /// deliveries move too, so the other cell must not repeat them.
     private func addTaken(to row: ScheduleRow, _ path: SchedulePath) -> ScheduleRow? {

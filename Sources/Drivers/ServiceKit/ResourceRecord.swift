@@ -8,6 +8,8 @@ package protocol ResourceRecord {
     static var pluralName: String { get }
     /// Raise this when an earlier release would misread the record: cells of that release then refuse the account.
     static var format: UInt8 { get }
+    /// See ``ConfigurationChange/minimumFormat``.
+    static var minimumLogFormat: UInt8 { get }
     /// The fields of ``object`` that hold the result of ``ResourceTable/seal(_:for:)``. A move seals them again with the
     /// key of the receiving cell.
     static var sealedFields: [String] { get }
@@ -20,6 +22,7 @@ package protocol ResourceRecord {
 
 extension ResourceRecord {
     package static var format: UInt8 { 1 }
+    package static var minimumLogFormat: UInt8 { 0 }
     package static var sealedFields: [String] { [] }
 }
 

@@ -13,6 +13,8 @@ package final class ResourceStorage {
     package let isPaused: (AccountID) -> Bool
     /// Nil if the node has no sealing key.
     package var sealer: (any SecretSealer)?
+    /// Rows without which the others cannot be read.
+    var requiredRows: () -> [ConfigurationChange] = { [] }
 
     package init(
         store: any StorePort,
@@ -27,4 +29,32 @@ package final class ResourceStorage {
         self.changes = changes
         self.isPaused = isPaused
     }
+
+    /// Writes prepared changes of an account's tables atomically. Call it in the turn of ``changes`` that prepared them.
+    package func commit(
+        _ writes: [PreparedWrite],
+        of account: AccountID,
+        completion: @escaping (Result<Void, ResourceError>) -> Void
+    ) {
+        guard !isPaused(account) else {
+            return completion(.failure(.store(StoreError(.conflict, "the account is moving"))))
+        }
+        write(writes) { completion($0.mapError(ResourceError.store)) }
+    }
+
+    func write(_ writes: [PreparedWrite], completion: @escaping StoreCompletion<Void>) {
+        let changes = writes.map(\.change)
+        // A full store still accepts deletions.
+        store.configure(changes.allSatisfy { $0.value == nil } ? changes : changes + requiredRows()) { result in
+            if case .success = result { for write in writes { write.apply() } }
+            completion(result)
+        }
+    }
+}
+
+/// A validated change of one row.
+package struct PreparedWrite {
+    let change: ConfigurationChange
+    /// Updates the table in memory.
+    let apply: () -> Void
 }

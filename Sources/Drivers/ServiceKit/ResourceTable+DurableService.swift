@@ -97,9 +97,7 @@ extension ResourceTable: DurableService {
             }
             adopted.append((key, row, bytes))
         }
-        storage.store.configure(adopted.map { ConfigurationChange(key: $0.key.text, value: $0.bytes) }) {
-            [self] result in
-            if case .success = result { for (key, row, _) in adopted { apply(row, at: key) } }
+        storage.write(adopted.map { write($0.row, $0.bytes, at: $0.key) }) { result in
             completion(result.mapError(MoveFault.init))
         }
     }

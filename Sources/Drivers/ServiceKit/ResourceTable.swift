@@ -15,6 +15,8 @@ package final class ResourceTable<Record: ResourceRecord> {
 
     /// Called after a resource was created, changed or deleted.
     package var onChange: (ResourceKey) -> Void = { _ in }
+    /// Called before a record is replaced in memory, to maintain secondary indexes.
+    package var onReplace: (ResourceKey, _ old: Record?, _ new: Record?) -> Void = { _, _, _ in }
     /// Called for each resource at the start, and when its account may have been added, removed, paused or resumed.
     package var onAccountChange: (ResourceKey) -> Void = { _ in }
 
@@ -64,16 +66,26 @@ package final class ResourceTable<Record: ResourceRecord> {
         storage.changes.run(for: key.account.number) { [self] end in
             let record: Record
             do throws(Failure) { record = try change(self[key]) } catch { return end { completion(.failure(error)) } }
-            let bytes = JSONValue.object(ResourceRow.object(of: record)).bytes
             let finish = { (result: Result<Void, ResourceError>) in
                 end { completion(result.map { record }.mapError(Failure.init)) }
             }
-            guard let row = ResourceRow<Record>(decoding: bytes), ResourceKey(text: key.text) == key else {
-                return finish(.failure(.undecodable))
+            do throws(ResourceError) {
+                storage.commit([try prepare(record, at: key)], of: key.account, completion: finish)
+            } catch {
+                finish(.failure(error))
             }
-            if let error = refusal(of: row, bytes: bytes.count, at: key) { return finish(.failure(error)) }
-            write(row, bytes, at: key, completion: finish)
         }
+    }
+
+    /// Validates a change for ``ResourceStorage/commit(_:of:completion:)``. Nil deletes the row.
+    package func prepare(_ record: Record?, at key: ResourceKey) throws(ResourceError) -> PreparedWrite {
+        guard let record else { return write(nil, nil, at: key) }
+        let bytes = JSONValue.object(ResourceRow.object(of: record)).bytes
+        guard let row = ResourceRow<Record>(decoding: bytes), ResourceKey(text: key.text) == key else {
+            throw .undecodable
+        }
+        if let error = refusal(of: row, bytes: bytes.count, at: key) { throw error }
+        return write(row, bytes, at: key)
     }
 
     /// Deletes a resource, and completes with what it was.
@@ -83,7 +95,9 @@ package final class ResourceTable<Record: ResourceRecord> {
     ) {
         storage.changes.run(for: key.account.number) { [self] end in
             guard let record = self[key] else { return end { completion(.failure(Failure(.notFound(key)))) } }
-            write(nil, nil, at: key) { result in end { completion(result.map { record }.mapError(Failure.init)) } }
+            storage.commit([write(nil, nil, at: key)], of: key.account) { result in
+                end { completion(result.map { record }.mapError(Failure.init)) }
+            }
         }
     }
 
@@ -109,19 +123,10 @@ package final class ResourceTable<Record: ResourceRecord> {
         return (text ?? CatalogBudget.refusal(ofRecord: bytes)).map(ResourceError.tooLarge)
     }
 
-    private func write(
-        _ row: ResourceRow<Record>?,
-        _ bytes: [UInt8]?,
-        at key: ResourceKey,
-        completion: @escaping (Result<Void, ResourceError>) -> Void
-    ) {
-        guard !storage.isPaused(key.account) else {
-            return completion(.failure(.store(StoreError(.conflict, "the account is moving"))))
-        }
-        storage.store.configure([ConfigurationChange(key: key.text, value: bytes)]) { [self] result in
-            if case .success = result { apply(row, at: key) }
-            completion(result.mapError(ResourceError.store))
-        }
+    func write(_ row: ResourceRow<Record>?, _ bytes: [UInt8]?, at key: ResourceKey) -> PreparedWrite {
+        var change = ConfigurationChange(key: key.text, value: bytes)
+        change.minimumFormat = Record.minimumLogFormat
+        return PreparedWrite(change: change) { self.apply(row, at: key) }
     }
 
     /// Applies in memory what the store has.
@@ -133,6 +138,7 @@ package final class ResourceTable<Record: ResourceRecord> {
             if !names.isEmpty { index[key.account, default: [:]][key.region] = names }
             if index[key.account]?.isEmpty == true { index[key.account] = nil }
         }
+        onReplace(key, rows[key]?.record, row?.record)
         rows[key] = row
         undecodable.remove(key)
         storage.budget.set(key.text, bytes: row?.footprint ?? 0, of: key.account)

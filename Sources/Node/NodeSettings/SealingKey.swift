@@ -15,7 +15,7 @@ package struct SealingKey: Sendable {
     private static let version: UInt8 = 1
 
     /// Creates a key from 64 hexadecimal digits; white space around them is ignored.
-    init(hexadecimal text: String) throws {
+    package init(hexadecimal text: String) throws {
         guard let bytes = Hexadecimal.bytes(text.asSecret), bytes.count == 32
         else {
             throw Failure(description: "a sealing key is 64 hexadecimal digits, such as `openssl rand -hex 32` prints")

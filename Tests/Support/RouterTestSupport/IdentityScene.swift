@@ -10,7 +10,7 @@ extension RouterScene {
         account.organizationID = organization
         account.organizationPaths = organization.map { ["\($0)/r-1/ou-1/"] } ?? []
         account.principals = principals
-        (router.decider as? PolicyDecider)?.directory = IdentityDirectory([account])
+        router.decider.directory = IdentityDirectory([account])
     }
 
     func putPolicy(_ text: String, on address: BusAddress) {

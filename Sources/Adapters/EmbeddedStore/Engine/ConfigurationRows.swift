@@ -33,6 +33,7 @@ extension RocksEngine {
     /// Applies all changes, or none if an expected revision does not match.
     func configure(_ changes: [ConfigurationChange]) throws(StoreError) {
         if changes.contains(where: { $0.value != nil }) { try requireSpace() }
+        try requireFormat(changes.lazy.map(\.minimumFormat).max() ?? 0, "upgrade all members of the cell first")
         try flush(before: .configuration)
         var revisions: [[UInt8]: UInt64] = [:]
         var writes: [(key: [UInt8], row: [UInt8]?)] = []

@@ -77,6 +77,8 @@ public struct EventPutter {
     public var arn: String
     /// The session of the role that the caller has assumed; empty for users and roots.
     public var session = ""
+    /// The caller as policies see it, if ``arn`` and ``session`` do not say everything.
+    package var subject: AccessRequest.Subject?
     /// The region of the call.
     public let region: String
     /// The time of the call.
@@ -106,8 +108,9 @@ public struct EventPutter {
 
     package var sender: EventSender {
         EventSender(
-            subject: session.isEmpty
-                ? .principal(arn: arn, account: account) : .role(arn: arn, session: session, account: account),
+            subject: subject
+                ?? (session.isEmpty
+                    ? .principal(arn: arn, account: account) : .role(arn: arn, session: session, account: account)),
             name: arn,
             isRule: false,
             isRoot: isRoot,

@@ -19,7 +19,7 @@ package final class RouterContext {
     let schedules: ScheduleDriver
     /// What each account uses, and its quotas.
     package let ledger: AccountLedger
-    let decider: any AccessDecider
+    let decider: PolicyDecider
     package let store: any StorePort
     /// The time by which everything here waits and is stored. Callers and people get ``ClockPort/wallTime(of:)``.
     package let clock: SteadyClock
@@ -48,6 +48,10 @@ package final class RouterContext {
         changes: catalog.changes,
         isPaused: { [catalog] in catalog.state.paused.contains($0) }
     )
+    private(set) lazy var credentialSealer: CredentialSealer = CredentialSealer(preferring: resourceStorage)
+    private(set) lazy var credentialStorage: ResourceStorage = resourceStorage.sealing(with: credentialSealer)
+    /// The randomness of secrets. A node replaces it with the system's.
+    package var secretGenerator: any RandomNumberGenerator
     /// What is counted for CloudWatch.
     private(set) lazy var metrics = EventMetrics(catalog: catalog, queues: queues, clock: clock)
     /// What becomes of each event, for explanations; nil if the node keeps no history.
@@ -81,7 +85,7 @@ package final class RouterContext {
         accounts: Set<AccountID>,
         store: any StorePort,
         clock: any ClockPort,
-        decider: any AccessDecider,
+        decider: PolicyDecider,
         seed: UInt64,
         settings: RouterSettings,
         zones: any TimeZones
@@ -93,6 +97,7 @@ package final class RouterContext {
         self.decider = decider
         self.settings = settings
         generator = SeededGenerator(seed: seed)
+        secretGenerator = SeededGenerator(seed: ~seed)
         catalog = Catalog(
             accounts: accounts,
             quotas: settings.quotas,

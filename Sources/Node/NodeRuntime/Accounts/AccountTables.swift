@@ -54,7 +54,12 @@ extension NodeConfiguration.Account {
         var declaration = AccountDeclaration(account: id)
         declaration.organizationID = organizationID
         declaration.organizationPaths = organizationPaths
-        declaration.principals = principals.map(\.declaration)
+        declaration.principals = principals.map { principal in
+            var declared = principal.declaration
+            declared.accessKeyIDs = principal.keys.map(\.id)
+            return declared
+        }
+        declaration.accessKeyIDs = keys.map(\.id)
         declaration.hasRefusedRoles = hasRefusedRoles
         return declaration
     }

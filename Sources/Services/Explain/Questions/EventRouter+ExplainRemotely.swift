@@ -95,6 +95,7 @@ extension AccessQuestion {
         case .role(let arn, let name, _), .remote(let arn, let name, _, _):
             principal = arn
             session = name
+        case .session(let arn, let issued): (principal, session) = (arn, issued.name)
         case .service(let name, _, _):
             throw Fault(description: "between cells rules act as a role or as their account's root, not as \(name)")
         }

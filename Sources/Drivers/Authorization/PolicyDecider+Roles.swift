@@ -1,0 +1,180 @@
+import AccessPolicy
+import EventModel
+import SansIO
+
+/// Who wants to assume a role.
+package enum TrustCaller {
+    /// A principal of this cell.
+    case local(AccessRequest.Subject)
+    /// A principal whose own cell has checked its policies, with the id of its user or role there.
+    case remote(AccessRequest.Subject, id: String?)
+    /// The holder of a verified token.
+    case federated(providerARN: String)
+}
+
+/// What STS needs to know about roles.
+extension PolicyDecider {
+    /// A role of IAM or of the configuration; never a placeholder.
+    package func role(_ arn: String) -> RoleFacts? {
+        identities.role(arn).map { role in
+            RoleFacts(
+                arn: role.arn,
+                id: role.id,
+                name: role.name,
+                account: role.account,
+                maximumSessionSeconds: role.maximumSessionSeconds,
+                tags: role.attributes.tags.map { Tag(key: $0.key, value: $0.value) }
+            )
+        }
+    }
+
+    /// A role by its name, because the ARN of a session has no path.
+    package func role(named name: String, of account: AccountID) -> RoleFacts? {
+        let found =
+            directory.principal(.role, named: name, in: account)
+            ?? store?.principal(.role, named: name, in: account)?.declaration
+        return found.flatMap { role($0.arn(in: account)) }
+    }
+
+    /// Whether the role of a session still exists.
+    package func isCurrent(_ session: RoleSession) -> Bool { identities.identity(session.subject) != nil }
+
+    /// The id of a subject's user or role; nil for any other subject.
+    package func uniqueID(of subject: AccessRequest.Subject) -> String? {
+        if let session = subject.roleSession { return identities.role(session.role)?.id }
+        guard case .principal(let arn, _) = subject, let name = PrincipalName(arn),
+            let user = identities.identity(subject)
+        else { return nil }
+        return user.principal.attributes.userID ?? UniqueID.derived(prefix: "AIDA", from: name.arn)
+    }
+
+    /// The values of `aws:PrincipalTag`.
+    package func tags(of subject: AccessRequest.Subject) -> [Tag] {
+        identities.identity(subject)?.principal.attributes.tags.map { Tag(key: $0.key, value: $0.value) } ?? []
+    }
+
+    /// What is wrong with a text as a session policy; nil if it is valid.
+    package func fault(inSessionPolicy text: String) -> String? {
+        do throws(PolicyError) {
+            _ = try PolicyDocument(parsing: text, attachment: .identity)
+            return nil
+        } catch {
+            return error.description
+        }
+    }
+
+    package func hasManagedPolicy(_ arn: String, in account: AccountID) -> Bool {
+        store?.managedPolicy(arn, in: account) != nil
+    }
+
+    package func identityProvider(issuer: String, of account: AccountID) -> IdentityProvider? {
+        store?.identityProvider(issuer: issuer, of: account)
+    }
+
+    /// Decides only by the caller's own policies, for a role of another cell.
+    package func decideOwnPolicies(
+        of subject: AccessRequest.Subject,
+        action: String,
+        role: String,
+        context: ConditionValues
+    ) -> AccessVerdict {
+        decide(request(subject, action, on: role, of: subject.account, context))
+    }
+
+    /// Decides an action of STS by the role's trust policy and the caller's policies. A refusal does not reveal whether the role
+    /// exists.
+    package func decideTrust(_ caller: TrustCaller, action: String, role: String, context: ConditionValues)
+        -> AccessVerdict
+    {
+        if case .ask(let question, let policies) = trustQuestion(caller, action, role, context),
+            PolicyEvaluator.decide(question, under: policies).isAllowed
+        {
+            return .allowed
+        }
+        switch caller {
+        case .federated: return .denied("Not authorized to perform \(action)")
+        case .local(let subject), .remote(let subject, _):
+            let name = identities.identity(subject)?.principal.arn ?? subject.name
+            return .denied("User: \(name) is not authorized to perform: \(action) on resource: \(role)")
+        }
+    }
+
+    /// Explains the same decision to an operator.
+    package func explainTrust(_ caller: TrustCaller, action: String, role: String, context: ConditionValues)
+        -> AccessExplanation
+    {
+        switch trustQuestion(caller, action, role, context) {
+        case .refused(let text): AccessExplanation(verdict: .denied(text), lines: ["refused: \(text)"])
+        case .ask(let question, let policies):
+            AccessExplanation(PolicyEvaluator.explain(question, under: policies), of: question)
+        }
+    }
+
+    /// A role is the same in all partitions. So it is checked in the caller's, however the request spells it.
+    private func request(
+        _ subject: AccessRequest.Subject,
+        _ action: String,
+        on role: String,
+        of account: AccountID,
+        _ context: ConditionValues
+    ) -> AccessRequest {
+        let names = [ARN(subject.name)?.partition ?? "aws", "aws"].map { partition in
+            var arn = ARN(role)
+            arn?.partition = partition
+            return arn?.description ?? role
+        }
+        let resource = PolicyResource(
+            arn: role == names[1] ? role : names[0],
+            account: account,
+            region: nil,
+            aliases: names + [role]
+        )
+        return AccessRequest(subject: subject, action: action, resource: resource, context: context)
+    }
+
+    private func trustQuestion(_ caller: TrustCaller, _ action: String, _ arn: String, _ keys: ConditionValues)
+        -> Question
+    {
+        guard let role = identities.role(arn) else { return .refused("There is no role \(arn).") }
+        guard let trust = trustPolicy(of: role, for: caller) else {
+            return .refused("The role \(arn) has no trust policy that can be read.")
+        }
+        var keys = keys
+        for tag in role.attributes.tags {
+            keys += [("aws:ResourceTag/\(tag.key)", [tag.value]), ("iam:ResourceTag/\(tag.key)", [tag.value])]
+        }
+        // The trust policy must allow every caller, also one of the role's own account.
+        var trustAlone = ApplicablePolicies(resource: trust, resourceAccount: role.account, identity: .allowAll)
+        trustAlone.demandsResourceGrant = true
+        var (question, policies): (AuthorizationRequest, ApplicablePolicies)
+        switch caller {
+        case .federated(let provider):
+            question = AuthorizationRequest(
+                principal: .federated(provider: provider),
+                action: PolicyAction(action),
+                resource: arn,
+                context: context(keys)
+            )
+            question.context.addTime(clock.now)
+            policies = trustAlone
+        case .local(let subject), .remote(let subject, _):
+            let own = self.question(request(subject, action, on: arn, of: role.account, keys))
+            guard case .ask(let asked, let applicable) = own else { return own }
+            (question, policies) = (asked, applicable)
+            policies.resource = trust
+        }
+        guard !trustAlone.exceedWorkLimit(for: question) else {
+            return .refused("The request exceeds the limit of comparisons.")
+        }
+        return .ask(question, PolicyEvaluator.decide(question, under: trustAlone).isAllowed ? policies : trustAlone)
+    }
+
+    private func trustPolicy(of role: IdentityDirectory.Role, for caller: TrustCaller) -> CompiledPolicy? {
+        guard role.identity.origin == .tenant else { return role.trust }
+        var remote: (arn: String, id: String)?
+        if case .remote(let subject, let id) = caller { remote = (subject.named(in: "aws").name, id ?? "") }
+        return store?.trustPolicy(ofRole: role.name, in: role.account, remote: remote).flatMap {
+            identities.compile($0, .trust)
+        }
+    }
+}

@@ -1,0 +1,80 @@
+import AccessPolicy
+
+/// What a simulation assumes in addition to, or instead of, a principal's policies.
+package struct SimulatedPolicies {
+    /// Further identity policies, with their names.
+    package var identity: [(name: String, policy: CompiledPolicy)] = []
+    /// Replaces the principal's boundary.
+    package var boundary: CompiledPolicy?
+    package var resource: CompiledPolicy?
+
+    package init() {}
+}
+
+/// The result of a simulation.
+package struct SimulatedDecision {
+    package var decision: PolicyDecision = .deny(.implicit(missing: .identity))
+    /// The name of the policy with the deciding statement.
+    package var policyName: String?
+    /// Nil without a boundary.
+    package var isAllowedByBoundary: Bool?
+    /// The condition keys without a value in the statement that came closest to allowing the request.
+    package var missingKeys: [String] = []
+}
+
+extension PolicyDecider {
+    /// Decides a request with assumed policies. Its condition keys replace those that the decider would supply.
+    ///
+    /// - Parameters:
+    ///   - request: the request.
+    ///   - assumed: the assumed policies.
+    ///   - standIn: a principal without policies, which takes the place of the request's subject.
+    /// - Returns: the decision.
+    package func simulate(_ request: AccessRequest, with assumed: SimulatedPolicies, as standIn: Principal?)
+        -> SimulatedDecision
+    {
+        var result = SimulatedDecision()
+        guard case .ask(var question, var policies) = question(request) else { return result }
+        if let standIn { question.principal = standIn }
+        for (name, values) in request.context {
+            question.context.remove(ConditionKey(name))
+            for value in values { question.context.add(ConditionKey(name), value) }
+        }
+        var all: [(name: String, policy: CompiledPolicy)] = []
+        if case .policies(let own) = policies.identity {
+            let names = identities.identity(request.subject)?.policyNames ?? []
+            all = own.enumerated().map { (names.dropFirst($0).first ?? PrincipalDeclaration.policyName($0), $1) }
+        }
+        all += assumed.identity
+        policies.identity = .policies(all.map(\.policy))
+        policies.permissionsBoundary = assumed.boundary ?? policies.permissionsBoundary
+        policies.resource = assumed.resource
+        guard !policies.exceedWorkLimit(for: question) else { return result }
+        let explanation = PolicyEvaluator.explain(question, under: policies)
+        result.decision = explanation.decision
+        result.policyName = explanation.deciding.map { statement in
+            switch statement.reference.policy {
+            case .identity: all[statement.reference.policyIndex].name
+            case .resource: "ResourcePolicy"
+            default: "PermissionsBoundary"
+            }
+        }
+        result.isAllowedByBoundary = policies.permissionsBoundary.map { boundary in
+            let alone = ApplicablePolicies(
+                resource: nil,
+                resourceAccount: request.subject.account,
+                identity: .policies([boundary])
+            )
+            return PolicyEvaluator.decide(question, under: alone).isAllowed
+        }
+        for case .condition(_, let key, _, let seen) in explanation.nearest?.mismatches ?? [] where seen.isEmpty {
+            result.missingKeys.append(key)
+        }
+        return result
+    }
+}
+
+extension PrincipalDeclaration {
+    /// The name under which IAM shows an identity policy of the configuration.
+    package static func policyName(_ index: Int) -> String { "configuration-\(index + 1)" }
+}

@@ -1,0 +1,40 @@
+import EventModel
+import SansIO
+import Scheduler
+import ServiceKit
+import StorePorts
+
+/// What the services that manage identities need from a router.
+extension EventRouter {
+    /// The storage for tables with credentials. It seals secrets even if the node has no configured sealing key.
+    package var credentialStorage: ResourceStorage { context.credentialStorage }
+    package var credentialSealer: CredentialSealer { context.credentialSealer }
+
+    /// Random bytes for secrets.
+    package func secureRandom(_ count: Int) -> [UInt8] {
+        (0..<count).map { _ in UInt8(truncatingIfNeeded: context.secretGenerator.next() as UInt64) }
+    }
+
+    /// Visits the role ARNs in an account's rules and schedules, and in all targets for which deliveries may wait.
+    package func visitRoles(
+        of account: AccountID,
+        _ visit: @escaping (String) -> Void,
+        completion: @escaping StoreCompletion<Void>
+    ) {
+        // Schedules come first, because one that runs meanwhile may delete itself and leave a target revision.
+        schedules.visit(account) { schedule in
+            schedule.members["Target"]?.object?["RoleArn"]?.string.map(visit)
+        } completion: { [self] result in
+            guard case .success = result else { return completion(result) }
+            catalog.afterChanges(of: account) { [self] in
+                clock.inPieces(Array(catalog.state.index.revisions(of: account))[...]) { [self] key in
+                    guard let revision = catalog.state.revision(key) else { return }
+                    revision.target.definition["RoleArn"]?.string.map(visit)
+                    (try? catalog.state.existingRule(revision.rule, on: revision.bus))?.roleARN.map(visit)
+                } then: {
+                    completion(result)
+                }
+            }
+        }
+    }
+}
