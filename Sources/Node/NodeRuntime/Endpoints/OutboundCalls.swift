@@ -4,6 +4,7 @@ import NIOCore
 import NIOPosix
 import NodeSettings
 import Router
+import SansIO
 import ServiceKit
 import TLS
 import Transport
