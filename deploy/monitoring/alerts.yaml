@@ -178,6 +178,22 @@ groups:
           summary: 'New certificate files are not usable, and the node still uses the former ones.'
           description: 'Look for the reason in the log, and correct the files.'
           page: docs/operations/certificates.md#changed-files
+      - alert: BusbarEdgeAuthorityExpires
+        expr: 'busbar_edge_authority_expires_in_seconds < 30 * 86400'
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The edge CA expires within 30 days, or cannot be used.'
+          description: '`busbar doctor` has the reason. Renew the CA.'
+          page: docs/operations/edge-enrollment.md#renew-or-replace-the-edge-ca
+      - alert: BusbarEdgeRevocationLags
+        expr: 'busbar_edge_revocations_lagging_cells > 0'
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A cell may still accept a revoked edge.'
+          description: '`busbar doctor` names the cell and the reason.'
+          page: docs/operations/edge-enrollment.md#list-and-revoke
       - alert: BusbarCellWithoutActive
         expr: 'busbar_cell_has_active == 0'
         for: 30s

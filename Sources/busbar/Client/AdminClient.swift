@@ -96,7 +96,9 @@ struct AdminClient {
     }
 
     private func failure(_ status: Int, _ answer: JSONObject?) -> any Error {
-        let text = answer?["error"]?.string ?? "it answers with status \(status); is it the node's admin address?"
+        let text =
+            answer?["error"]?.string
+            ?? "it answers with status \(status); is it the admin address of a node of this release?"
         if status == 401 || status == 403 {
             return Denied(description: "\(url): \(text)\(status == 401 ? advice : "")")
         }

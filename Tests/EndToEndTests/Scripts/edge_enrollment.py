@@ -26,7 +26,7 @@ PORTS = _free_ports(HOST, 24)
 
 
 def busbar(*arguments, refusal=None):
-    done = subprocess.run([cluster.BUSBAR, *map(str, arguments)], capture_output=True, text=True, timeout=90)
+    done = subprocess.run([cluster.BUSBAR, *map(str, arguments)], capture_output=True, text=True, timeout=90, check=False)
     check((done.returncode == 0) == (refusal is None) and (refusal or "") in done.stdout + done.stderr, done.stdout, done.stderr)
     return done.stdout
 
@@ -238,6 +238,7 @@ def restore():
     until("the edge is adopted", lambda: listed(hub, "plant").get("isEnrolled"))
     hub.run("edge", "revoke", "plant")
     await_revocations(east, 2)
+    equal([finding for finding in hub.get("/doctor")["findings"] if finding["check"] in ("edge", "revocation")], [])
 
     part("gossip accepts the new key of an edge that enrolls again")
     plant.kill()
@@ -248,7 +249,8 @@ def restore():
     part("the printed list works without Busbar")
     (WORK / "edges.crl").write_text(east.run("edge", "crl"))
     command = ["openssl", "verify", "-crl_check", "-CAfile", "ca.pem", "-untrusted", "edge-ca.pem", "-CRLfile", WORK / "edges.crl"]
-    check("certificate revoked" in subprocess.run([*command, shop.data / "node.pem"], cwd=CERTS, capture_output=True, text=True).stderr)
+    verified = subprocess.run([*command, shop.data / "node.pem"], cwd=CERTS, capture_output=True, text=True, check=False)
+    check("certificate revoked" in verified.stderr, verified)
 
 
 def tunnel():

@@ -18,6 +18,7 @@ struct ClusterSigns {
 
     let clocks: ClockComparison
     private let own: NodeIdentity
+    private let credentials: NodeCredentials?
     private let silences: [NodeIdentity: Duration]
     private let waiting: [AccountID: UInt64]
     private let uplinks: [(node: NodeIdentity, accounts: [AccountID])]
@@ -25,6 +26,7 @@ struct ClusterSigns {
 
     init(of cluster: ClusterNode, waiting: [AccountID: UInt64]) {
         own = cluster.identity
+        credentials = cluster.gossip?.credentials
         clocks = ClockComparison(own: own, others: cluster.clockSamples)
         silences = Dictionary(uniqueKeysWithValues: cluster.uplinks.silences.map { ($0.node, $0.time) })
         uplinks = cluster.uplinks.nodes
@@ -65,6 +67,7 @@ struct ClusterSigns {
 
     func json(_ edge: EdgeView) -> JSONValue {
         var object = edge.json
+        if credentials?.certificate(edge.certificate)?.standing == .revoked { object["isRevoked"] = true }
         add(to: &object, edge.identity, waitingEvents: events(waitingFor: edge.accounts))
         return .object(object)
     }

@@ -102,6 +102,7 @@ struct RemoteChecks {
 
     private func checkEdges() -> [Finding] {
         let away = nodes("edges").filter { isRemote($0.identity) && $0.fields["state"]?.string == "away" }
+            .filter { $0.fields["isRevoked"] == nil }
         let silent = nodes("uplinks").filter { $0.fields["silentSeconds"] != nil }
         return (away + silent).map { edge, fields in
             let state = fields["silentSeconds"]?.integer.map { "has been silent for \($0) s" } ?? "is not connected"
