@@ -1,0 +1,36 @@
+import TestSupport
+import Testing
+
+private let members = (1...3).map { "west/west-\($0)=111122223333" }
+
+/// Enrolled edges. The scripts mostly wait.
+@Suite struct EnrollmentTests {
+    @Test func tokensAndRevocationsHoldAcrossFailovers() async throws {
+        expectSuccess(try await runWithCluster("edge_enrollment.py", members, with: ["failover"], within: 280))
+    }
+
+    @Test func certificatesAreRenewedAlsoAfterTheirExpiry() async throws {
+        expectSuccess(try await runWithCluster("edge_enrollment.py", members, with: ["expiry"], within: 280))
+    }
+
+    @Test func aRestoreTakesNoRevocationBack() async throws {
+        expectSuccess(try await runWithCluster("edge_enrollment.py", members, with: ["restore"], within: 280))
+    }
+
+    @Test(.enabled(if: TestScale.isLong, "runs with --long"))
+    func aRevokedEdgeLosesItsUplinkAndTunnels() async throws {
+        expectSuccess(try await runWithCluster("edge_enrollment.py", members, with: ["tunnel"], within: 280))
+    }
+}
+
+extension LightNodeTests {
+    @Suite struct SharedMachinesTests {
+        @Test func theCellsOfComposeSpreadLeadersAndAccounts() async throws {
+            expectSuccess(try await runWithOwnNodes("shared_machines.py", ["compose"], within: 280))
+        }
+
+        @Test func theCellsOfKubernetesSpreadLeadersAndAccounts() async throws {
+            expectSuccess(try await runWithOwnNodes("shared_machines.py", ["kubernetes"], within: 280))
+        }
+    }
+}
