@@ -1,0 +1,49 @@
+import EventModel
+import SansIO
+
+/// A value in a request: a header, written as its name, or a field of the JSON body, written as `$.a.b`.
+enum RequestField: Equatable, CustomStringConvertible {
+    case header(String)
+    case body([String])
+
+    init?(_ text: String) {
+        guard text.hasPrefix("$") else {
+            guard HTTPField.isName(text) else { return nil }
+            self = .header(text.lowercased())
+            return
+        }
+        let names = text.split(separator: ".", omittingEmptySubsequences: false).map(String.init)
+        guard names.count > 1, names[0] == "$", !names.contains(""), !text.contains(where: "[]*".contains) else {
+            return nil
+        }
+        self = .body(Array(names.dropFirst()))
+    }
+
+    /// Nil unless the value is a number or a string that is not empty.
+    func value(in request: HTTPRequest, json: [UInt8]) throws(WebhookRefusal) -> String? {
+        switch self {
+        case .header(let name): return request.webhookHeader(name)
+        case .body(let path):
+            var reader = JSONReader(json)
+            let token: JSONToken?
+            do { token = try reader.seek(path) } catch { throw WebhookRefusal(error) }
+            guard let token, token.kind == .string || token.kind == .number, !token.range.isEmpty else { return nil }
+            return JSONStrings.text(json, token)
+        }
+    }
+
+    var description: String {
+        switch self {
+        case .header(let name): "header \(name)"
+        case .body(let path): "field $.\(path.joined(separator: "."))"
+        }
+    }
+}
+
+extension HTTPRequest {
+    /// A header that is not empty. Svix sends the headers of Standard Webhooks under its own name.
+    func webhookHeader(_ name: String) -> String? {
+        if let value = header(name) { return value.isEmpty ? nil : value }
+        return name.hasPrefix("webhook-") ? webhookHeader("svix-\(name.dropFirst("webhook-".count))") : nil
+    }
+}

@@ -1,0 +1,87 @@
+import EventModel
+import SansIO
+import SigV4
+
+/// How a webhook source authenticates requests and turns them into events.
+package struct SourceDefinition: Sendable {
+    package enum Kind: String, CaseIterable, Sendable {
+        case github, stripe, standard, hmac, bearer, basic, s3, aws
+    }
+
+    enum Payload {
+        case json(JSONPayload)
+        case bucketNotification
+        case envelope
+    }
+
+    package let kind: Kind
+    /// The settings as they were given, which is also their stored form.
+    package let settings: JSONObject
+    /// The values that `source` can have in its events; at least one.
+    package let sources: [String]
+    private let authentication: Authentication
+    private let payload: Payload
+
+    /// Validates the settings of a source. One that the kind does not use is an error.
+    package init(_ kind: Kind, name: String, settings: JSONObject) throws(InvalidSetting) {
+        var reader = SettingsReader(settings, kind: kind)
+        self.kind = kind
+        self.settings = settings
+        sources = try reader.sources(name: name)
+        payload = try reader.payload()
+        authentication = try reader.authentication(for: payload)
+        try reader.finish()
+    }
+
+    /// The values that `detail-type` can have; nil if the sender chooses freely.
+    package var detailTypes: [String]? {
+        switch payload {
+        case .json(let json): json.typeField == nil ? [json.detailType] : nil
+        case .bucketNotification: Set(ObjectChange.named.values.map(\.detailType)).sorted()
+        case .envelope: nil
+        }
+    }
+
+    package var maximumBodyBytes: Int { kind == .s3 ? BucketNotification.maximumBytes : 1 << 20 }
+
+    package var deliversServiceEvents: Bool { kind == .s3 || kind == .aws }
+
+    /// Whether repeated deliveries are recognized.
+    package var deduplicates: Bool { if case .json(let json) = payload { json.idField != nil } else { true } }
+
+    /// A secret in the form that senders of this kind expect.
+    package func secret(from random: [UInt8]) -> String {
+        let prefix = kind == .standard || kind == .stripe ? StandardWebhooks.secretPrefix : ""
+        return prefix + (authentication.hasBase64Secret ? Base64.encode(random) : Hexadecimal.text(random))
+    }
+
+    /// Derives what ``verify(_:keys:now:digest:)`` needs from a secret.
+    package func key(of secret: String, digest: any SigV4Digest) throws(InvalidSetting) -> [UInt8] {
+        guard let key = authentication.key(of: secret, digest: digest) else {
+            throw InvalidSetting(authentication.secretRule)
+        }
+        return key
+    }
+
+    /// Checks that a request proves one of the keys, and is recent. The body is not parsed.
+    package func verify(_ request: HTTPRequest, keys: [[UInt8]], now: Timestamp, digest: any SigV4Digest)
+        throws(WebhookRefusal)
+    {
+        try authentication.verify(request, keys: keys, now: now, digest: digest)
+    }
+
+    /// The events of an authentic request. A bucket notification can have none or several.
+    package func events(of request: HTTPRequest, at path: SourcePath) throws(WebhookRefusal) -> [InboundEvent] {
+        switch payload {
+        case .json(let json): return [try json.event(of: request, source: sources[0])]
+        case .bucketNotification: return try BucketNotification.events(in: request.body, for: path)
+        case .envelope:
+            let event = try ForwardedEnvelope(request.body).event()
+            guard sources.contains(where: { $0.utf8.elementsEqual(event.source.utf8) }) else {
+                let allowed = sources.joined(separator: ", ")
+                throw WebhookRefusal(.denied, "This source accepts events of \(allowed), not of \(event.source).")
+            }
+            return [event]
+        }
+    }
+}
