@@ -10,6 +10,7 @@ extension EventRouter {
         attach(Endpoints(context, http: http))
         durableServices.add(endpoints.connections)
         durableServices.add(endpoints.destinations)
+        durableServices.add(SigningRequirement(endpoints))
         register(ServiceTarget.self, backend: external)
         register(PublishTarget.self, backend: external)
         register(EndpointTarget.self, backend: endpoints)

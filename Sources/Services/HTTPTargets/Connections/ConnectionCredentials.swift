@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import Webhooks
 
 /// A connection with its secrets in readable form, for requests. It exists in memory only.
 struct ConnectionCredentials: CustomStringConvertible {
@@ -37,6 +38,8 @@ struct ConnectionCredentials: CustomStringConvertible {
     let query: [Parameter]
     let body: [Parameter]
     let secrets: SecretTexts
+    /// Nil unless the connection signs its requests.
+    let signer: StandardWebhooks?
 
     /// Without anything secret, because a description may get into a log.
     var description: String { "credentials with \(secrets)" }
@@ -90,6 +93,9 @@ struct ConnectionCredentials: CustomStringConvertible {
         headers = read("HeaderParameters", of: invocation)
         query = read("QueryStringParameters", of: invocation)
         body = read("BodyParameters", of: invocation)
+        let signing = WebhookSigning.secrets(in: parameters).first?.text ?? ""
+        signer = StandardWebhooks(secrets: signing)
+        secrets += signing.split(separator: " ").map { String($0.trimmingPrefix(StandardWebhooks.secretPrefix)) }
         self.secrets = SecretTexts(secrets)
     }
 

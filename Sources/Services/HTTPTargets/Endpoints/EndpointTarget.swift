@@ -5,6 +5,8 @@ import EventTransform
 import Router
 import SansIO
 import ServiceKit
+import SigV4
+import Webhooks
 
 /// An API destination: an HTTP endpoint of anybody (spec: control §11, patterns §5.7).
 final class EndpointTarget: HTTPTarget {
@@ -130,12 +132,32 @@ final class EndpointTarget: HTTPTarget {
             case .failure(let failure): completion(.failed(failure))
             case .success(let request):
                 var call = TargetCall(request)
+                if let signer = way.credentials.signer {
+                    guard let digest = endpoints.digest else { return completion(.failed(.noClient)) }
+                    sign(&call.request, of: payload, signer, digest)
+                }
                 call.secrets = way.credentials.secrets
                 if line.startsNow(now) { return send(call, way, at: now, completion: completion) }
                 line.start { [self, call] in send(call, way, completion: completion) }
                 // The line has read the clock. With an older time, it would count the time since then twice.
                 now = host.clock.now
             }
+        }
+    }
+
+    /// Puts the signature in place of the header with the secret. The id follows from the event and the names of rule and target,
+    /// so it survives retries, redrives and moves, and differs between two targets at one endpoint.
+    private func sign(
+        _ request: inout HTTPClientRequest,
+        of payload: TargetPayload,
+        _ signer: StandardWebhooks,
+        _ digest: any SigV4Digest
+    ) {
+        let revision = target.revision
+        let origin = "\(revision.bus.ruleARN(revision.rule)) \(revision.target.id) "
+        let id = "msg_" + Hexadecimal.text(digest.fingerprint(of: Array(origin.utf8) + payload.envelope))
+        for field in signer.headers(id: id, body: request.content, now: host.clock.wall, digest: digest) {
+            request.headers.replace(with: field)
         }
     }
 

@@ -144,7 +144,9 @@ extension Endpoints {
                 "Parameter AuthParameters is not valid. Reason: AuthorizationType \(authorization.rawValue) needs \(member)."
             )
         }
-        if let fault = ConnectionParameters.fault(in: complete, for: authorization) {
+        if let fault = ConnectionParameters.fault(in: complete, for: authorization)
+            ?? WebhookSigning.fault(in: complete)
+        {
             throw .invalid("Parameter AuthParameters is not valid. Reason: \(fault)")
         }
         connection.sealed = try seal(complete, key)

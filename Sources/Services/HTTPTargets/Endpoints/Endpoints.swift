@@ -1,6 +1,7 @@
 import EventModel
 import Router
 import ServiceKit
+import SigV4
 import StorePorts
 
 /// The connections and API destinations of a router: their operations, their credentials and their rates
@@ -42,6 +43,8 @@ public final class Endpoints {
         public init() {}
     }
 
+    /// Computes the signatures of webhooks. Set it before the start.
+    package var digest: (any SigV4Digest)?
     unowned let context: RouterContext
     let http: OutboundHTTP
     /// The credentials of connections, with the requests that targets have prepared with them. Nobody else keeps these, because
@@ -138,11 +141,11 @@ public final class Endpoints {
 
     func open(_ connection: Connection, _ key: ResourceKey) -> JSONObject? {
         guard let sealed = connection.sealed, let text = connections.open(sealed, for: key) else { return nil }
-        return (try? JSONValue(parsing: text))?.object
+        return (try? JSONValue(parsing: text))?.object.map(WebhookSigning.unwrapped)
     }
 
     func seal(_ parameters: JSONObject, _ key: ResourceKey) throws(CatalogError) -> String {
-        do { return try connections.seal(JSONValue.object(parameters).text, for: key) } catch {
+        do { return try connections.seal(JSONValue.object(WebhookSigning.wrapped(parameters)).text, for: key) } catch {
             throw CatalogError(error)
         }
     }
