@@ -14,6 +14,8 @@ final class DurableWindow {
     let window: DuplicateWindow
     /// Receives errors of the store; the failed operation is retried.
     var onFailure: (StoreError) -> Void = { _ in }
+    /// Receives the notes of a service, which share the window's target key; see ``BusIntake/receiveNotes(_:)``.
+    var onNote: ((DeliveryRef, _ recovered: [UInt8]?) -> Void)?
     /// Records and rows of the window in the store.
     var rows: UInt64 { UInt64(open.count + replacing + moving + index.count) }
     /// Rows that were removed before their time because there were too many.
@@ -24,6 +26,8 @@ final class DurableWindow {
     private let settings: DuplicateWindow.Settings
     /// The target key of the rows; nil before ``load(isNeeded:completion:)``.
     private var key: UInt64?
+    /// The callers that wait while the key is being created.
+    private var keyWaiters: [StoreCompletion<Void>] = []
     private var index = WindowRows()
     /// Records that only the journal holds.
     private var open: [(ref: DeliveryRef, record: WindowRecord)] = []
@@ -41,6 +45,8 @@ final class DurableWindow {
     /// Whether the store refused rows; the next attempt is the next scheduled flush.
     private var isBackingOff = false
     private static let configurationKey = "peer/window"
+    /// The first byte of a note. No record of ids has it, so a release without notes resolves them unread.
+    private static let noteMark: UInt8 = 0x80
     private static let rowBytes = 64 << 10
     /// The number of records that triggers a flush.
     private static let openRecords = 4_096
@@ -84,7 +90,11 @@ final class DurableWindow {
         }
     }
 
-    private func makeKey(completion: @escaping (Result<Void, StoreError>) -> Void) {
+    /// Creates the target key, unless there is one.
+    func makeKey(completion: @escaping StoreCompletion<Void>) {
+        guard !isReady else { return completion(.success(())) }
+        keyWaiters.append(completion)
+        guard keyWaiters.count == 1 else { return }
         let key = store.nextSequence()
         let change = ConfigurationChange(key: Self.configurationKey, value: Array(String(key).utf8))
         store.configure([change]) { [self] result in
@@ -92,7 +102,9 @@ final class DurableWindow {
                 self.key = key
                 schedulePruning()
             }
-            completion(result)
+            let waiters = keyWaiters
+            keyWaiters = []
+            for waiter in waiters { waiter(result) }
         }
     }
 
@@ -132,7 +144,9 @@ final class DurableWindow {
     func adopt(_ record: RecoveredRecord) -> Bool {
         guard let key, record.targets == [key] else { return false }
         let ref = DeliveryRef(event: record.sequence, target: key)
-        if let ids = remember(record.event) {
+        if record.event.first == Self.noteMark, let onNote {
+            onNote(ref, Array(record.event.dropFirst()))
+        } else if let ids = remember(record.event) {
             gather(ref, ids)
         } else {
             store.resolve([ref])
@@ -159,9 +173,17 @@ final class DurableWindow {
         return IntakeRecord(acceptedAt: clock.now, event: ids.encoded, targets: [key])
     }
 
-    /// Must be called when a record of ``record(_:)`` is durable.
+    /// The journal record of a service's note.
+    func record(note: [UInt8], at time: Timestamp) -> IntakeRecord? {
+        key.map { IntakeRecord(acceptedAt: time, event: [Self.noteMark] + note, targets: [$0]) }
+    }
+
+    /// Must be called when a record of ids or a note is durable.
     func appended(_ sequence: UInt64, _ record: IntakeRecord, _ ids: WindowRecord) {
         guard let key = record.targets.first else { return }
+        if record.event.first == Self.noteMark, let onNote {
+            return onNote(DeliveryRef(event: sequence, target: key), nil)
+        }
         isUsed = true
         gather(DeliveryRef(event: sequence, target: key), ids)
     }

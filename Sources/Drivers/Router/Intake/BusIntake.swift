@@ -217,11 +217,13 @@ package final class BusIntake {
     ///   - batch: the events.
     ///   - settling: deliveries of the intake journal that brought the events; the same write removes them.
     ///   - held: takes the deliveries until they may begin; nil to begin them at once. Only for events that no delivery brings.
+    ///   - noting: a note for the same write, if there is one (``receiveNotes(_:)``). Only for events that no delivery brings.
     ///   - completion: receives the outcome before any delivery is attempted.
     package func append(
         _ batch: IntakeBatch,
         settling: [DeliveryRef] = [],
         held: HeldDeliveries? = nil,
+        noting: [UInt8]? = nil,
         completion: @escaping (Result<Void, StoreError>) -> Void
     ) {
         guard !batch.records.isEmpty else {
@@ -236,7 +238,8 @@ package final class BusIntake {
             if let deliverer = one.path.deliverer { ids.add(one.id, from: deliverer, on: one.path.bus) }
         }
         var records = batch.records
-        let note = context.duplicates.record(ids)
+        let note =
+            noting.flatMap { context.duplicates.record(note: $0, at: batch.now) } ?? context.duplicates.record(ids)
         if let note { records.append(note) }
         let write = context.writes.begin()
         context.store.append(records, settling: settling) { [self] result in
