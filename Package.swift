@@ -107,6 +107,7 @@ let modules: [Target] = [
     library(.cores, "Schedules", ["EventModel"]),
     library(.cores, "SigV4", ["EventModel"]),
     library(.cores, "StorePorts", ["SansIO"]),
+    library(.cores, "Webhooks", ["SigV4"]),
     library(.cores, "XMLReader", ["CExpat"]),
     library(.drivers, "Authorization", ["AccessPolicy", "Queues"]),
     library(.drivers, "Cluster", ["Membership", "PeerProtocol", "RetryControl"]),
@@ -130,7 +131,8 @@ let modules: [Target] = [
     library(.services, "Archiving", ["Router"]),
     library(.services, "Explain", ["Router"]),
     library(.services, "Functions", ["Router"]),
-    library(.services, "HTTPTargets", ["Router", "XMLReader"]),
+    library(.services, "HTTPTargets", ["Router", "Webhooks", "XMLReader"]),
+    library(.services, "WebhookSources", ["Router", "Webhooks"]),
     library(.apis, "AWSWire", ["Authorization", "SigV4"]),
     library(.apis, "CloudWatchAPI", ["AWSWire", "Router"]),
     library(.apis, "EventsAPI", ["AWSWire", "Archiving", "HTTPTargets"]),
@@ -144,9 +146,10 @@ let modules: [Target] = [
         "ServiceRegistry",
         [
             "CloudWatchAPI", "EventsAPI", "Explain", "FunctionsAPI", "IdentityAPI", "QueuesAPI", "SchedulerAPI",
-            "ServiceHosting",
+            "SourcesAPI",
         ]
     ),
+    library(.apis, "SourcesAPI", ["ServiceHosting", "WebhookSources"]),
     library(.adapters, "Compression", ["CZlib", "SansIO"]),
     library(
         .adapters,
@@ -171,8 +174,8 @@ let modules: [Target] = [
         .node,
         "NodeSettings",
         [
-            "Archiving", "EmbeddedStore", "Functions", "Gateway", "HTTPTargets", "Replication", "SigV4", "Transport",
-            "Yams", logging,
+            "Archiving", "EmbeddedStore", "Functions", "Gateway", "HTTPTargets", "Replication", "Transport", "Yams",
+            logging,
         ]
     ),
     program(["CAllocator", "FunctionHost", "NodeRuntime", "Simulation", argumentParser]),
@@ -226,6 +229,7 @@ let testTargets: [Target] = [
     tests("SigV4Tests", ["SigV4"]),
     tests("SimulationTests", ["Simulation", "TestSupport"]),
     tests("TransportTests", ["TestSupport", "Transport", nio("NIOEmbedded")]),
+    tests("WebhookSourcesTests", ["NodeSettings", "RouterTestSupport", "SourcesAPI", "TestSupport"]),
     tests("XMLReaderTests", ["SansIO", "XMLReader"]),
 ]
 

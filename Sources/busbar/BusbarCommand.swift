@@ -15,7 +15,7 @@ struct BusbarCommand: AsyncParsableCommand {
             KeyCommand.self,
             VersionCommand.self, SimulateCommand.self, BackupCommand.self, RestoreCommand.self, StoreCommand.self,
             DrainCommand.self, DoctorCommand.self, JoinCommand.self, EdgeCommand.self,
-            TenantCommand.self, FunctionCommand.self, ScheduleCommand.self,
+            TenantCommand.self, FunctionCommand.self, ScheduleCommand.self, SourceCommand.self,
             ReplayCommand.self, ArchiveCommand.self, DeadLetterCommand.self, TailCommand.self, TopCommand.self,
             MetricsCommand.self,
         ]

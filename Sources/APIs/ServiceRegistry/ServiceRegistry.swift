@@ -10,6 +10,7 @@ import QueuesAPI
 import Router
 import SchedulerAPI
 import ServiceHosting
+import SourcesAPI
 
 /// The services of a node. Tests use the same list, so they see every operation and every owner of account data.
 package enum ServiceRegistry {
@@ -28,6 +29,7 @@ package enum ServiceRegistry {
             .init(ScheduleService.outline, api: { ScheduleService(router: $0.router, zones: $0.zones) }),
             .init(MetricService.outline, api: { MetricService(router: $0.router) }),
             .init(install: { $0.installArchiving(archives: archives) }),
+            SourceService.registration,
             .init(install: { $0.installExplain() }),
         ]
     }

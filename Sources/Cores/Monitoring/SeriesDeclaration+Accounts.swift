@@ -31,6 +31,9 @@ extension SeriesDeclaration {
             "API calls of an account without an answer."
         ),
         .init("busbar_account_connections", .gauge, labels: ["account"], "Connections of an account."),
+        .init("busbar_webhook_requests_total", .counter, labels: ["outcome"], "Requests to webhook sources."),
+        .init("busbar_webhook_receipts", .gauge, "Deliveries that webhook sources remember to recognize repetitions."),
+        .init("busbar_webhook_receipts_evicted_total", .counter, "Such deliveries that were forgotten early."),
         .init("busbar_function_workers", .gauge, labels: ["state"], "Workers of functions."),
         .init("busbar_function_invocations_waiting", .gauge, "Events in memory that wait for a worker."),
         .init(

@@ -10,7 +10,7 @@ package enum AddressCheck {
         var places = (tree["listeners"]?.list ?? []).enumerated().map {
             ("listeners[\($0.offset)]", $0.element["host"])
         }
-        places += ["admin", "monitoring", "peers", "enrollment"].map { ($0, tree[$0]?["host"]) }
+        places += ["admin", "monitoring", "webhooks", "peers", "enrollment"].map { ($0, tree[$0]?["host"]) }
         var problems = places.compactMap { place, host in
             problem(host, place) { try ServerBootstrap(group: group).bind(host: $0, port: 0).wait() }
         }

@@ -30,6 +30,10 @@ extension ConfigurationFile {
             let text = "cannot have tls.clientAuthorities, because it authenticates nobody"
             reader.note(text, at: reader.value("monitoring"), key: "monitoring")
         }
+        if configuration.webhooks.listener?.tls?.asksClients == true {
+            let text = "cannot have tls.clientAuthorities, because sources authenticate by their secrets"
+            reader.note(text, at: reader.value("webhooks"), key: "webhooks")
+        }
         let hasCertificates = configuration.adminAccess.users?.contains { !$0.certificates.isEmpty } == true
         if hasCertificates != (configuration.admin?.tls?.asksClients == true) {
             let text =

@@ -4,6 +4,7 @@ import Foundation
 import Logging
 import Scheduler
 import Transport
+import Webhooks
 import Yams
 
 package enum ConfigurationFile {
@@ -141,6 +142,7 @@ package enum ConfigurationFile {
             reader.miss("admin", "is missing: where /livez, /readyz and /metrics are served")
         }
         configuration.monitoring = reader.nested("monitoring").flatMap { ListenerReader.listener($0) }
+        configuration.webhooks = WebhookSettings(reader.nested("webhooks"))
         configuration.accounts = reader.list("accounts").compactMap { AccountReader.account($0, environment) }
         configuration.identities = reader.nested("identities").flatMap { AccountReader.identities($0) }
         configuration.endpoints = EndpointReader.read(reader, configuration.identities, environment)
@@ -159,6 +161,7 @@ package enum ConfigurationFile {
         if let limits = reader.nested("limits") { read(limits, into: &configuration) }
         configuration.functions = reader.list("functions").compactMap { FunctionURLReader.function($0) }
         configuration.gateway = GatewayReader.read(reader.nested("gateway"))
+        configuration.serviceEvents = reader.list("serviceEvents").compactMap { ServiceEventGrant($0) }
         configuration.accountQuotas = QuotaReader.read(reader.nested("quotas"))
         if let schedules = reader.nested("schedules") { read(schedules, into: &configuration.schedules) }
         let archives = reader.nested("archives")

@@ -144,7 +144,7 @@ package struct JoinPlan {
     private func host(_ host: String, at key: String) -> String? {
         if key == "peers.advertiseHost" { return address.host }
         if key == "gossip.advertiseHost" { return address.host.isAddress ? address.host : bundle.callerHost }
-        let isListener = ["listeners", "admin", "monitoring", "peers", "gossip", "enrollment"].contains {
+        let isListener = ["listeners", "admin", "monitoring", "webhooks", "peers", "gossip", "enrollment"].contains {
             key.isWithin($0)
         }
         guard isListener, key.hasSuffix(".host"), !["0.0.0.0", "::"].contains(host) else { return nil }

@@ -9,6 +9,7 @@ struct ListenerCheck {
         var all = configuration.listeners.map { (key: "listeners", listener: $0) }
         if let admin = configuration.admin { all.append((key: "admin", listener: admin)) }
         if let monitoring = configuration.monitoring { all.append((key: "monitoring", listener: monitoring)) }
+        if let webhooks = configuration.webhooks.listener { all.append((key: "webhooks", listener: webhooks)) }
         if let peers = configuration.cluster?.peers.listener { all.append((key: "peers", listener: peers)) }
         if let edges = configuration.cluster?.enrollment?.listener { all.append((key: "enrollment", listener: edges)) }
         listeners = all

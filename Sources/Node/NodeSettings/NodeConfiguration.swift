@@ -11,6 +11,7 @@ import Router
 import Scheduler
 import TLS
 import Transport
+import Webhooks
 
 /// The configuration of a node.
 package struct NodeConfiguration: Sendable {
@@ -105,6 +106,9 @@ package struct NodeConfiguration: Sendable {
     package var admin: Listener?
     /// A listener that serves only these three paths; nil for none.
     package var monitoring: Listener?
+    package var webhooks: WebhookSettings = WebhookSettings()
+    /// Which webhook sources may deliver `aws.*` events.
+    package var serviceEvents: [ServiceEventGrant] = []
     package var adminAccess: AdminAccess = AdminAccess()
     package var accounts: [Account] = []
     /// The part of ``accounts`` that the configuration file declares, and the part that the identity file declares.

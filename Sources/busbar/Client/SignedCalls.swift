@@ -3,7 +3,7 @@ import NodeSettings
 import SansIO
 import SigV4
 
-/// Calls operations of `events` on a node's API listener, signed with an access key. Each call has a connection of its own.
+/// Calls operations of a JSON service on a node's API listener, signed with an access key. Each call has a connection of its own.
 struct SignedCalls {
     struct Failure: Error, CustomStringConvertible {
         let description: String
@@ -12,18 +12,20 @@ struct SignedCalls {
     }
 
     private let settings: AWSSettings
+    private let targetPrefix: String
     private var signer: SigV4Signer
     /// How long a call may take, beside the time that it waits for events.
     private static let timeout = Duration.seconds(30)
 
-    init(_ settings: AWSSettings) {
+    init(_ settings: AWSSettings, service: String = "events", targetPrefix: String = "AWSEvents") {
+        self.targetPrefix = targetPrefix
         self.settings = settings
         signer = SigV4Signer(
             accessKeyID: settings.accessKeyID,
             secret: settings.secret,
             sessionToken: settings.sessionToken,
             region: settings.region,
-            service: "events"
+            service: service
         )
     }
 
@@ -38,7 +40,7 @@ struct SignedCalls {
             target: request.target,
             headers: [
                 HTTPField("host", request.authority), HTTPField("content-type", "application/x-amz-json-1.1"),
-                HTTPField("x-amz-target", "AWSEvents.\(operation)"),
+                HTTPField("x-amz-target", "\(targetPrefix).\(operation)"),
             ],
             body: body,
             connection: HTTPConnectionInfo(remoteAddress: "", isSecure: false, majorVersion: 1)

@@ -4,6 +4,7 @@ import Foundation
 import NodeRuntime
 import NodeSettings
 import Transport
+import Webhooks
 
 struct DevCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -35,16 +36,23 @@ struct DevCommand: AsyncParsableCommand {
     )
     var history = 1_024
 
+    @Option(help: "An aws.* source that the webhook sources of all accounts may deliver. Repeat it for several.")
+    var serviceEvents: [String] = ["aws.s3"]
+
     func run() async throws {
         guard let level = NodeConfiguration.level(log) else {
             throw ValidationError("--log must be one of trace, debug, info, notice, warning, error, critical.")
         }
         guard (0...65_534).contains(port) else { throw ValidationError("--port must be from 0 to 65534.") }
         guard (0...1_048_576).contains(history) else { throw ValidationError("--history must be from 0 to 1048576.") }
+        guard serviceEvents.allSatisfy(ServiceEventGrant.canGrant) else {
+            throw ValidationError("--service-events must name a service, like aws.ec2.")
+        }
         var environment = try DevelopmentEnvironment(directory: data, certificates: certs)
         environment.logLevel = level
         var configuration = environment.configuration(port: port)
         configuration.store.historyBytes = history << 20
+        configuration.serviceEvents = [ServiceEventGrant(account: nil, name: nil, sources: serviceEvents)]
         try configuration.addIdentities(environment: ProcessInfo.processInfo.environment)
         let ready = environment
         try await NodeProcess(

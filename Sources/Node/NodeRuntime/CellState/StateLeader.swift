@@ -6,6 +6,7 @@ import Replication
 import Router
 import Scheduler
 import StorePorts
+import WebhookSources
 
 /// The leader's side of the cell state: it stores changes, applies them to the running node and tells the standbys. Its methods block.
 final class StateLeader {
@@ -85,6 +86,7 @@ final class StateLeader {
             core.cluster?.use(cluster?.cells ?? [])
             if let services { core.router.services = ServiceDirectory(services) }
             core.router.sealer = configuration.endpoints.sealing.map(ConnectionSealer.init)
+            core.router.webhookSources.grants.all = configuration.serviceEvents
             core.router.schedules.settings.missed = configuration.schedules.missed
             return tables.map(core.admit)
         }.wait()

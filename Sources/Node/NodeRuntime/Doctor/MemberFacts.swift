@@ -22,7 +22,7 @@ struct MemberFacts: Codable, Equatable, Sendable {
         "enrollment.graceDays",
     ]
     /// Sections whose values may differ, but that all members or none should have.
-    private static let optionalSections: [String] = ["traces", "proxy", "monitoring"]
+    private static let optionalSections: [String] = ["traces", "proxy", "monitoring", "webhooks"]
 
     /// One finding for each fact in which the members differ.
     static func compare(_ members: [String: MemberFacts], cell: String) -> [Finding] {

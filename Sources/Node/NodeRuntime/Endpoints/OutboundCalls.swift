@@ -19,6 +19,7 @@ final class OutboundCalls {
 
     /// Gives a router its clients, and the sealing key for connections.
     init(_ configuration: NodeConfiguration, for router: EventRouter, shard: any EventLoop, log: Logger) {
+        router.endpoints.digest = OpenSSLDigest()
         router.sealer = configuration.endpoints.sealing.map(ConnectionSealer.init)
         router.credentialSealer.makeSealer = {
             (try? SealingKey(hexadecimal: Hexadecimal.text($0))).map(ConnectionSealer.init)

@@ -4,6 +4,7 @@ import EventModel
 import Gateway
 import SansIO
 import SigV4
+import Webhooks
 
 /// The handler of a gateway's API listeners. Requests of this cell's accounts go to its own API, and all others to the driver.
 final class GatewayEntrance: HTTPSenderDirectory {
@@ -39,6 +40,7 @@ final class GatewayEntrance: HTTPSenderDirectory {
     }
 
     private func owner(of request: HTTPRequest) -> RequestOwner? {
+        if SourcePath.covers(request.target) { return SourcePath(request.target).map { .account($0.account) } }
         if request.header("x-amz-target") == nil, let account = UnsignedCall.account(of: request) {
             return .account(account)
         }

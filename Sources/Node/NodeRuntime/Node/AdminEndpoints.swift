@@ -12,6 +12,7 @@ import SansIO
 import StorePorts
 import TLS
 import Transport
+import WebhookSources
 
 /// `/livez`, `/readyz`, `/metrics`, and questions about policies.
 final class AdminEndpoints: HTTPRequestHandler {
@@ -184,6 +185,7 @@ final class AdminEndpoints: HTTPRequestHandler {
         page.add(router.ledger)
         page.add(router.moves)
         page.add(router.functions.total)
+        page.add(router.webhookSources)
         page.add(router.schedules, of: router.catalog.state.accounts)
         page.add(router.archives, now: router.now)
         page.add(router.replays)

@@ -66,7 +66,9 @@ struct LocalReload: Sendable {
 
     private func changesNeedingRestart(_ reading: ConfigurationFile.Reading) -> [String] {
         var live =
-            Self.logSettings + ["identities", "quotas", "services", "schedules", "admin.users", "admin.allowedHosts"]
+            Self.logSettings + [
+                "identities", "quotas", "services", "serviceEvents", "schedules", "admin.users", "admin.allowedHosts",
+            ]
         if certificates != nil, reading.tree["peers"] != nil {
             live += Self.certificateFiles + ["cells"]
             // A node becomes an edge, or ceases to be one, only with a restart.

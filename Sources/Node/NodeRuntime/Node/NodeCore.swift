@@ -22,6 +22,7 @@ import ServiceRegistry
 import SigV4
 import TLS
 import Transport
+import WebhookSources
 
 /// The drivers of a node with their adapters: everything on the node's one shard.
 ///
@@ -103,6 +104,7 @@ final class NodeCore {
         if let history = self.history { router.history = EventHistory(history, clock: router.clock) }
         calls = OutboundCalls(configuration, for: router, shard: eventLoop, log: log)
         router.services = ServiceDirectory(configuration.services)
+        router.webhookSources.grants.all = configuration.serviceEvents
         cluster = try Self.cluster(configuration, certificates, router, eventLoop, clock, seed: random.next(), log: log)
         front = APIFront(
             keys: AccessKeys(),

@@ -3,6 +3,7 @@ import NIOCore
 import NIOPosix
 import NodeSettings
 import SansIO
+import SourcesAPI
 import TLS
 import Transport
 
@@ -29,6 +30,8 @@ package struct NodeListeners: Sendable {
     private(set) var admin: HTTPServer?
     /// The listener that serves nothing but health and metrics.
     private(set) var monitoring: HTTPServer?
+    /// The listener that serves nothing but webhooks.
+    private(set) var webhooks: HTTPServer?
     /// The listener for other nodes.
     private(set) var peers: HTTPServer?
     private(set) var enrollment: HTTPServer?
@@ -55,6 +58,13 @@ package struct NodeListeners: Sendable {
         for listener in configuration.listeners {
             let tls = try shown.context(for: listener.tls)
             opened.servers.append(try await bind(listener, kept, tls, configuration.http, group) { _ in handler(.api) })
+        }
+        if let webhooks = configuration.webhooks.listener {
+            let tls = try shown.context(for: webhooks.tls)
+            opened.webhooks = try await bind(webhooks, kept, tls, configuration.http, group, for: " for webhooks") {
+                _ in
+                WebhooksOnly(handler(.api))
+            }
         }
         if let admin = configuration.admin {
             let tls = try shown.context(for: admin.tls)
@@ -125,6 +135,7 @@ package struct NodeListeners: Sendable {
                 metadata: ["address": "\(server.host):\(server.port)", "tls": "\(listener.tls != nil)"]
             )
         }
+        if let webhooks { log.info("serving webhooks", metadata: ["address": "\(webhooks.host):\(webhooks.port)"]) }
         if let admin { log.info("serving health and metrics", metadata: ["address": "\(admin.host):\(admin.port)"]) }
         if let warning = configuration.adminWarning { log.warning("\(warning)") }
         if let monitoring {
@@ -139,7 +150,7 @@ package struct NodeListeners: Sendable {
     private func all(_ configuration: NodeConfiguration) -> [(HTTPServer, NodeConfiguration.Listener)] {
         let others = [
             (admin, configuration.admin), (monitoring, configuration.monitoring),
-            (peers, configuration.cluster?.peers.listener),
+            (peers, configuration.cluster?.peers.listener), (webhooks, configuration.webhooks.listener),
             (enrollment, configuration.cluster?.enrollment?.listener),
         ]
         var all = Array(zip(servers, configuration.listeners))
@@ -162,14 +173,14 @@ package struct NodeListeners: Sendable {
     /// Accepts no more, and lets requests in flight finish. Those that only wait for something, such as the next message of a queue, are
     /// answered at once.
     func close(within limit: Duration) async {
-        await Self.close(servers + [peers], within: limit, endsWaits: true)
+        await Self.close(servers + [webhooks, peers], within: limit, endsWaits: true)
         await Self.close([admin, monitoring, enrollment], within: Self.adminTimeout)
     }
 
     /// The same for a member of a cell. The requests may wait for another member to take over, and only its messages to the listener for
     /// peers tell when it has. So this listener closes after them.
     func closeInCell(within limit: Duration) async {
-        await Self.close(servers, within: limit)
+        await Self.close(servers + [webhooks], within: limit)
         await Self.close([peers, admin, monitoring, enrollment], within: Self.adminTimeout, endsWaits: true)
     }
 
@@ -184,11 +195,11 @@ package struct NodeListeners: Sendable {
             while true {
                 try await Task.sleep(for: .milliseconds(200))
                 endLongPolls()
-                for server in servers + [admin, monitoring] { server?.endLingering() }
+                for server in servers + [webhooks, admin, monitoring] { server?.endLingering() }
             }
         }
         defer { hurrying.cancel() }
-        await Self.close(servers, within: configuration.stopTimeout)
+        await Self.close(servers + [webhooks], within: configuration.stopTimeout)
         await Self.close([admin, monitoring], within: Self.adminTimeout, endsWaits: true)
         return sockets
     }

@@ -11,6 +11,8 @@ import SansIO
 import Scheduler
 import TLS
 import Transport
+import WebhookSources
+import Webhooks
 
 /// Reads the files of a lone node again and applies what is right. Everything that takes long happens beside the shard,
 /// which then replaces its tables in one step.
@@ -22,6 +24,7 @@ struct NodeReload: Sendable {
     private var settings: FileSettings
     private var accounts: AccountFiles
     private var quotas: [Quota: Int]
+    private var serviceEvents: [ServiceEventGrant]
     private var services: [NodeConfiguration.Service]
 
     /// What one reload has prepared.
@@ -59,6 +62,7 @@ struct NodeReload: Sendable {
         settings = node.configuration.settings
         accounts = AccountFiles(node.configuration, file: file)
         quotas = node.configuration.accountQuotas
+        serviceEvents = node.configuration.serviceEvents
         services = node.configuration.services
     }
 
@@ -76,7 +80,7 @@ struct NodeReload: Sendable {
         var work = done
         if let plan = work.plan { await node.decide(plan, file: file, &work.report) }
         let core = node.core
-        let outcome = try? await node.eventLoop.submit { [work] () -> (AccountTables, ReloadReport) in
+        let outcome = try? await node.eventLoop.submit { [work, serviceEvents] () -> (AccountTables, ReloadReport) in
             var report = work.report
             core.value.cluster?.reloadKeyRing(&report)
             let former = core.value.admit(work.tables)
@@ -84,6 +88,7 @@ struct NodeReload: Sendable {
             if let seeds = work.links.seeds { core.value.cluster?.dial(seeds) }
             if let services = work.services { core.value.router.services = ServiceDirectory(services) }
             if let missed = work.missed { core.value.router.schedules.settings.missed = missed }
+            core.value.router.webhookSources.grants.all = serviceEvents
             core.value.admin.reloads.last = report
             core.value.audit?.changes.record(report)
             return (former, report)
@@ -130,11 +135,15 @@ struct NodeReload: Sendable {
         return services
     }
 
-    /// Applies the quotas, and returns the links to use from now on.
+    /// Applies the quotas and the grants of service events, and returns the links to use from now on.
     private mutating func applySettings(of reading: ConfigurationFile.Reading, _ report: inout ReloadReport) -> Links {
         if reading.isSound("quotas") {
             quotas = reading.configuration.accountQuotas
             report.applied += settings.take(["quotas"], from: reading.configuration.settings)
+        }
+        if reading.isSound("serviceEvents") {
+            serviceEvents = reading.configuration.serviceEvents
+            report.applied += settings.take(["serviceEvents"], from: reading.configuration.settings)
         }
         var links = Links()
         if node.certificates != nil, reading.tree["peers"] != nil {

@@ -10,6 +10,7 @@ import Replication
 import StorePorts
 import TLS
 import Transport
+import WebhookSources
 
 /// A node that serves.
 package final class RunningNode: Sendable {
@@ -156,9 +157,14 @@ package final class RunningNode: Sendable {
         try await eventLoop.submit {
             let admin = core.value.admin
             if listeners.admin == nil { core.value.front.fallback = listeners.gate.fallback(to: admin) }
-            admin.servers = listeners.servers + [listeners.admin, listeners.monitoring].compactMap { $0 }
+            admin.servers =
+                listeners.servers + [listeners.webhooks, listeners.admin, listeners.monitoring].compactMap { $0 }
             admin.certificates = [certificates].compactMap { $0 } + listeners.certificates
             admin.peerServer = listeners.peers
+            core.value.router.webhookSources.baseURL = {
+                [webhooks = configuration.webhooks, port = listeners.webhooks?.port] in
+                webhooks.baseURL(endpoint: $0, port: port)
+            }
         }.get()
         try await joinCluster(configuration, core, peerPort: listeners.peers?.port, on: eventLoop, log)
         let places: Logger.Metadata = ["cell": "\(configuration.cell)", "data": "\(configuration.dataDirectory)"]

@@ -1,0 +1,205 @@
+import AWSWire
+import Authorization
+import EventModel
+import Router
+import ServiceHosting
+import ServiceKit
+import SigV4
+import WebhookSources
+import Webhooks
+
+/// The operations on webhook sources. AWS has no such service; `busbar source` is its client.
+package final class SourceService: APIService {
+    package static let name: String = "sources"
+    package static let targetPrefix: String = "BusbarSources"
+
+    package static var registration: ServiceRegistration {
+        ServiceRegistration(outline(nil), install: { $0.installWebhookSources() }, api: { SourceService($0) })
+    }
+
+    private static func outline(_ sources: SourceCatalog?) -> ServiceModel {
+        var model = ServiceModel(name: name, protocols: [.json(version: "1.1", targetPrefix: targetPrefix)])
+        model.customRoutes = [WebhookRoute.route(to: sources)]
+        return model
+    }
+
+    private typealias Respond = (APIResult) -> Void
+
+    private let router: EventRouter
+    private let digest: any SigV4Digest
+    private var sources: SourceCatalog { router.webhookSources }
+
+    private init(_ environment: APIEnvironment) {
+        router = environment.router
+        digest = environment.digest
+    }
+
+    package var model: ServiceModel {
+        let operations: [String: AuthorizedOperation] = [
+            "CreateSource": .init(
+                action: "busbar:CreateSource",
+                audit: AuditRule(.change, "Name Kind EventBusName Settings -Secret"),
+                resource: named,
+                run: create
+            ),
+            "RotateSourceSecret": .init(
+                action: "busbar:RotateSourceSecret",
+                audit: AuditRule(.change, "Name OverlapSeconds -Secret"),
+                resource: named,
+                run: rotate
+            ),
+            "DeleteSource": .init(
+                action: "busbar:DeleteSource",
+                audit: AuditRule(.change, "Name"),
+                resource: named,
+                run: delete
+            ),
+            "DescribeSource": .init(
+                action: "busbar:DescribeSource",
+                audit: AuditRule(.read),
+                resource: named,
+                run: describe
+            ),
+            "ListSources": .init(action: "busbar:ListSources", audit: AuditRule(.read), resource: all, run: list),
+        ]
+        return Self.outline(sources).serving(operations, decider: router.decider)
+    }
+
+    private func named(_ call: APICall) throws(AWSError) -> Resolved<ResourceKey> {
+        var input = ConstraintChecker(call.input)
+        let name = input.string("Name", required: true, length: 1...64, pattern: .name) ?? ""
+        try input.finish()
+        guard name != ".", name != ".." else { throw .validation("The name \(name) cannot be part of a URL.") }
+        let key = sources.table.key(name, of: call.caller.account, region: call.region)
+        return Resolved(
+            address: key,
+            resource: PolicyResource(arn: key.sourceARN, account: key.account, region: key.region)
+        )
+    }
+
+    private func all(_ call: APICall) -> Resolved<AccountID> {
+        Resolved(address: call.caller.account, resource: call.anyResource)
+    }
+
+    private func create(_ key: ResourceKey, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+        var input = ConstraintChecker(call.input)
+        let kindName = input.string("Kind", required: true, oneOf: SourceDefinition.Kind.allCases.map(\.rawValue))
+        let reference = input.string("EventBusName", length: 1...1_600, pattern: .ownBusNameOrARN)
+        let settings = input.object("Settings") ?? [:]
+        try input.finish()
+        guard let kind = kindName.flatMap(SourceDefinition.Kind.init),
+            let bus = BusAddress(reference: reference, region: key.region, account: key.account),
+            bus == key.bus(named: bus.name)
+        else { throw .validation("The bus must belong to the account and the region of the source.") }
+        let definition: SourceDefinition
+        do { definition = try SourceDefinition(kind, name: key.name, settings: settings) } catch {
+            throw .validation(error.message)
+        }
+        try authorizeEvents(of: definition, to: bus, call)
+        for source in definition.sources {
+            guard let text = sources.grants.refusal(of: source, account: key.account, name: key.name) else { continue }
+            throw AWSError(.accessDenied, "\(text). Ask the operator to add it.")
+        }
+        guard router.catalog.state.bus(bus) != nil else {
+            throw AWSError(.resourceNotFound, "Event bus \(bus.name) does not exist.")
+        }
+        let secret = try secret(for: definition, call)
+        sources.create(
+            key,
+            definition,
+            bus: bus.name,
+            secret: secret,
+            completion: reporting(key, secret, call, respond)
+        )
+    }
+
+    private func rotate(_ key: ResourceKey, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+        var input = ConstraintChecker(call.input)
+        let overlap = Duration.seconds(input.integer("OverlapSeconds", range: 0...(7 * 86_400)) ?? 86_400)
+        try input.finish()
+        guard let source = sources.table[key] else { throw AWSError(ResourceError.notFound(key)) }
+        try authorizeEvents(of: source.definition, to: key.bus(named: source.bus), call)
+        let secret = try secret(for: source.definition, call)
+        sources.rotate(
+            key,
+            uuid: source.uuid,
+            to: secret,
+            overlap: overlap,
+            completion: reporting(key, secret, call, respond)
+        )
+    }
+
+    private func delete(_ key: ResourceKey, _ call: APICall, respond: @escaping Respond) {
+        sources.table.delete(key) { (result: Result<WebhookSource, AWSError>) in respond(result.map { _ in [:] }) }
+    }
+
+    private func describe(_ key: ResourceKey, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+        guard let output = sources.description(of: key, call) else { throw AWSError(ResourceError.notFound(key)) }
+        respond(.success(output))
+    }
+
+    private func list(_ account: AccountID, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+        var input = ConstraintChecker(call.input)
+        let page = try Page(&input)
+        try input.finish()
+        let (names, token) = page.cut(sources.table.names(of: account, region: call.region))
+        let items = names.compactMap {
+            sources.description(of: sources.table.key($0, of: account, region: call.region), call)
+        }
+        var output: JSONObject = ["Sources": .array(items.map(JSONValue.object))]
+        output["NextToken"] = token.map(JSONValue.string)
+        respond(.success(output))
+    }
+
+    /// A secret is a way to put events, so whoever sets one must be allowed to put all events that the source can make.
+    private func authorizeEvents(of definition: SourceDefinition, to bus: BusAddress, _ call: APICall) throws(AWSError)
+    {
+        let sender = EventSender(subject: call.caller.subject, name: call.caller.arn, isRule: false, isRoot: false) {
+            call.conditionContext
+        }
+        let path = IntakePath(to: bus, by: sender)
+        for source in definition.sources {
+            for types in definition.detailTypes?.map({ [$0] }) ?? [[]] {
+                let request = path.request(sources: [source], detailTypes: types, router.resources)
+                if types.isEmpty, !PolicyDecider.isRoot(call.caller.arn),
+                    router.decider.policyBytes(ifUsing: "events:detail-type", for: request) != nil
+                {
+                    let text =
+                        "The policies for \(call.caller.arn) depend on events:detail-type, which the sender would choose."
+                    throw AWSError(
+                        .accessDenied,
+                        "\(text) Give the source a fixed DetailType, or use the account's root key."
+                    )
+                }
+                if case .denied(let text) = router.decider.decide(request) { throw AWSError(.accessDenied, text) }
+            }
+        }
+    }
+
+    /// The secret of the request, or else a new one.
+    private func secret(for definition: SourceDefinition, _ call: APICall) throws(AWSError) -> String {
+        var input = ConstraintChecker(call.input)
+        input.secret("Secret", length: 0...1_024)
+        try input.finish()
+        let secret = call.input["Secret"]?.string ?? definition.secret(from: router.secureRandom(32))
+        do { _ = try definition.key(of: secret, digest: digest) } catch { throw .validation(error.message) }
+        return secret
+    }
+
+    /// Responds to a change. This is the only time that a generated secret is shown.
+    private func reporting(_ key: ResourceKey, _ secret: String, _ call: APICall, _ respond: @escaping Respond)
+        -> SourceCatalog.Completion
+    {
+        { [sources] result in
+            switch result {
+            case .success(let source):
+                var output = sources.outline(of: source, key, call)
+                if call.input["Secret"]?.string == nil { output["Secret"] = .string(secret) }
+                respond(.success(output))
+            case .failure(.exists):
+                respond(.failure(AWSError(.resourceAlreadyExists, "The source \(key.name) already exists.")))
+            case .failure(.resource(let error)): respond(.failure(AWSError(error)))
+            }
+        }
+    }
+}

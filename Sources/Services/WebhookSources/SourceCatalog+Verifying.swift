@@ -1,0 +1,94 @@
+import Authorization
+import EventModel
+import Router
+import SansIO
+import ServiceKit
+import SigV4
+import Webhooks
+
+/// An authentic, well-formed and permitted request, with its events in their stored form.
+package struct VerifiedWebhook {
+    struct Event {
+        let id: String
+        let receipt: UInt128?
+        let arriving: ArrivingEvent
+    }
+
+    let source: ActiveSource
+    let sender: EventSender
+    var events: [Event] = []
+}
+
+/// The checks that come before a request counts for its account.
+extension SourceCatalog {
+    package func verify(_ request: HTTPRequest, for source: ActiveSource, digest: any SigV4Digest)
+        throws(WebhookRefusal) -> VerifiedWebhook
+    {
+        let (definition, now) = (source.record.definition, context.clock.wall)
+        guard request.method == "POST" else { throw WebhookRefusal(.method, "Webhooks are sent with POST.") }
+        var limit = min(definition.maximumBodyBytes, context.settings.quotas.putEventsBytes)
+        if case .bodyTooLarge(let ofListener)? = request.fault { limit = min(limit, ofListener) }
+        guard request.fault == nil, request.body.count <= limit else {
+            throw WebhookRefusal(.tooLarge, "The body is longer than the limit of \(limit) bytes.")
+        }
+        try definition.verify(
+            request,
+            keys: try source.keys(at: now, in: table, digest: digest),
+            now: now,
+            digest: digest
+        )
+        var webhook = VerifiedWebhook(source: source, sender: source.sender(over: request.connection))
+        for event in try definition.events(of: request, at: source.key.sourcePath) {
+            try authorize(event, of: webhook)
+            webhook.events.append(try compose(event, of: source, now: now, digest: digest))
+        }
+        return webhook
+    }
+
+    /// Whoever created the source was allowed to put its events, so the policy of the bus need not allow them. A Deny holds.
+    private func authorize(_ event: InboundEvent, of webhook: VerifiedWebhook) throws(WebhookRefusal) {
+        let source = webhook.source
+        if let text = grants.refusal(of: event.source, account: source.key.account, name: source.key.name) {
+            throw WebhookRefusal(.denied, text + ".")
+        }
+        if let text = intake.explicitDenial(
+            of: webhook.sender,
+            on: source.bus,
+            source: event.source,
+            detailType: event.detailType
+        ) {
+            throw WebhookRefusal(.denied, text)
+        }
+    }
+
+    private func compose(_ event: InboundEvent, of source: ActiveSource, now: Timestamp, digest: any SigV4Digest)
+        throws(WebhookRefusal) -> VerifiedWebhook.Event
+    {
+        let receipt = event.deliveryID.map { digest.fingerprint(of: Array((source.record.uuid + $0).utf8)) }
+        let id = event.id ?? receipt.map(Self.eventID) ?? EventID.make(using: &context.generator)
+        let envelope = EventEnvelope(
+            id: id,
+            detailType: event.detailType,
+            source: event.source,
+            account: source.key.account,
+            time: event.time ?? now,
+            region: event.region ?? source.key.region,
+            resources: source.record.definition.deliversServiceEvents ? event.resources : [source.arn]
+        )
+        let head = StoredEvent.head(traceHeader: "")
+        let bytes: [UInt8]
+        do { bytes = try envelope.bytes(detail: event.detail, after: head) } catch { throw WebhookRefusal(error) }
+        guard bytes.count - head.count <= Quotas.maximumEventBytes else {
+            throw WebhookRefusal(.tooLarge, "The event is longer than \(Quotas.maximumEventBytes) bytes.")
+        }
+        return .init(id: id, receipt: receipt, arriving: ArrivingEvent(bytes: bytes, start: head.count, id: id))
+    }
+
+    /// A UUID of version 4 that is the same for every repetition, also after the receipt has expired.
+    private static func eventID(of receipt: UInt128) -> String {
+        EventID.text(
+            high: UInt64(receipt >> 64) & ~0xF000 | 0x4000,
+            low: UInt64(truncatingIfNeeded: receipt) >> 2 | 1 << 63
+        )
+    }
+}

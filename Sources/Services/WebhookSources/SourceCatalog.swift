@@ -1,0 +1,146 @@
+import EventModel
+import Router
+import SansIO
+import ServiceKit
+import Webhooks
+
+/// The webhook sources of a cell.
+package final class SourceCatalog {
+    package enum Failure: ResourceFailure {
+        case exists
+        case resource(ResourceError)
+
+        package init(_ error: ResourceError) { self = .resource(error) }
+    }
+
+    package typealias Completion = (Result<WebhookSource, Failure>) -> Void
+
+    package let table: ResourceTable<WebhookSource>
+    package let grants: ServiceEventGrants
+    /// The start of the URLs of sources, given the endpoint at which a tenant called the API.
+    package var baseURL: (String) -> String = { $0 }
+    /// All requests, including those to unknown sources.
+    package private(set) var total: SourceActivity = SourceActivity()
+    let receipts: ReceiptStore
+    unowned let context: RouterContext
+    unowned let intake: BusIntake
+    private var active: [ResourceKey: ActiveSource] = [:]
+
+    /// In each account and region, as at AWS.
+    package static let quota: Int = 200
+
+    init(_ router: EventRouter) {
+        context = router.context
+        intake = router.intake
+        table = ResourceTable(router.credentialStorage, quota: Self.quota)
+        grants = ServiceEventGrants(table)
+        receipts = ReceiptStore(router.context, table)
+        table.onChange = { [weak self] in self?.changed($0) }
+        intake.receiveNotes { [weak receipts] in receipts?.take(note: $0, recovered: $1) }
+    }
+
+    package var receiptCounts: (kept: Int, evicted: UInt64) { (receipts.index.count, receipts.index.evicted) }
+
+    package func activity(of key: ResourceKey) -> SourceActivity { active[key]?.activity ?? SourceActivity() }
+
+    /// What makes a source refuse authentic requests.
+    package func problems(of key: ResourceKey) -> [String] {
+        guard let source = table[key] else { return [] }
+        var problems = source.definition.sources.compactMap {
+            grants.refusal(of: $0, account: key.account, name: key.name)
+        }
+        if context.catalog.state.bus(key.bus(named: source.bus)) == nil {
+            problems.append("The bus \(source.bus) does not exist")
+        }
+        if table.open(source.sealedSecret, for: key) == nil {
+            problems.append("The node's sealing key does not open the secret")
+        }
+        return problems
+    }
+
+    package func create(
+        _ key: ResourceKey,
+        _ definition: SourceDefinition,
+        bus: String,
+        secret: String,
+        completion: @escaping Completion
+    ) {
+        let (uuid, now) = (EventID.make(using: &context.generator), context.clock.wall)
+        let change = { [self] (current: WebhookSource?) throws(Failure) -> WebhookSource in
+            guard current == nil else { throw .exists }
+            let sealed = try seal(secret, for: key)
+            return WebhookSource(
+                uuid: uuid,
+                name: key.name,
+                bus: bus,
+                definition: definition,
+                created: now,
+                sealedSecret: sealed
+            )
+        }
+        table.put(key, change, completion: completion)
+    }
+
+    /// Replaces the secret of the source with this UUID. The replaced one works during `overlap`; any earlier one ends now.
+    package func rotate(
+        _ key: ResourceKey,
+        uuid: String,
+        to secret: String,
+        overlap: Duration,
+        completion: @escaping Completion
+    ) {
+        let change = { [self] (current: WebhookSource?) throws(Failure) -> WebhookSource in
+            guard var source = current, source.uuid == uuid else { throw .resource(.notFound(key)) }
+            let now = context.clock.wall
+            // A repeated call must not end the secret that the first one replaced.
+            let replaced: String? =
+                switch table.open(source.sealedSecret, for: key) {
+                case nil: nil
+                case secret?: source.overlapEnd(after: now) == nil ? nil : source.previous?.sealedSecret
+                default: source.sealedSecret
+                }
+            source.previous = overlap > .zero ? replaced.map { ($0, now + overlap) } : nil
+            source.sealedSecret = try seal(secret, for: key)
+            return source
+        }
+        table.put(key, change, completion: completion)
+    }
+
+    private func seal(_ secret: String, for key: ResourceKey) throws(Failure) -> String {
+        do { return try table.seal(secret, for: key) } catch { throw Failure(error) }
+    }
+
+    private func changed(_ key: ResourceKey) {
+        if let record = table[key] {
+            active[key]?.record = record
+        } else {
+            active.removeValue(forKey: key)?.isDeleted = true
+            receipts.index.forget(key)
+        }
+    }
+
+    /// The source that a request target names.
+    package func source(at target: String) throws(WebhookRefusal) -> ActiveSource {
+        guard let path = SourcePath(target) else { throw .noSource }
+        guard !context.catalog.state.paused.contains(path.account) else { throw .moving }
+        guard context.catalog.state.accounts.contains(path.account) else { throw .noSource }
+        let key = ResourceKey(path)
+        if let source = active[key] { return source }
+        guard let record = table[key] else { throw .noSource }
+        let source = ActiveSource(key, record)
+        active[key] = source
+        return source
+    }
+
+    /// Counts the result of a request.
+    package func record(_ result: WebhookResult, of source: ActiveSource?, from address: String) {
+        let now = context.clock.wall
+        total.record(result, from: address, at: now)
+        source?.activity.record(result, from: address, at: now)
+    }
+}
+
+extension WebhookRefusal {
+    package static let noSource: WebhookRefusal = WebhookRefusal(.unknownSource, "There is no source at this URL.")
+    static let moving: WebhookRefusal = WebhookRefusal(.unavailable, "The account is moving to another cell.")
+}

@@ -1,0 +1,110 @@
+import ArgumentParser
+import EventModel
+import Webhooks
+
+struct SourceCommand: ParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "source",
+        abstract: "Receive events from webhooks, object stores and AWS.",
+        discussion:
+            "A source is a URL with a secret. These commands use a tenant's access key, found as the aws command finds it.",
+        subcommands: [Create.self, List.self, Show.self, Rotate.self, Delete.self]
+    )
+
+    struct Create: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Create a source, and print its URL and its secret.",
+            discussion:
+                "The kinds s3 and aws deliver aws.* events, which the operator must allow in the setting serviceEvents."
+        )
+
+        @Argument(help: "The name, which is part of the URL. The default is the kind.")
+        var name: String?
+        @Option(help: "How the sender authenticates, and what it sends.")
+        var kind: SourceDefinition.Kind
+        @Option(help: "The bus that gets the events.")
+        var bus: String = "default"
+        @OptionGroup var secret: SourceSecretOption
+        @OptionGroup(title: "Settings") var settings: SourceSettingOptions
+        @OptionGroup var client: SourceClientOptions
+
+        func run() throws {
+            var input: JSONObject = [
+                "Name": .string(name ?? kind.rawValue), "Kind": .string(kind.rawValue), "EventBusName": .string(bus),
+                "Settings": .object(settings.object),
+            ]
+            input["Secret"] = try secret.read()
+            let source = try client.call("CreateSource", input)
+            client.show(source, as: SourceText.details(source))
+        }
+    }
+
+    struct List: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "List the sources of a region, each with its latest refusal."
+        )
+
+        @OptionGroup var client: SourceClientOptions
+
+        func run() throws {
+            var (sources, input): ([JSONValue], JSONObject) = ([], [:])
+            repeat {
+                let page = try client.call("ListSources", input)
+                sources += page["Sources"]?.array ?? []
+                input["NextToken"] = page["NextToken"]
+            } while input["NextToken"] != nil
+            client.show(["Sources": .array(sources)], as: SourceText.table(sources.compactMap(\.object)))
+        }
+    }
+
+    struct Show: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Show a source, its last event, and the latest refusal of each cause."
+        )
+
+        @Argument(help: "The name of the source.")
+        var name: String
+        @OptionGroup var client: SourceClientOptions
+
+        func run() throws {
+            let source = try client.call("DescribeSource", ["Name": .string(name)])
+            client.show(source, as: SourceText.details(source))
+        }
+    }
+
+    struct Rotate: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Replace the secret of a source. Both work during an overlap."
+        )
+
+        @Argument(help: "The name of the source.")
+        var name: String
+        @Option(help: "How long the replaced secret still works, at most a week. Use 0 if it has leaked.")
+        var overlapSeconds: Int = 86_400
+        @OptionGroup var secret: SourceSecretOption
+        @OptionGroup var client: SourceClientOptions
+
+        func run() throws {
+            var input: JSONObject = ["Name": .string(name), "OverlapSeconds": .integer(overlapSeconds)]
+            input["Secret"] = try secret.read()
+            let source = try client.call("RotateSourceSecret", input)
+            client.show(source, as: SourceText.details(source))
+        }
+    }
+
+    struct Delete: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Delete a source. Events that it has accepted are still delivered."
+        )
+
+        @Argument(help: "The name of the source.")
+        var name: String
+        @OptionGroup var client: SourceClientOptions
+
+        func run() throws {
+            client.show(try client.call("DeleteSource", ["Name": .string(name)]), as: ["Deleted the source \(name)."])
+        }
+    }
+}
+
+extension SourceDefinition.Kind: ExpressibleByArgument {}

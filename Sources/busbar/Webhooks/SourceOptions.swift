@@ -1,0 +1,95 @@
+import ArgumentParser
+import EventModel
+import Foundation
+import NodeSettings
+import SourcesAPI
+
+struct SourceClientOptions: ParsableArguments {
+    @Option(help: "The URL of a node's API listener.")
+    var endpoint: String?
+    @Option(help: "The profile with the access key.")
+    var profile: String?
+    @Option(help: "The region of the source and its bus.")
+    var region: String?
+    @Option(help: "A PEM file with the authority of the listener's certificate.")
+    var ca: String?
+    @Flag(help: "Print JSON.")
+    var json: Bool = false
+
+    func call(_ operation: String, _ input: JSONObject) throws -> JSONObject {
+        let choice = AWSSettings.Choice(profile: profile, region: region, endpoint: endpoint, authority: ca)
+        let settings = try AWSSettings(choice, environment: ProcessInfo.processInfo.environment, service: "EVENTBRIDGE")
+        var calls = SignedCalls(settings, service: SourceService.name, targetPrefix: SourceService.targetPrefix)
+        return try calls.call(operation, input)
+    }
+
+    func show(_ response: JSONObject, as lines: [String]) {
+        for line in json ? [TerminalText.json(JSONValue.object(response).text.utf8)] : lines { print(line) }
+    }
+}
+
+struct SourceSecretOption: ParsableArguments {
+    @Option(
+        help: "A file with a secret that the sender has chosen, or - for standard input. By default one is generated."
+    )
+    var secretFile: String?
+
+    func read() throws -> JSONValue? {
+        guard let secretFile else { return nil }
+        do {
+            return .string(try TextFile.read(secretFile == "-" ? "/dev/stdin" : secretFile).asSecret)
+        } catch {
+            throw ValidationError("--secret-file \(secretFile) cannot be read: \(error)")
+        }
+    }
+}
+
+/// The node validates these, and refuses those that the kind does not use.
+struct SourceSettingOptions: ParsableArguments {
+    @Option(help: "The field source of the events. For the kind aws, repeat it for each source to accept.")
+    var source: [String] = []
+    @Option(help: "A fixed detail type, or the fallback for --detail-type-from.")
+    var detailType: String?
+    @Option(help: "The header, or a field like $.type, with the detail type.")
+    var detailTypeFrom: String?
+    @Option(help: "hmac, bearer, basic: the header, or a field like $.id, by which repetitions are recognized.")
+    var idFrom: String?
+    @Option(
+        help:
+            "hmac: the header with the signature. bearer, s3, aws: a header with the secret, instead of a bearer token."
+    )
+    var header: String?
+    @Option(help: "basic: the user name.")
+    var user: String?
+    @Option(help: "hmac: what is signed, with {body}, {timestamp} and {id}. The default is {body}.")
+    var signedText: String?
+    @Option(help: "hmac: what precedes a signature, such as sha256=.")
+    var signaturePrefix: String?
+    @Option(help: "hmac: the encoding of a signature, hex (default) or base64.")
+    var encoding: String?
+    @Option(help: "hmac: the encoding of the secret, raw (default) or base64.")
+    var secretEncoding: String?
+    @Option(help: "hmac: the character between the entries of the signature's header.")
+    var delimiter: String?
+    @Option(help: "hmac: the header with the timestamp, in seconds since 1970.")
+    var timestampHeader: String?
+    @Option(help: "hmac: what precedes the timestamp in the signature's header, such as t=.")
+    var timestampPrefix: String?
+    @Option(help: "stripe, standard, hmac: the greatest age of the timestamp. The default is 300.")
+    var toleranceSeconds: Int?
+
+    var object: JSONObject {
+        let texts: KeyValuePairs<String, String?> = [
+            "DetailType": detailType, "DetailTypeFrom": detailTypeFrom, "IdFrom": idFrom, "Header": header,
+            "User": user,
+            "SignedText": signedText, "SignaturePrefix": signaturePrefix, "Encoding": encoding,
+            "SecretEncoding": secretEncoding, "Delimiter": delimiter, "TimestampHeader": timestampHeader,
+            "TimestampPrefix": timestampPrefix,
+        ]
+        var object = JSONObject()
+        if !source.isEmpty { object["Sources"] = .array(source.map(JSONValue.string)) }
+        for (name, text) in texts { object[name] = text.map(JSONValue.string) }
+        object["ToleranceSeconds"] = toleranceSeconds.map { .integer($0) }
+        return object
+    }
+}

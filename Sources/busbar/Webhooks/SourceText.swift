@@ -1,0 +1,62 @@
+import EventModel
+import SansIO
+
+/// Webhook sources as text for a terminal.
+enum SourceText {
+    static func table(_ sources: [JSONObject]) -> [String] {
+        guard !sources.isEmpty else { return ["There are no sources in this region."] }
+        let rows = sources.map { source -> [String] in
+            let latest = refusals(of: source).first.map {
+                "\(time($0["Time"])) \(text($0["Cause"])): \(text($0["Message"]))"
+            }
+            let fields = ["Name", "Kind", "EventBusName", "Accepted", "Duplicates", "Refused"].map { text(source[$0]) }
+            return fields + [latest ?? "-"]
+        }
+        return TextTable.lines([["NAME", "KIND", "BUS", "ACCEPTED", "DUPLICATES", "REFUSED", "LATEST REFUSAL"]] + rows)
+    }
+
+    static func details(_ source: JSONObject) -> [String] {
+        let labels: KeyValuePairs<String, String> = [
+            "Name": "Name", "Kind": "Kind", "EventBusName": "Bus", "EventSources": "Event source", "Url": "URL",
+            "Secret": "Secret",
+        ]
+        var rows = labels.compactMap { field, label in source[field].map { [label, text($0)] } }
+        if let end = source["PreviousSecretExpirationTime"] {
+            rows.append(["Previous secret", "works until \(time(end))"])
+        }
+        rows += (source["Settings"]?.object?.members ?? []).filter { $0.key != "Sources" }.map {
+            [$0.key, text($0.value)]
+        }
+        if source["Deduplicates"]?.bool == false { rows.append(["Deduplication", "none; see --id-from"]) }
+        rows += (source["Problems"]?.array ?? []).map { ["Problem", text($0)] }
+        rows += ["Accepted", "Duplicates", "Ignored", "Refused"].compactMap { name in
+            source[name].map { [name, text($0)] }
+        }
+        if let id = source["LastEventId"] {
+            rows.append(["Last event", "\(text(id)) at \(time(source["LastEventTime"]))"])
+        }
+        var lines = TextTable.lines(rows)
+        if source["Secret"] != nil { lines += ["", "The secret is shown only this once."] }
+        let refused = refusals(of: source).map {
+            [text($0["Cause"]), text($0["Count"]), time($0["Time"]), text($0["Address"]), text($0["Message"])]
+        }
+        if !refused.isEmpty {
+            lines += [""] + TextTable.lines([["CAUSE", "COUNT", "LATEST", "FROM", "MESSAGE"]] + refused)
+        }
+        return lines
+    }
+
+    private static func refusals(of source: JSONObject) -> [JSONObject] {
+        source["Refusals"]?.array?.compactMap(\.object) ?? []
+    }
+
+    private static func text(_ value: JSONValue?) -> String {
+        if let elements = value?.array { return elements.map(text).joined(separator: ", ") }
+        return value?.string ?? value?.text ?? "-"
+    }
+
+    private static func time(_ value: JSONValue?) -> String {
+        guard let seconds = value?.double, (0..<1e11).contains(seconds) else { return "-" }
+        return CivilTime(Timestamp(milliseconds: Int64(seconds) * 1_000)).iso8601
+    }
+}
