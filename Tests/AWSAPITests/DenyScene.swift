@@ -81,6 +81,7 @@ final class DenyScene {
         destination = made["ApiDestinationArn"]?.string ?? ""
         root("sqs:CreateQueue", "'QueueName':'K','tags':{'env':'prod'}")
         root("sqs:CreateQueue", "'QueueName':'dead'")
+        root("sources:CreateSource", "'Name':'w','Kind':'bearer','EventBusName':'b'")
         let redrive = #"{\'deadLetterTargetArn\':\'\#(arn("sqs", "K"))\',\'maxReceiveCount\':1}"#
         root("sqs:CreateQueue", "'QueueName':'source','Attributes':{'RedrivePolicy':'\(redrive)'}")
         root("scheduler:CreateScheduleGroup", "'Name':'g',\(tags)")

@@ -37,6 +37,7 @@ struct DenyTable {
         addQueues()
         addSchedules()
         addFunctions()
+        addWebhookSources()
         addMetrics()
     }
 
@@ -184,6 +185,27 @@ struct DenyTable {
             )
             let named = fields.replacing("@", with: scene.role) + ",'GroupName':@"
             add("CreateSchedule GetSchedule UpdateSchedule DeleteSchedule", schedule, named)
+        }
+    }
+
+    private mutating func addWebhookSources() {
+        service = "sources"
+        var bus = byARN(scene.arn("events", "event-bus/b"), isTagged: true)
+        bus.spellings = ["b", bus.arn]
+        add(
+            "CreateSource RotateSourceSecret",
+            bus,
+            "'Name':'w','Kind':'bearer','EventBusName':'@'",
+            action: "events:PutEvents"
+        )
+        add("ListSources", none, action: "busbar:ListSources")
+        for name in ["CreateSource", "DescribeSource", "RotateSourceSecret", "DeleteSource"] {
+            add(
+                name,
+                Resource(arn: scene.arn("events", "webhook-source/w")),
+                "'Name':'w','Kind':'bearer'",
+                action: "busbar:\(name)"
+            )
         }
     }
 

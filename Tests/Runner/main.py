@@ -121,10 +121,12 @@ class Run:
             self.step("install_packages", "git")
             if END_TO_END not in targets:
                 return
-            for name in ["python", "moto", "lambda", "cloudevents"] + (["celery"] if self.options.long else []):
+            for name in ["python", "moto", "lambda", "cloudevents", "webhooks"] + (["celery"] if self.options.long else []):
                 self.step("install_python_tools", name)
             self.step("install_old_aws_clients")
             self.step("install_promtool")
+            if self.options.long:
+                self.step("install_minio")
             self.step("install_tinyproxy")
         upgrades = any(test == END_TO_END or "UpgradedFromTheLastRelease" in test for test in tests)
         if self.options.long and upgrades and not self.environment.get("BUSBAR_FORMER_BINARY"):

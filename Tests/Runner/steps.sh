@@ -33,6 +33,14 @@ install_promtool() {
     if is_debian_12; then unpack_packages prometheus prometheus; else unpack_packages prometheus promtool; fi
 }
 
+# Debian has no MinIO server. Without a client for conda-forge, its test is reported as skipped.
+install_minio() {
+    local client
+    if [ -n "${BUSBAR_MINIO:-}" ] || [ -x "$tools/minio/bin/minio" ]; then return; fi
+    client=$(command -v micromamba || command -v mamba || command -v conda) || return 0
+    "$client" create --yes --quiet --prefix "$tools/minio" --override-channels --channel conda-forge minio-server=2025.01.20.14.49.07
+}
+
 install_tinyproxy() {
     [ -x "$tools/tinyproxy/usr/bin/tinyproxy" ] || unpack_packages tinyproxy tinyproxy-bin
 }

@@ -21,6 +21,8 @@ struct ServiceFixture: Sendable {
         "catalog": catalog, "queues": queues, "schedules": schedules, "deliveries": deliveries, "metrics": metrics,
         "duplicate-window": window, "connection": connections, "api-destination": destinations, "functions": functions,
         "archives": archives, "replays": replays, "note": notes,
+        "webhook-source": webhookSources, "webhook-receipts": webhookSources,
+        "service-event-grants": serviceEventGrants, "signed-webhooks": signingConnections,
     ]
 
     private static let start = VirtualShard().now.milliseconds / 1_000

@@ -96,6 +96,11 @@ enum Tools {
     /// A Python that has the CloudEvents SDK.
     static var cloudEventsPython: String? { installed("cloudevents/bin/python3") }
 
+    /// A Python that has stripe, standardwebhooks and aws-lambda-powertools.
+    static var webhooksPython: String? { installed("webhooks/bin/python3") }
+
+    static var minio: String? { variable("BUSBAR_MINIO") ?? installed("minio/bin/minio") }
+
     static var tinyproxy: String? { installed("tinyproxy/usr/bin/tinyproxy") }
 
     private static func installed(_ program: String) -> String? {

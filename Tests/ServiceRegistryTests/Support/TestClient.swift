@@ -12,7 +12,8 @@ struct TestClient {
     let account: AccountID
     var caller: Caller
     private static let targets = [
-        "events": "AWSEvents", "sqs": "AmazonSQS", "notes": "Notes", "monitoring": "GraniteServiceVersion20100801",
+        "events": "AWSEvents", "sqs": "AmazonSQS", "notes": "Notes", "sources": "BusbarSources",
+        "monitoring": "GraniteServiceVersion20100801",
     ]
 
     init(_ account: AccountID, at node: TestNode) {

@@ -1,0 +1,47 @@
+import SansIO
+import Testing
+
+/// A webhook source gives nobody a way around a policy.
+@Suite struct SourcePolicyTests {
+    @Test func whoeverSetsASecretMustBeAllowedToPutItsEvents() {
+        let scene = DenyScene()
+        let create = { (settings: String) in
+            scene.error("sources:CreateSource", "'Name':'new','Kind':'github','Settings':{\(settings)}")
+        }
+        scene.deny(
+            "'Action':'events:PutEvents','Resource':'*','Condition':{'StringEquals':{'events:source':'github.com'}}"
+        )
+        #expect(create("").contains("explicit deny"))
+        scene.deny("'Action':'events:PutEvents','Resource':'*','Condition':{'StringEquals':{'events:detail-type':'x'}}")
+        #expect(create("").contains("which the sender would choose"))
+        #expect(create("'DetailType':'x'").contains("explicit deny"))
+        #expect(create("'DetailType':'y'") == "")
+        let foreign = scene.arn("events", "event-bus/default", of: "444455556666")
+        #expect(
+            scene.error("sources:CreateSource", "'Name':'o','Kind':'github','EventBusName':'\(foreign)'").contains(
+                "must belong"
+            )
+        )
+    }
+
+    @Test func aDenyOfTheBusHoldsForEachRequest() {
+        let scene = DenyScene()
+        let secret = "0123456789abcdef"
+        scene.root("sources:RotateSourceSecret", "'Name':'w','Secret':'\(secret)'")
+        var request = scene.api.plain("", "{}")
+        request.target = "/sources/\(DenyScene.account)/us-east-1/w?token=\(secret)"
+        let condition =
+            "'ArnEquals':{'aws:SourceArn':'\(scene.arn("events", "webhook-source/w"))'},'NotIpAddress':{'aws:SourceIp':'192.0.2.0/24'}"
+        let fields =
+            "'Effect':'Deny','Principal':'*','Action':'events:PutEvents','Resource':'\(scene.arn("events", "event-bus/b"))'"
+        let policy = "{'Statement':[{\(fields),'Condition':{\(condition)}}]}".replacing("'", with: #"\'"#)
+        scene.root("events:PutPermission", "'EventBusName':'b','Policy':'\(policy)'")
+        #expect(scene.api.call(request).text.contains("explicit deny"))
+        request.connection.remoteAddress = "192.0.2.7"
+        #expect(scene.api.call(request).text.contains("accepted"))
+        scene.root("events:DeleteRule", "'Name':'r','EventBusName':'b'")
+        scene.root("events:DeleteArchive", "'ArchiveName':'a'")
+        scene.root("events:DeleteEventBus", "'Name':'b'")
+        #expect(scene.api.call(request).text.contains("unknown_bus"))
+    }
+}

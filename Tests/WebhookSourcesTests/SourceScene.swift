@@ -1,0 +1,105 @@
+import AWSWire
+import Authorization
+import EventModel
+import MemoryPorts
+import NodeSettings
+import SansIO
+import ServiceHosting
+import ServiceKit
+import SourcesAPI
+import Testing
+
+@testable import Router
+@testable import RouterTestSupport
+@testable import WebhookSources
+@testable import Webhooks
+
+/// A router with the source `s`, whose events go to the queue `q`. JSON is written with single quotes.
+final class SourceScene {
+    final class Reply: HTTPReply {
+        var onCancel: (() -> Void)?
+        var status = 0
+        var text = ""
+
+        func send(_ response: HTTPResponse) {
+            (status, text) = (response.status, String(decoding: response.body, as: UTF8.self))
+        }
+    }
+
+    private final class Sealer: SecretSealer {
+        func seal(_ secret: String, of owner: String) -> String? { String(secret.reversed()) }
+        func open(_ sealed: String, of owner: String) -> String? { String(sealed.reversed()) }
+    }
+
+    static let secret = "0123456789abcdef0123456789abcdef"
+    static let token = ["authorization": "Bearer \(secret)"]
+    let scene = RouterScene(settings: RouterSettings()) {
+        $0.installWebhookSources()
+        $0.sealer = Sealer()
+        $0.webhookSources.grants.all = [ServiceEventGrant(account: nil, name: nil, sources: ["aws.s3", "aws.ec2"])]
+    }
+    private lazy var front = makeFront()
+
+    init(_ kind: String = "bearer", _ settings: String = "'IdFrom':'$.id'") throws {
+        scene.createQueue("q")
+        let queue = "arn:aws:sqs:us-east-1:\(RouterScene.a):q"
+        scene.putRule("r", pattern: #"{"version":["0"]}"#, on: scene.bus(), targets: [(queue, [:])])
+        try call("CreateSource", "'Name':'s','Kind':'\(kind)','Secret':'\(Self.secret)','Settings':{\(settings)}")
+    }
+
+    private func makeFront() -> APIFront {
+        let front = APIFront(keys: AccessKeys(), clock: scene.shard, digest: OpenSSLDigest(), seed: 1)
+        front.ledger = scene.router.ledger
+        [SourceService.registration].serve(on: front, router: scene.router, digest: OpenSSLDigest())
+        return front
+    }
+
+    func crash() {
+        scene.restart()
+        front = makeFront()
+    }
+
+    static func bytes(_ json: String) -> [UInt8] { Array(json.replacing("'", with: "\"").utf8) }
+
+    static func hmac(_ text: String) -> [UInt8] { OpenSSLDigest().hmac(of: bytes(text), key: bytes(secret)) }
+
+    func call(_ operation: String, _ fields: String) throws {
+        let input = try #require(try JSONValue(parsing: Self.bytes("{\(fields)}")).object)
+        let call = APICall(
+            caller: .root(of: RouterScene.a),
+            region: "us-east-1",
+            requestID: "",
+            now: scene.shard.now,
+            input: input,
+            endpoint: ""
+        )
+        var result = APIResult.failure(.validation("no response"))
+        front.services["sources"]?.model.operations[operation]?.run(call) { result = $0 }
+        scene.shard.run()
+        _ = try result.get()
+    }
+
+    /// Begins a request, without running the shard.
+    func begin(_ body: [UInt8], _ headers: [String: String] = token, query: String = "") -> Reply {
+        let request = HTTPRequest(
+            method: "POST",
+            target: "/sources/\(RouterScene.a)/us-east-1/s\(query)",
+            headers: headers.map { HTTPField($0, $1) },
+            body: body,
+            connection: HTTPConnectionInfo(remoteAddress: "192.0.2.1", isSecure: false, majorVersion: 1)
+        )
+        let reply = Reply()
+        front.handle(request, reply)
+        return reply
+    }
+
+    func post(_ body: String, _ headers: [String: String] = token, query: String = "") -> Reply {
+        defer { scene.shard.run() }
+        return begin(Self.bytes(body), headers, query: query)
+    }
+
+    func events() -> [String] {
+        scene.shard.advance(by: .milliseconds(50))
+        return scene.bodies("q").map { $0.replacing("\"", with: "'") }
+    }
+}
