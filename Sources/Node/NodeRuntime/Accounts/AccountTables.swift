@@ -2,6 +2,7 @@ import AWSWire
 import Accounting
 import Authorization
 import EventModel
+import Gateway
 import NodeSettings
 import SigV4
 
@@ -12,6 +13,7 @@ struct AccountTables: Sendable {
     var keys: AccessKeys
     var directory: IdentityDirectory
     var quotas: [AccountID: [Quota: Int]] = [:]
+    var legacyKeys: KeyList = KeyList()
 }
 
 extension AccountTables {
@@ -21,6 +23,11 @@ extension AccountTables {
     init(_ accounts: [NodeConfiguration.Account], quotas general: [Quota: Int]) {
         self.accounts = Set(accounts.map(\.id))
         keys = AccountTables.accessKeys(accounts)
+        legacyKeys = KeyList(
+            accounts.flatMap { account in
+                (account.keys + account.principals.flatMap(\.keys)).map { ($0.id, account.id) }
+            }
+        )
         directory = IdentityDirectory(accounts.map(\.declaration))
         for account in accounts { quotas[account.id] = general.merging(account.quotas) { $1 } }
     }
