@@ -95,7 +95,7 @@ struct CitationChecker {
             words[page.path] = word
             for heading in page.text.split(separator: "\n") where heading.hasPrefix("#") {
                 let title = heading.drop { $0 == "#" }.drop { $0 == " " }
-                sections[word]?.formUnion(Self.numbers(title))
+                sections[word, default: []].formUnion(Self.numbers(title))
             }
         }
     }

@@ -17,8 +17,8 @@ from harness import A, check, equal, fails, part, until
 from source_scene import github, post, start_node, use_libraries
 
 use_libraries(sys.argv[1])
-from standardwebhooks import Webhook  # noqa: E402
-from stripe import WebhookSignature  # noqa: E402
+from standardwebhooks import Webhook
+from stripe import WebhookSignature
 
 node, tenant = start_node(webhooks={"host": "127.0.0.1", "port": 0})
 events = tenant.events

@@ -18,7 +18,9 @@ from harness import A, equal, part, until
 from source_scene import start_node, use_libraries
 
 use_libraries(sys.argv[1])
-from aws_lambda_powertools.utilities.parser.models import S3EventNotificationEventBridgeModel  # noqa: E402
+from aws_lambda_powertools.utilities.parser.models import (
+    S3EventNotificationEventBridgeModel,
+)
 
 node, tenant = start_node(serviceEvents=[{"account": A, "sources": ["aws.s3"]}])
 source = tenant.create("minio", "--kind", "s3")
