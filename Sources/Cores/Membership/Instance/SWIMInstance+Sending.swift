@@ -118,12 +118,16 @@ extension SWIMInstance {
         }
     }
 
+    /// Datagrams spread about ten items a second, so the edges of one failover would fill them for minutes. Items beyond this limit
+    /// are left to syncs, which send each item once.
+    static let edgeQueueLimit: Int = 128
+
     /// Queues an item if this node gossips. While the node is alone, it keeps only its own newest claim: a node that
     /// joins receives everything else by its sync.
     mutating func tell(_ item: DisseminationQueue.Item) {
         guard records[0].claim.description.role == .core else { return }
         switch item {
-        case .edge, .attachment: if present > 1 { edgeQueue.add(item) }
+        case .edge, .attachment: if present > 1, edgeQueue.count < Self.edgeQueueLimit { edgeQueue.add(item) }
         case .claim, .suspicion:
             if present == 1, case .claim(slot: 0, _) = item { queue = DisseminationQueue() }
             queue.add(item)

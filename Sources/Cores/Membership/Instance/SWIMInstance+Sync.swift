@@ -139,7 +139,8 @@ extension SWIMInstance {
         let former = records[slot].difference
         if former?.value != value { records[slot].difference = MemberRecord.Difference(value: value, since: clock.now) }
         let stays = former.map { $0.value == value && clock.now - $0.since >= settling } ?? false
-        guard stays || clock.now - viewChangedAt >= settling, !isLeaving, maySync else { return }
+        let isOverflowing = edgeQueue.count > Self.edgeQueueLimit * 3 / 4
+        guard stays || isOverflowing || clock.now - viewChangedAt >= settling, !isLeaving, maySync else { return }
         beginSync(with: slot)
     }
 
