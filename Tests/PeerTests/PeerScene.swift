@@ -35,6 +35,8 @@ final class PeerScene {
     var compressor: (any CompressionPort)?
     /// Whether edges know other cells only by what these tell them.
     var tellsAccounts = false
+    /// Changes the plan of each cell before it starts.
+    var adjust: (Int, inout ForwardingNode.Plan) -> Void = { _, _ in }
     private(set) var hosted: [Set<AccountID>] = []
     /// Called with each cell and its number before it starts.
     var onBoot: (Int, ForwardingNode) -> Void = { _, _ in }
@@ -72,6 +74,7 @@ final class PeerScene {
             plan.uplinks = uplinks
             plan.tellsAccounts = tellsAccounts
             plan.compressor = compressor
+            adjust(index, &plan)
             let cell = ForwardingNode(machine, plan, directory: directory)
             cell.router.installHTTPTargets()
             cell.router.installFunctions()

@@ -15,6 +15,12 @@ extension SeriesDeclaration {
             labels: ["address"],
             "Whether the node at an address that this edge dials, or the leader of its cell, has an uplink."
         ),
+        .init("busbar_tunnels", .gauge, labels: ["role"], "Open tunnels: outbound, inbound or relayed."),
+        .init("busbar_tunnels_opened_total", .counter, "Tunnels that this node has opened."),
+        .init("busbar_tunnel_failures_total", .counter, labels: ["reason"], "Tunnels that this node could not open."),
+        .init("busbar_relay_bytes_total", .counter, unit: .bytes, "Bytes relayed for other cells."),
+        .init("busbar_relay_delayed_bytes_total", .counter, unit: .bytes, "Relayed bytes that the rate limit delayed."),
+        .init("busbar_relay_refusals_total", .counter, labels: ["reason"], "Tunnels that this node did not relay."),
         .init("busbar_peer_frames_received_total", .counter, "Batches of other nodes."),
         .init("busbar_peer_frames_compressed_total", .counter, "Batches that came compressed."),
         .init("busbar_peer_questions_total", .counter, "Batches that were only asked about."),

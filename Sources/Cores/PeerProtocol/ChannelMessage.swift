@@ -27,6 +27,8 @@ public struct ChannelMessage: Sendable, Equatable {
         /// To the opener: an ``UplinkGreeting`` with the accounts that the sender's cell hosts. Its number is 0; earlier
         /// releases ignore it.
         case hosting = 8
+        /// A ``TunnelFrame``. Its number is that of a stream; earlier releases ignore it.
+        case tunnel = 16
     }
 
     /// The kind of message.

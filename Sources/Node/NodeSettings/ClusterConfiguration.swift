@@ -17,6 +17,8 @@ extension NodeConfiguration {
         package var enrollment: Enrollment?
         /// Cells that are known without gossip.
         package var cells: [Cell] = []
+        /// What the cell carries for others.
+        package var relay: RelaySettings = RelaySettings()
 
         package var role: Role { uplink == nil ? .core : .edge }
     }

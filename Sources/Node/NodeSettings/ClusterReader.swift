@@ -30,8 +30,9 @@ enum ClusterReader {
             Self.gossip($0, peers, isDialOnly: isDialOnly, isMember: member != nil)
         }
         let cells = reader.list("cells").compactMap { cell($0) }
+        let relay = RelayReader.settings(in: reader)
         guard section != nil else {
-            let keys = ["trustDomain", "role", "uplink", "gossip", "cells"].filter { reader.has($0) }
+            let keys = ["trustDomain", "role", "uplink", "gossip", "cells", "relay"].filter { reader.has($0) }
             // The members of a cell say so themselves.
             if let key = keys.first, configuration.cellMembers == nil {
                 let others = keys.count == 1 ? "" : ", and so do \(keys.dropFirst().joined(separator: ", "))"
@@ -63,7 +64,8 @@ enum ClusterReader {
             peers: peers,
             gossip: gossip,
             uplink: uplink,
-            cells: cells
+            cells: cells,
+            relay: relay
         )
         checkCertificate(cluster, reader, section, configuration)
         return cluster

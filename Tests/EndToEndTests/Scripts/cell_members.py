@@ -133,6 +133,13 @@ class Cell:
         for member in running:
             member.process.wait()
 
+    def gossip_with(self, node: cluster.Node) -> None:
+        """Gives the members the key ring and the timings of another node."""
+        for member in self.members:
+            ring = shutil.copy(node.ring, member.directory)
+            preset = node.gossip.get("preset", "local")
+            member.extra["gossip"] = {"host": member.host, "port": member.ports["peers"], "preset": preset, "keyRing": ring}
+
     def start(self):
         """Starts all members side by side, and waits until they make a cell."""
         for member in self.members:

@@ -127,7 +127,7 @@ until("the partner hears of the edge", lambda: edges(partner) == attached, 60)
 table = partner.run("cluster", "members")
 check("2 members, 1 edge" in table and "via central-1" in table and EDGE in table, table)
 answer = partner.client("events", PARTNER).put_events(Entries=[entry(3, bus=bus_arn(EDGE, "in"))])["Entries"][0]
-check("reached only through central-1 of cell central" in answer.get("ErrorMessage", ""), answer)
+check("Cell central does not relay" in answer.get("ErrorMessage", ""), answer)
 tree = walk(partner, PARTNER, bus_arn(EDGE, "in"))
 check("decided there" in tree and "reached only through central-1 of cell central" in tree, tree)
 

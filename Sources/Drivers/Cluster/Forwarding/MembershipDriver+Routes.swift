@@ -1,5 +1,6 @@
 import EventModel
 import Membership
+import SansIO
 
 /// Routes that gossip announces.
 extension MembershipDriver: RouteDirectory {
@@ -18,9 +19,6 @@ extension MembershipDriver: RouteDirectory {
         )
     }
 
-    /// The accounts whose cells have nodes that accept connections. An edge is reached only through its uplink, and the
-    /// node that holds the uplink already knows about it.
-    public func reachable(_ accounts: [AccountID]) -> [AccountID] {
-        accounts.filter { account in directory.entry(for: account)?.nodes.contains { $0.role == .core } == true }
-    }
+    /// The address of a member's peer listener.
+    public func endpoint(of node: NodeIdentity) -> NodeEndpoint? { member(node)?.description.peer }
 }

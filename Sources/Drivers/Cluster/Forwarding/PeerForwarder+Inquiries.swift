@@ -41,9 +41,21 @@ extension PeerForwarder {
         let listed = directory.route(to: account)
         let route = listed ?? lastRoute(to: account)
         let edge = uplinks?.cell(hosting: account)
-        guard let cell = edge ?? route?.cell else { return fail(.noRoute(to: account)) }
+        let isIndirect = edge == nil && route?.nodes.isEmpty ?? true
+        let tunnel = isIndirect ? tunnels?.session(for: account) : nil
+        if isIndirect, tunnel == nil {
+            let deadline = clock.now + timeout
+            let isConnecting = tunnels?.connect(to: account, within: timeout) { [weak self] failure in
+                guard failure == nil, let self else { return completion(.failure(failure ?? .noRoute(to: account))) }
+                ask(cellOf: account, timeout: deadline - clock.now, frame: frame, completion: completion)
+            }
+            if isConnecting == true { return }
+        }
+        guard let cell = edge ?? tunnel.map({ CellIdentity(of: $0.peer) }) ?? route?.cell else {
+            return fail(.noRoute(to: account))
+        }
         let lane = lane(to: cell, of: account, route: route, isListed: listed != nil)
-        if edge != nil, let session = choose(from: uplinks?.sessions(of: cell) ?? []) {
+        if let session = edge == nil ? tunnel : choose(from: uplinks?.sessions(of: cell) ?? []) {
             let finish = begin(at: session.peer, of: lane, for: account, completion)
             session.ask(frame(session.peer), kind: .inquiry, timeout: timeout, completion: finish)
         } else if let node = follower?[cell]?.leader ?? choose(from: lane.candidates) {

@@ -66,7 +66,7 @@ extension PeerForwarder {
         let text = "Cell \(cell) accepts no connections, and has no open uplink to this node."
         guard !sponsors.isEmpty else { return text }
         let names = sponsors.map { "\($0.node) of cell \($0.cell)" }.joined(separator: " and ")
-        return text + " It is reached only through \(names). Nodes do not relay events of other cells."
+        return text + " It is reached only through \(names)."
     }
 
     /// Chooses the destination of a request. Uplinks come first, because a cell that has uplinks usually accepts no
@@ -77,6 +77,9 @@ extension PeerForwarder {
             let session = choose(from: sessions, for: request)
         {
             return .uplink(session)
+        }
+        if lane.nodes.isEmpty, let session = tunnels?.session(with: lane.cell) {
+            return request.failed.contains(session.peer) ? nil : .uplink(session)
         }
         if let leader = lane.failover.cell?.leader, !request.failed.contains(leader.identity) { return .node(leader) }
         return choose(from: lane.candidates, for: request).map(Destination.node)

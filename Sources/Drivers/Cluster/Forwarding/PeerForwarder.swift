@@ -6,7 +6,7 @@ import SansIO
 /// Sends events to buses of remote cells, and returns a verdict for each.
 ///
 /// The forwarder stores nothing on disk: its caller keeps each event until there is a verdict, and retries it after a
-/// failure. A cell is reached through an uplink that it holds open to this node, or else through one of its nodes.
+/// failure. A cell is reached through an uplink that it holds open to this node, through one of its nodes, or in a tunnel.
 /// Events gather into a request while an earlier one is under way; an event for an idle cell is sent at once. If events
 /// of several accounts wait for a cell, the accounts take turns.
 ///
@@ -86,6 +86,8 @@ public final class PeerForwarder {
     /// Counts.
     public internal(set) var statistics = ForwarderStatistics()
 
+    /// Reaches the cells to which there is no direct link.
+    weak var tunnels: (any TunnelRoutes)?
     let settings: ForwarderSettings
     let directory: any RouteDirectory
     /// Connections to other nodes.
@@ -155,13 +157,25 @@ public final class PeerForwarder {
     ) {
         guard !entries.isEmpty else { return }
         let listed = directory.route(to: account)
-        let route = listed ?? lastRoute(to: account)
+        var route = listed ?? lastRoute(to: account)
         let edge = uplinks?.cell(hosting: account)
-        if edge == nil, route?.nodes.isEmpty ?? true {
+        let isIndirect = edge == nil && route?.nodes.isEmpty ?? true
+        if isIndirect, let session = tunnels?.session(for: account) {
+            route = route ?? AccountRoute(cell: CellIdentity(of: session.peer), nodes: [])
+        } else if isIndirect {
             let retry: () -> Void = { [weak self] in
                 self?.forward(entries, to: account, deadline: deadline, completion: completion)
             }
             if awaitRoute(retry) { return }
+            // A caller must hear that nothing was sent before it gives up.
+            let timeout = deadline.map { ($0 - clock.now) * 0.9 }
+            let isConnecting = tunnels?.connect(to: account, within: timeout) { [weak self] failure in
+                guard let failure else { return retry() }
+                self?.statistics.events += UInt64(entries.count)
+                self?.statistics.failures[failure.code.rawValue, default: 0] += UInt64(entries.count)
+                for index in entries.indices { completion(index, .failure(failure)) }
+            }
+            if isConnecting == true { return }
         }
         statistics.events += UInt64(entries.count)
         let items = entries.enumerated().lazy.map { place, entry in

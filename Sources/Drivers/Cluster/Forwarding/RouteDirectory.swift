@@ -17,7 +17,7 @@ public struct AccountRoute: Sendable, Equatable {
     public var cell: CellIdentity
     /// Its nodes that accept connections, in order of identity; none for an edge.
     public var nodes: [PeerNode]
-    /// For an edge: the nodes that hold its uplinks. Only they can send to it.
+    /// For an edge: the nodes that hold its uplinks. Other nodes reach it in a tunnel through them.
     public var sponsors: [NodeIdentity]
 
     /// Creates a route.

@@ -72,6 +72,8 @@ public final class UplinkKeeper {
     public var onHeldClaim: (EdgePresence) -> Void = { _ in }
     /// Called with accounts that a node at the other end of an uplink hosts now, and did not host before.
     public var onHosted: ([AccountID]) -> Void = { _ in }
+    /// Called with each new session before it starts.
+    var onSession: (UplinkSession) -> Void = { _ in }
     private var presented: EdgePresence?
     private var uplinks: [Uplink]
     private var seeds: [PeerAddress]
@@ -204,6 +206,8 @@ public final class UplinkKeeper {
     /// The addresses with an open uplink, in the configured order.
     public var open: [PeerAddress] { uplinks.filter { $0.session != nil }.map(\.address) }
 
+    var sessions: [UplinkSession] { uplinks.compactMap(\.session) }
+
     /// The configured addresses in their order, then the learned ones that have an uplink.
     public var states: [Status] {
         uplinks.filter { $0.session != nil || seeds.contains($0.address) }.map { uplink in
@@ -320,6 +324,7 @@ public final class UplinkKeeper {
             guard let self, let session else { return }
             take(accounts, of: session, at: endpoint)
         }
+        onSession(session)
         session.start()
         let before = presented
         session.greet(greeting())

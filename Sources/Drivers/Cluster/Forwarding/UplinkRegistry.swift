@@ -39,6 +39,8 @@ public final class UplinkRegistry: PeerChannelAcceptor {
     public var accounts: (() -> [AccountID])?
     /// Answers the requests that arrive over the uplinks.
     public weak var handler: (any PeerFrameHandler)?
+    /// Called with each new session before it starts.
+    var onSession: (UplinkSession) -> Void = { _ in }
 
     private let trustDomain: String
     private let clock: any ClockPort
@@ -153,11 +155,20 @@ public final class UplinkRegistry: PeerChannelAcceptor {
             guard let self, let session else { return }
             remove(session)
         }
+        onSession(session)
         session.start()
         _ = clock.schedule(after: settings.greetingTimeout) { [weak self, weak session] in
             guard let self, let session, place(of: session) != nil else { return }
             session.close()
         }
+    }
+
+    /// Leaves a session without a greeting to the caller, because it is no uplink. Returns false for any other session.
+    func disown(_ session: UplinkSession) -> Bool {
+        guard place(of: session) != nil else { return false }
+        (session.onGreeting, session.onEnd) = (nil, nil)
+        remove(session)
+        return true
     }
 
     private func node(_ identity: CertificateIdentity) -> NodeIdentity? {

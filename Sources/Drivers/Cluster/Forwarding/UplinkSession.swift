@@ -53,6 +53,10 @@ public final class UplinkSession {
     var onHosting: (([AccountID]) -> Void)?
     /// Called once, when the session has ended.
     var onEnd: ((PeerLinkError?) -> Void)?
+    /// Carries the tunnels on this session; nil once it has ended.
+    var multiplexer: (any UplinkMultiplexer)?
+    /// Whether no request of this side and no tunnel is open.
+    var isIdle: Bool { questions.isEmpty && multiplexer?.isBusy != true }
 
     private let channel: any PeerChannel
     private let clock: any ClockPort
@@ -149,7 +153,7 @@ public final class UplinkSession {
         attend()
     }
 
-    private func send(_ message: ChannelMessage) {
+    func send(_ message: ChannelMessage) {
         send(message.encoded)
     }
 
@@ -169,15 +173,21 @@ public final class UplinkSession {
     /// Ends the session after another one of the same node has replaced it. If the session is retired, the answers to
     /// its open requests are awaited first; otherwise the node has lost the connection and will not answer.
     func closeAfterAnswers() {
-        guard isRetired, !questions.isEmpty else { return close() }
+        guard isRetired, !isIdle else { return close() }
         closesAfterAnswers = true
+        multiplexer?.sessionWasReplaced()
+    }
+
+    /// Ends a replaced session after its last request and tunnel.
+    func closeIfFinished() {
+        if closesAfterAnswers, isIdle { close() }
     }
 
     private func answer(_ number: UInt64, _ result: Result<PeerReply, PeerLinkError>) {
         guard let question = questions.removeValue(forKey: number) else { return }
         clock.cancel(question.timer)
         question.completion(result)
-        if closesAfterAnswers, questions.isEmpty { close() }
+        closeIfFinished()
     }
 
     private func take(_ bytes: [UInt8]) {
@@ -214,7 +224,15 @@ public final class UplinkSession {
             var time: [UInt8] = []
             time.appendInteger(clock.wall.milliseconds)
             send(ChannelMessage(.pong, number: message.number, body: time))
-        case .pong: compareClocks(message)
+        case .pong:
+            compareClocks(message)
+            multiplexer?.receivedPong()
+        case .tunnel:
+            do throws(FrameError) {
+                if let frame = try TunnelFrame.decode(message.body) { multiplexer?.receive(frame, on: message.number) }
+            } catch {
+                breakOff("The other side of the uplink sent an invalid tunnel frame: \(error).")
+            }
         }
     }
 
@@ -283,7 +301,7 @@ public final class UplinkSession {
         }
     }
 
-    private func ping() {
+    func ping() {
         lastPing = (lastPing.number + 1, clock.wall, 0)
         attention.pinged(at: clock.now)
         send(ChannelMessage(.ping, number: lastPing.number))
@@ -314,6 +332,9 @@ public final class UplinkSession {
             guard let end = questions[number]?.end else { continue }
             answer(number, .failure(PeerLinkError(.broken, reason, mayHaveArrived: end <= sent)))
         }
+        let multiplexer = multiplexer
+        self.multiplexer = nil
+        multiplexer?.sessionEnded(reason)
         let onEnd = onEnd
         self.onEnd = nil
         onEnd?(error)

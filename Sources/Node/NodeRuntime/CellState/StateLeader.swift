@@ -1,3 +1,4 @@
+import Cluster
 import EmbeddedStore
 import HTTPTargets
 import NIOCore
@@ -84,6 +85,7 @@ final class StateLeader {
                 try gossip.use(ring)
             }
             core.cluster?.use(cluster?.cells ?? [])
+            if let cluster { core.cluster?.tunnels.relay.settings = cluster.relay }
             if let services { core.router.services = ServiceDirectory(services) }
             core.router.sealer = configuration.endpoints.sealing.map(ConnectionSealer.init)
             core.router.webhookSources.grants.all = configuration.serviceEvents

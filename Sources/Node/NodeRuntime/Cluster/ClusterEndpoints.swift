@@ -60,6 +60,7 @@ final class ClusterEndpoints {
             "role": .string(cluster.configuration.role.rawValue),
             "links": .array(cluster.forwarder.cells.map(\.json)),
             "uplinks": signs.uplinksJSON,
+            "tunnels": .array(cluster.tunnels.outbound.map(\.json)),
             "remoteCells": .array(cluster.follower.cells.map(\.json)),
         ]
         let dialled = cluster.dialled

@@ -8,7 +8,9 @@ extension ClusterNode {
     func lines(on account: AccountID) -> [String] {
         let cell = cell(hosting: account)
         let status = forwarder.cells.first { $0.cell == cell }
-        return RemoteAccountStatus(account: account, link: link(to: account), status: status).lines
+        let lines = RemoteAccountStatus(account: account, link: link(to: account), status: status).lines
+        guard let failure = tunnels.failure(of: account) else { return lines }
+        return lines + ["the last attempt to open a tunnel failed: \(failure.message)"]
     }
 }
 

@@ -26,6 +26,7 @@ final class ClusterNode {
     let uplinks: UplinkRegistry
     let receiver: PeerReceiver
     let follower: CellFollower
+    let tunnels: TunnelNode
     /// Accepts the channels of gateways.
     private(set) lazy var gateways: GatewayHost = GatewayHost(
         trustDomain: configuration.trustDomain,
@@ -125,6 +126,7 @@ final class ClusterNode {
         uplinks.accounts = { [router] in router.catalog.state.accounts.sorted() }
         forwarder.uplinks = uplinks
         forwarder.follower = follower
+        tunnels = try .make(identity, forwarder, router, certificates, tls)
         router.forwarder = forwarder
         router.describeCell = { [weak self] in self?.lines(on: $0) ?? [] }
         observeUplinks()
@@ -187,6 +189,7 @@ final class ClusterNode {
             }
         }
         self.keeper = keeper
+        tunnels.use(keeper)
         // A node that takes part in gossip announces itself.
         guard configuration.gossip == nil else { return }
         let claim = try EdgeClaim(
@@ -202,6 +205,7 @@ final class ClusterNode {
     }
 
     func start() {
+        tunnels.relay.settings = configuration.relay
         keeper?.start()
         startFollowing()
         clockWatch = watchClocks()
@@ -225,6 +229,7 @@ final class ClusterNode {
         gossip.onReturn = { [weak self] in self?.isBack($0) }
         gossip.onRoute = { [router] in router.retryForwards(to: $0) }
         learned.gossip = gossip
+        tunnels.locateSponsors { [weak gossip] in gossip?.driver.endpoint(of: $0) }
         self.gossip = gossip
         gossip.start()
         let sponsor = EdgeSponsor(gossip.driver, clock: router.clock)
@@ -269,6 +274,7 @@ final class ClusterNode {
         gossip?.accounts = router.catalog.state.accounts.sorted()
         keeper?.announce()
         uplinks.announce()
+        tunnels.announce()
     }
 
     func certificatesReloaded() {
@@ -301,6 +307,7 @@ final class ClusterNode {
     }
 
     func stop(within limit: Duration) -> EventLoopFuture<Void> {
+        tunnels.stop()
         keeper?.stop()
         gossip?.stop()
         follower.onChange = { _, _ in }
@@ -322,6 +329,7 @@ extension ClusterNode: AccountLinks {
         var accounts = router.catalog.state.accounts
         accounts.formUnion(cells.routes.keys)
         accounts.formUnion(dialledAccounts.accounts)
+        accounts.formUnion(tunnels.accounts)
         for (_, hosted) in uplinks.nodes { accounts.formUnion(hosted) }
         accounts.formUnion(gossip?.directoryAccounts ?? [])
         return accounts.sorted()
@@ -330,6 +338,7 @@ extension ClusterNode: AccountLinks {
     /// The remote cell that receives the events of an account.
     func cell(hosting account: AccountID) -> CellIdentity? {
         uplinks.cell(hosting: account) ?? (configuredOrDialled(account) ?? gossip?.route(to: account))?.cell
+            ?? tunnels.status(of: account).map { CellIdentity(of: $0.peer) }
     }
 
     func configuredOrDialled(_ account: AccountID) -> AccountRoute? {
@@ -344,7 +353,7 @@ extension ClusterNode: AccountLinks {
         if let route = configuredOrDialled(account) {
             return .remote(cell: route.cell.cell, nodes: route.nodes.map { "\($0.identity.node) \($0.endpoint)" })
         }
-        return gossip?.link(to: account) ?? .unknown
+        return tunnels.status(of: account)?.link ?? gossip?.link(to: account) ?? .unknown
     }
 }
 

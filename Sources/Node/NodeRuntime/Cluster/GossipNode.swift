@@ -112,7 +112,7 @@ final class GossipNode {
             }
             if let member = event.returned { onReturn(member) }
             switch event {
-            case .directory(let change): onRoute(driver.reachable(change.routed))
+            case .directory(let change): onRoute(change.routed)
             case .recovered(let member), .joined(let member): onRoute(member.description.accounts)
             default: break
             }

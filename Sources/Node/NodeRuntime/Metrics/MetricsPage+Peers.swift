@@ -18,6 +18,7 @@ extension MetricsPage {
         add(cluster.forwarder.statistics, cluster.forwarder.cells)
         single("busbar_uplinks", cluster.uplinks.nodes.count)
         add(ClusterSigns(of: cluster, waiting: cluster.router.eventsWaitingForOtherCells))
+        add(cluster.tunnels)
         let dialled = cluster.dialled
         if !dialled.isEmpty {
             family("busbar_uplink_up")

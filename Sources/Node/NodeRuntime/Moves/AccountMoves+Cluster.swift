@@ -48,18 +48,18 @@ extension ClusterNode {
         return .success(follower[CellIdentity(of: node.identity)]?.leader ?? node)
     }
 
-    /// What an operator has to do after a move to the named cell: edges exchange events only with the cells that they dial.
+    /// What an operator has to do after a move to the named cell: without a relay, edges reach only the cells that they dial.
     fileprivate func advice(afterMoveTo cell: String) -> [String] {
         let attached = Set(uplinks.nodes.map(\.node))
         let missing = (gossip?.driver.edgeViews ?? []).filter { edge in
             attached.contains(edge.identity) && !edge.sponsors.contains { $0.isNode(of: cell) }
         }
-        guard !missing.isEmpty else { return [] }
+        guard !missing.isEmpty, !tunnels.relay.settings.isEnabled else { return [] }
         let names = missing.prefix(8).map(\.identity.node).joined(separator: ", ")
         let more = missing.count > 8 ? " and \(missing.count - 8) more" : ""
         return [
             "These edges dial this cell, and are not known to dial cell \(cell): \(names)\(more). Events between them and the "
-                + "account wait until `uplink.seeds` of the edge names a node of cell \(cell)."
+                + "account wait until `uplink.seeds` of the edge names a node of cell \(cell), or this cell sets `relay.enabled`."
         ]
     }
 }

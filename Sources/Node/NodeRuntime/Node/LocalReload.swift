@@ -70,7 +70,7 @@ struct LocalReload: Sendable {
                 "identities", "quotas", "services", "serviceEvents", "schedules", "admin.users", "admin.allowedHosts",
             ]
         if certificates != nil, reading.tree["peers"] != nil {
-            live += Self.certificateFiles + ["cells"]
+            live += Self.certificateFiles + ["cells", "relay"]
             // A node becomes an edge, or ceases to be one, only with a restart.
             if cluster?.uplink != nil, reading.tree["uplink"] != nil { live.append("uplink.seeds") }
         }

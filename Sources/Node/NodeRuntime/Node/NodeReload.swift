@@ -1,4 +1,5 @@
 import Accounting
+import Cluster
 import EventModel
 import Foundation
 import HTTPTargets
@@ -45,6 +46,7 @@ struct NodeReload: Sendable {
         var cells: [NodeConfiguration.Cell]?
         /// The addresses that an edge dials.
         var seeds: [NodeEndpoint]?
+        var relay: RelaySettings?
     }
 
     init(_ node: RunningNode, file: String, log: LogSettings) {
@@ -85,6 +87,7 @@ struct NodeReload: Sendable {
             core.value.cluster?.reloadKeyRing(&report)
             let former = core.value.admit(work.tables)
             if let cells = work.links.cells { core.value.cluster?.use(cells) }
+            if let relay = work.links.relay { core.value.cluster?.tunnels.relay.settings = relay }
             if let seeds = work.links.seeds { core.value.cluster?.dial(seeds) }
             if let services = work.services { core.value.router.services = ServiceDirectory(services) }
             if let missed = work.missed { core.value.router.schedules.settings.missed = missed }
@@ -147,6 +150,7 @@ struct NodeReload: Sendable {
         }
         var links = Links()
         if node.certificates != nil, reading.tree["peers"] != nil {
+            links.relay = take("relay", of: reading, &report)?.relay
             links.cells = take("cells", of: reading, &report)?.cells
             if node.configuration.cluster?.uplink != nil, reading.tree["uplink"] != nil {
                 links.seeds = take("uplink.seeds", of: reading, &report)?.uplink?.seeds

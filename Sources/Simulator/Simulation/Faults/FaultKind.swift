@@ -50,6 +50,7 @@ public enum FaultKind: String, CaseIterable, Sendable {
     case keys
     /// A member with a valid certificate lies: it suspects all others, makes statements about edges whose uplinks it
     /// does not hold, reports all others as dead, and claims accounts that its certificate does not cover.
+    /// In a world with tunnels, a relay alters, replays, swallows or misroutes them.
     case lie
 
     /// Kinds that make sense only in worlds where nodes do nothing but take part in membership: with a clock that is 30

@@ -48,9 +48,9 @@ final class CellMember: HTTPRequestHandler {
     /// Starts gossip, and retries events when there is a new route for them.
     func start(_ router: EventRouter, _ uplinks: UplinkRegistry) {
         sponsor.onHeldClaim = { [weak uplinks] node, held in uplinks?.tell(node, held: held) }
-        _ = driver.observe { [unowned self, weak router] event in
+        _ = driver.observe { [weak router] event in
             switch event {
-            case .directory(let change): router?.retryForwards(to: driver.reachable(change.routed))
+            case .directory(let change): router?.retryForwards(to: change.routed)
             case .recovered(let member), .joined(let member):
                 router?.retryForwards(to: member.description.accounts)
             default: break

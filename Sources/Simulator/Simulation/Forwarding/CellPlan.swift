@@ -23,22 +23,31 @@ struct CellPlan {
     let sites: [Site]
     /// The cells between which the wanderer moves.
     let hosts: [Int]
+    /// Whether the last two cells are edges that dial only one of the first two each, and reach all others in tunnels.
+    let hasTunnels: Bool
     /// How long receivers remember deliveries.
     static let window = Duration.seconds(300)
     /// The limit of a short queue for another cell.
     static let queueLimit = 40
 
-    init(cells: Int, isGossiping: Bool = false, using generator: inout SeededGenerator) {
+    init(cells: Int, isGossiping: Bool = false, hasTunnels: Bool = false, using generator: inout SeededGenerator) {
         self.cells = cells
+        self.hasTunnels = hasTunnels
         // Other cells learn only by gossip that an edge hosts another account.
         hosts = [0, 1] + (isGossiping ? [cells - 1] : [])
-        let double = cells >= 4 && generator.chance(0.5) ? 2 : -1
+        let double = cells >= 4 && !hasTunnels && generator.chance(0.5) ? 2 : -1
         sites = (0..<cells).flatMap { cell in
             (0...(cell == double ? 1 : 0)).map { Site(cell: cell, node: $0) }
         }
     }
 
     var edge: Int { cells - 1 }
+
+    /// The sites to which a cell has uplinks.
+    func dialled(by cell: Int) -> [Int] {
+        if hasTunnels { return cell >= max(2, edge - 1) ? [edge - cell] : [] }
+        return cell == edge ? sites.indices.filter { sites[$0].cell != edge } : []
+    }
 
     /// The account of a cell; the account after that of the last cell is the wanderer.
     static func account(_ index: Int) -> AccountID {
@@ -86,6 +95,7 @@ struct CellPlan {
         plan.router.delivery.backoff = RetryBackoff(base: .seconds(1), cap: .seconds(10))
         plan.router.delivery.breaker = CircuitBreaker.Settings(openTimeCap: .seconds(10))
         plan.router.peers?.window.span = Self.window
+        (plan.tellsAccounts, plan.relay.isEnabled) = (hasTunnels, hasTunnels && cell < 2)
         if let overflow = overflow(cell) {
             if let bytes = byteLimit(cell) {
                 plan.router.peers?.queues.maximumBytes = bytes

@@ -28,7 +28,7 @@ final class ForwardingChecker: Checker {
             "given up and told": record.told, "policy changes": workload.policyChanges, "puts refused": record.refused,
             "repeats beyond the window": record.forgotten,
             "repeats at another node": record.repeatedAtAnotherNode, "taken in by another cell": record.takenIn,
-            "account moves": workload.accountMoves,
+            "account moves": workload.accountMoves, "lies of relays": workload.lies,
         ]
     }
 
@@ -101,14 +101,22 @@ extension Scenario {
     ///   - cells: the number of cells, at least three.
     ///   - interval: the mean time between two bursts of events of a cell.
     ///   - isGossiping: whether the cells learn by gossip where accounts are hosted, and not from their configuration.
+    ///   - hasTunnels: whether edges are reached through relays, which needs gossip.
     /// - Returns: the workload and the checker.
     public static func forwarding(
         in world: World,
         cells: Int,
         interval: Duration = .seconds(10),
-        isGossiping: Bool = false
+        isGossiping: Bool = false,
+        hasTunnels: Bool = false
     ) -> Scenario {
-        let workload = ForwardingWorkload(world, cells: cells, interval: interval, isGossiping: isGossiping)
+        let workload = ForwardingWorkload(
+            world,
+            cells: cells,
+            interval: interval,
+            isGossiping: isGossiping,
+            hasTunnels: hasTunnels
+        )
         return Scenario(workload: workload, checkers: [ForwardingChecker(workload)])
     }
 }

@@ -26,6 +26,10 @@ public final class ForwardingNode: SimulatedNode {
         /// Makes the node gossip and learn where accounts are hosted; nil leaves that to the directory. For an edge,
         /// the directory contains the accounts of other cells in both cases.
         public var gossip: GossipPlan?
+        /// Verifies the certificates in tunnels; nil for a release without tunnels.
+        public var tunnels: SimulatedAuthority?
+        /// What the node carries for others.
+        public var relay: RelaySettings = RelaySettings()
 
         /// Creates the plan of a cell in a trust domain.
         public init(hosting accounts: Set<AccountID>, trustDomain: String) {
@@ -45,6 +49,8 @@ public final class ForwardingNode: SimulatedNode {
     public let registry: UplinkRegistry
     /// The uplinks that this node holds open; nil if it is not an edge.
     public private(set) var keeper: UplinkKeeper?
+    /// Opens, accepts and relays tunnels.
+    public private(set) var tunnels: TunnelNode?
     /// The part of the node in gossip; nil for an edge or without gossip.
     private let member: CellMember?
     /// What an edge announces in gossip, and the keys that sign it.
@@ -87,6 +93,7 @@ public final class ForwardingNode: SimulatedNode {
         }
         forwarder.uplinks = registry
         router.forwarder = forwarder
+        addTunnels(machine, plan)
         guard !plan.uplinks.isEmpty else {
             member?.receiver = receiver
             machine.requestHandler = member ?? receiver
@@ -105,7 +112,22 @@ public final class ForwardingNode: SimulatedNode {
         )
         keeper.onHosted = { [weak router] in router?.retryForwards(to: $0) }
         self.keeper = keeper
+        tunnels?.use(keeper)
         if let gossip = plan.gossip { advertise(through: keeper, machine, gossip) }
+    }
+
+    private func addTunnels(_ machine: Machine, _ plan: Plan) {
+        guard let authority = plan.tunnels, let identity = machine.nodeIdentity else { return }
+        tunnels = TunnelNode(
+            identity,
+            forwarder: forwarder,
+            seed: machine.generator.next(),
+            makeCipher: { SimulatedCipher(machine, authority: authority, isClient: $0) },
+            accounts: { [weak router] in router?.catalog.state.accounts ?? [] },
+            onReachable: { [weak router] in router?.retryForwards(to: $0) }
+        )
+        tunnels?.relay.settings = plan.relay
+        tunnels?.locateSponsors { [weak member] in member?.driver.endpoint(of: $0) }
     }
 
     private func advertise(through keeper: UplinkKeeper, _ machine: Machine, _ gossip: GossipPlan) {
@@ -131,6 +153,7 @@ public final class ForwardingNode: SimulatedNode {
         member?.driver.describe { $0.accounts = accounts.sorted() }
         keeper?.announce()
         registry.announce()
+        tunnels?.announce()
     }
 
     /// Reads the store and starts to serve requests.
@@ -147,6 +170,7 @@ public final class ForwardingNode: SimulatedNode {
     /// Stops all activity.
     public func leave() {
         isReady = false
+        tunnels?.stop()
         keeper?.stop()
         member?.driver.leave {}
         router.stop()

@@ -30,6 +30,8 @@ public final class ForwardingWorkload: Workload {
     var pendingChanges: [PolicyHistory.Pair: Int] = [:]
     /// How often policies were changed.
     var policyChanges = 0
+    /// How often a relay has tampered with a tunnel.
+    var lies: Int = 0
     var accountMoves: Int { moveTimes.count }
     /// When the wanderer moved.
     private var moveTimes: [Int64] = []
@@ -47,7 +49,14 @@ public final class ForwardingWorkload: Workload {
     ///   - cells: the number of cells, at least three.
     ///   - interval: the mean time between two bursts of events of a cell.
     ///   - isGossiping: whether the cells learn by gossip where accounts are hosted.
-    public init(_ world: World, cells: Int, interval: Duration = .seconds(10), isGossiping: Bool = false) {
+    ///   - hasTunnels: whether edges are reached through relays, which needs gossip.
+    public init(
+        _ world: World,
+        cells: Int,
+        interval: Duration = .seconds(10),
+        isGossiping: Bool = false,
+        hasTunnels: Bool = false
+    ) {
         precondition(cells >= 3, "an event goes to two other cells")
         self.world = world
         self.interval = interval
@@ -55,7 +64,7 @@ public final class ForwardingWorkload: Workload {
             isGossiping
             ? (SimulatedAuthority(world: world, trustDomain: Self.trustDomain), SimulatedKeyRing(world: world)) : nil
         var generator = world.generator(for: "forwarding")
-        plan = CellPlan(cells: cells, isGossiping: isGossiping, using: &generator)
+        plan = CellPlan(cells: cells, isGossiping: isGossiping, hasTunnels: hasTunnels, using: &generator)
         self.generator = generator
         record = ForwardingRecord(cells: cells, queues: plan.sites.count * Queue.allCases.count)
         sequences = [[UInt64: ForwardingRecord.Event]](repeating: [:], count: plan.sites.count)
@@ -156,11 +165,10 @@ extension ForwardingWorkload {
         let site = plan.sites[index]
         claimed(index)
         var settings = plan.settings(site.cell, hosting: hosted(by: site.cell))
-        if site.cell == plan.edge {
-            settings.uplinks = plan.sites.indices.filter { plan.sites[$0].cell != plan.edge }.map { other in
-                PeerAddress(endpoint: machines[other].endpoint, uri: CellPlan.uri(plan.sites[other]))
-            }
+        settings.uplinks = plan.dialled(by: site.cell).map { other in
+            PeerAddress(endpoint: machines[other].endpoint, uri: CellPlan.uri(plan.sites[other]))
         }
+        settings.tunnels = plan.hasTunnels ? gossip?.authority : nil
         settings.gossip = gossip.map { authority, ring in
             GossipPlan(authority: authority, ring: ring, seeds: (0..<Self.seedCount).map(Self.endpoint))
         }
@@ -196,7 +204,7 @@ extension ForwardingWorkload {
     /// would do.
     private func claimed(_ index: Int) {
         defer { endpoints[index] = machines[index].endpoint }
-        guard plan.sites[index].cell != plan.edge else { return }
+        guard plan.dialled(by: plan.edge).contains(index) else { return }
         if let before = endpoints[index], before != machines[index].endpoint {
             world.after(.seconds(1)) { [self] in
                 for edge in sites(of: plan.edge) where machines[edge].isUp {

@@ -19,6 +19,9 @@ public final class SimulatedCrypto: MembershipCrypto {
     /// Accepts every signature and every encrypted datagram; tests use it to add a bug.
     public var believesEverything = false
 
+    /// Signatures made or verified, which take most of the CPU time of real gossip.
+    private(set) var signatureOperations: Int = 0
+
     /// The number of keys of former certificates that are kept.
     private static let formerKeys = 3
 
@@ -64,6 +67,7 @@ public final class SimulatedCrypto: MembershipCrypto {
     /// Signs with the key of one of the machine's last certificates.
     public func sign(_ message: ArraySlice<UInt8>, as certificate: CertificateFingerprint) -> [UInt8]? {
         guard own.contains(certificate), let secret = authority.secret(of: certificate) else { return nil }
+        signatureOperations += 1
         return KeyedSum.padded(KeyedSum.of(message, key: secret), to: Self.signatureBytes)
     }
 
@@ -73,6 +77,7 @@ public final class SimulatedCrypto: MembershipCrypto {
         of message: ArraySlice<UInt8>,
         by certificate: CertificateFingerprint
     ) -> Bool {
+        signatureOperations += 1
         if believesEverything { return true }
         guard known[certificate] != nil, let secret = authority.secret(of: certificate),
             signature.count == Self.signatureBytes

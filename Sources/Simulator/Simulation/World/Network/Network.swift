@@ -32,8 +32,8 @@ public final class Network {
     private var prepared = Prepared(.lan)
     private var addresses: [NodeEndpoint: Int] = [:]
     private var special: [Int: LinkConditions] = [:]
-    /// The number of partitions that block datagrams from one machine (row) to another (column).
-    private var blocks: [[UInt8]] = []
+    /// The number of partitions that block datagrams from one machine (index) to another (key).
+    private var blocks: [[Int: UInt8]] = []
     private var generator: SeededGenerator
 
     init(world: World) {
@@ -44,8 +44,7 @@ public final class Network {
     func joined(_ machine: Machine) {
         precondition(addresses[machine.endpoint] == nil, "\(machine.endpoint) is taken")
         addresses[machine.endpoint] = machine.index
-        for row in blocks.indices { blocks[row].append(0) }
-        blocks.append([UInt8](repeating: 0, count: machine.index + 1))
+        blocks.append([:])
     }
 
     func moved(_ machine: Machine, from old: NodeEndpoint, to new: NodeEndpoint) {
@@ -99,14 +98,15 @@ public final class Network {
     private func change(_ senders: [Machine], _ receivers: [Machine], _ next: (UInt8) -> UInt8) {
         for sender in senders {
             for receiver in receivers where receiver !== sender {
-                blocks[sender.index][receiver.index] = next(blocks[sender.index][receiver.index])
+                let count = next(blocks[sender.index][receiver.index] ?? 0)
+                blocks[sender.index][receiver.index] = count > 0 ? count : nil
             }
         }
     }
 
     /// Whether a partition blocks messages from one machine to another.
     public func isBlocked(from sender: Machine, to receiver: Machine) -> Bool {
-        blocks[sender.index][receiver.index] > 0
+        blocks[sender.index][receiver.index] != nil
     }
 
     /// Sends a datagram with `source` as its source address; it is the sender's own address unless the sender lies.
@@ -118,7 +118,7 @@ public final class Network {
             statistics.unaddressed += 1
             return
         }
-        guard blocks[sender.index][receiver] == 0 else {
+        guard blocks[sender.index][receiver] == nil else {
             statistics.blocked += 1
             return
         }

@@ -1,0 +1,160 @@
+import EventModel
+import PeerProtocol
+import RetryControl
+import SansIO
+
+/// The streams of tunnels on one link: an uplink, or a channel between two nodes that carries nothing else.
+///
+/// Streams take turns, so a tunnel whose reader is slow delays no other. The side that dialled uses odd numbers.
+final class TunnelTrunk: UplinkMultiplexer {
+    /// Called once, when the other side says that it supports tunnels.
+    var onHello: (_ isTrunk: Bool) -> Void = { _ in }
+    /// Takes a stream that the other side has opened, and must accept or close it.
+    var onOpen: (TunnelStream, AccountID, _ relays: UInt8) -> Void = { _, _, _ in }
+
+    private let peer: NodeIdentity
+    private let clock: any ClockPort
+    private weak var session: UplinkSession?
+    private var streams: [UInt64: TunnelStream] = [:]
+    private var nextNumber: UInt64
+    private var senders: ArraySlice<TunnelStream> = []
+    private var isScheduled: Bool = false
+    private var unconfirmed: (sent: Int, received: Int) = (0, 0)
+    private var isSupported: Bool = false
+    /// Each opening may cost this node a TLS handshake.
+    private var openings: Pacer
+
+    private static let maximumStreams: Int = 16_384
+
+    /// Attaches a trunk to a session that has not started yet.
+    init(on session: UplinkSession, isDialler: Bool, clock: any ClockPort) {
+        (self.session, self.clock, peer) = (session, clock, session.peer)
+        nextNumber = isDialler ? 1 : 2
+        openings = Pacer(rate: 300, burst: 1_000, now: clock.now)
+        session.multiplexer = self
+    }
+
+    deinit {
+        for stream in streams.values { stream.detach() }
+    }
+
+    var isBusy: Bool { !streams.isEmpty }
+
+    /// Asks the other side for a stream, and completes when it has reached the cell of the account.
+    func open(
+        to account: AccountID,
+        relays: UInt8,
+        timeout: Duration,
+        completion: @escaping (Result<TunnelStream, TunnelEnd>) -> Void
+    ) {
+        guard streams.count < Self.maximumStreams else { return completion(.failure(overload)) }
+        let stream = TunnelStream(nextNumber, on: self)
+        nextNumber += 2
+        streams[stream.number] = stream
+        let timer = clock.schedule(after: timeout) { [weak stream, peer] in
+            stream?.fail(TunnelEnd(.unreachable, "Node \(peer.label) did not open a tunnel in time."))
+        }
+        stream.onEnd = { [clock] in
+            clock.cancel(timer)
+            completion(.failure($0))
+        }
+        stream.onAccept = { [clock] in
+            clock.cancel(timer)
+            stream.onEnd = nil
+            completion(.success(stream))
+        }
+        send(.open(account, relays: relays), on: stream.number)
+        // An earlier release ignores the frame. Its pong, without a hello before it, shows that at once.
+        session?.ping()
+    }
+
+    private var overload: TunnelEnd { TunnelEnd(.quota, "The link to node \(peer.label) has too many tunnels.") }
+
+    func send(_ frame: TunnelFrame, on number: UInt64 = 0) {
+        session?.send(ChannelMessage(.tunnel, number: number, body: frame.encoded))
+    }
+
+    func enqueue(_ stream: TunnelStream) {
+        guard stream.canSend, !stream.isQueued else { return }
+        stream.isQueued = true
+        senders.append(stream)
+        flushSoon()
+    }
+
+    func remove(_ stream: TunnelStream) {
+        streams[stream.number] = nil
+        if senders.count > 2 * streams.count { senders.removeAll { !$0.isOpen } }
+        session?.closeIfFinished()
+    }
+
+    private func flushSoon() {
+        guard !isScheduled, !senders.isEmpty else { return }
+        isScheduled = true
+        _ = clock.schedule(after: .zero) { [weak self] in self?.flush() }
+    }
+
+    private func flush() {
+        defer { isScheduled = false }
+        while unconfirmed.sent < TunnelFrame.trunkWindow, let stream = senders.popFirst() {
+            stream.isQueued = false
+            guard stream.canSend else { continue }
+            let chunk = stream.takeChunk()
+            unconfirmed.sent += chunk.count
+            send(.data(chunk), on: stream.number)
+            enqueue(stream)
+            stream.onSent?(chunk.count)
+        }
+        senders = Array(senders)[...]
+    }
+
+    func receive(_ frame: TunnelFrame, on number: UInt64) {
+        switch frame {
+        case .hello(let isTrunk):
+            guard !isSupported else { return }
+            isSupported = true
+            onHello(isTrunk)
+        case .received(let count):
+            unconfirmed.sent = max(0, unconfirmed.sent - Int(count))
+            flushSoon()
+        case .open(let account, let relays) where number % 2 != nextNumber % 2 && streams[number] == nil:
+            guard streams.count < Self.maximumStreams, openings.take(now: clock.now) == .go else {
+                return send(.close(overload), on: number)
+            }
+            let stream = TunnelStream(number, on: self)
+            streams[number] = stream
+            onOpen(stream, account, relays)
+        case .data(let bytes):
+            unconfirmed.received += bytes.count
+            if unconfirmed.received >= TunnelFrame.trunkWindow / 8 {
+                send(.received(UInt32(unconfirmed.received)))
+                unconfirmed.received = 0
+            }
+            fallthrough
+        // Frames may cross the end of their stream.
+        default: streams[number]?.receive(frame)
+        }
+    }
+
+    func receivedPong() {
+        guard !isSupported, isBusy else { return }
+        endAll(TunnelEnd(.unsupported, "Node \(peer.label) runs a release without tunnels; upgrade it."))
+    }
+
+    func sessionWasReplaced() {
+        for number in streams.keys.sorted() { streams[number]?.retire() }
+    }
+
+    func sessionEnded(_ reason: String) {
+        session = nil
+        endAll(TunnelEnd(.unreachable, "The link to node \(peer.label) ended: \(reason)"))
+    }
+
+    private func endAll(_ end: TunnelEnd) {
+        for number in streams.keys.sorted() { streams[number]?.ended(end) }
+    }
+}
+
+extension NodeIdentity {
+    /// The node in a message.
+    var label: String { "\(node) of cell \(cell)" }
+}
