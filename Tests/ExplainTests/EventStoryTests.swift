@@ -112,11 +112,11 @@ import Testing
         for pattern in [#"{"source":["ship"]}"#, #"{"source":["shop"]}"#] {
             scene.putRule("in", pattern: pattern, on: west, targets: [(scene.createQueue("q"), [:])])
             let first = try story(put("shop"))
-            #expect(first.arrivals.map(\.bus) == [scene.bus().arn, west.arn])
-            let id = try #require(first.arrivals.last?.newID)
-            #expect(first.cause.text.hasSuffix("In eu-west-1 it has the id \(id)."))
-            #expect(first.lines.last == "    in eu-west-1 it has the id \(id)")
+            try #require(first.arrivals.map(\.bus) == [scene.bus().arn, west.arn, west.arn])
+            let id = try #require(first.arrivals[1].newID)
+            #expect(first.lines.contains("    in eu-west-1 it has the id \(id)"))
             let second = try story(id)
+            #expect(first.cause == second.cause)
             #expect(second.arrivals.map(\.bus) == [west.arn])
             #expect(second.cause.kind == (pattern.contains("ship") ? .patternMismatch : .inQueue))
         }

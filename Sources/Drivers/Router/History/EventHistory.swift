@@ -1,6 +1,7 @@
 import Delivery
 import EventModel
 import EventPattern
+import PeerProtocol
 import Queues
 import SansIO
 import StorePorts
@@ -155,8 +156,8 @@ extension EventHistory {
         bus: String,
         sender: String
     ) {
-        // Events that other cells have taken are no troubles, and there can be many.
-        let part: HistoryPart = reason == .takenElsewhere ? .events : .troubles
+        // There can be many of the others, which must not displace the records of failures.
+        let part: HistoryPart = reason == .unknownBus ? .troubles : .events
         let writer = part == .events ? events : troubles
         room(in: writer, for: part)
         let (bus, sender) = (writer.number(of: bus), writer.number(of: sender))
@@ -367,6 +368,23 @@ extension EventHistory {
         troubles.put(former.major)
         troubles.put(former.minor)
         troubles.end()
+    }
+
+    /// Notes that a queue has taken the delivery of another cell, under the id of the delivery and that of its event.
+    func note(_ entry: ForwardEntry, origin: UInt64, as message: MessageKey, in queue: String) {
+        let delivery = HistoryKey.fingerprint(HistoryKey.id(of: entry.id, origin: origin))
+        for case let fingerprint? in [delivery, HistoryKey.fingerprint(ofBody: entry.content)] {
+            room(in: events, for: .events)
+            let (place, sender) = (events.number(of: queue), events.number(of: HistoryKey.sender(entry.sourceAccount)))
+            events.begin(.enqueued)
+            events.put(fixed: fingerprint)
+            events.put(clock.now)
+            events.put(UInt64(place))
+            events.put(UInt64(sender))
+            events.put(message.major)
+            events.put(message.minor)
+            events.end()
+        }
     }
 
     /// Notes what happened to messages in a queue, as far as they are deliveries.

@@ -78,6 +78,7 @@ package struct HistoryQuestion {
                 found.append(.attempt(attempt))
             }
         case .renamed: readRenaming(&reader, name, &found)
+        case .enqueued: readEnqueuing(&reader, name, &found)
         case .failed: readFailure(&reader, name, &found)
         case .ended: readEnd(&reader, name, &found)
         case .repeated:
@@ -119,6 +120,18 @@ package struct HistoryQuestion {
             let bus = name(&reader), let sender = name(&reader), let id = reader.text()
         else { return }
         found.append(.renamed(.init(at: at, bus: bus, sender: sender, id: id)))
+    }
+
+    private func readEnqueuing(
+        _ reader: inout HistoryReader,
+        _ name: (inout HistoryReader) -> String?,
+        _ found: inout [HistoryFact]
+    ) {
+        guard let id = reader.fixed(), fingerprints.contains(id), let at = reader.time(), let queue = name(&reader),
+            let sender = name(&reader), let major = reader.number(), let minor = reader.number()
+        else { return }
+        let message = HistoryFact.Delivery(sequence: major, target: minor)
+        found.append(.enqueued(.init(at: at, queue: queue, sender: sender, message: message)))
     }
 
     private func readFailure(

@@ -7,7 +7,7 @@ package enum HistoryFact {
     package enum Kind: UInt8 {
         case name = 1
         case event, delivered, failed, postponed, ended, refused, received, deleted, ruleChanged, repeated, removed
-        case receivedTooOften, moved, renamed
+        case receivedTooOften, moved, renamed, enqueued
     }
 
     /// A bus has taken an event in.
@@ -32,6 +32,8 @@ package enum HistoryFact {
             case unknownBus = 1
             /// The cell of the bus has taken the event in, and nothing is known here of what followed.
             case takenElsewhere
+            /// The partner event source of the bus was pending.
+            case sourcePending
         }
 
         package var at: Timestamp
@@ -49,6 +51,15 @@ package enum HistoryFact {
         package var sender: String
         /// The id in that region.
         package var id: String
+    }
+
+    /// A queue has taken the delivery of another cell.
+    package struct Enqueuing {
+        package var at: Timestamp
+        package var queue: String
+        package var sender: String
+        /// The key of the message.
+        package var message: HistoryFact.Delivery
     }
 
     package struct Attempt {
@@ -138,6 +149,7 @@ package enum HistoryFact {
     case event(Event)
     case refused(Refusal)
     case renamed(Renaming)
+    case enqueued(Enqueuing)
     case attempt(Attempt)
     case postponed(sequence: UInt64, target: UInt64, due: Timestamp)
     case ended(End)

@@ -1,4 +1,5 @@
 import EventModel
+import PeerProtocol
 
 /// The keys by which blocks of the history are found.
 public enum HistoryKey {
@@ -43,6 +44,20 @@ public enum HistoryKey {
         return fingerprint(text)
     }
 
+    /// The id under which the history has a message that a rule of another cell has delivered, since its body need not be an event.
+    package static func id(of delivery: DeliveryID, origin: UInt64) -> String {
+        EventID.text(high: origin ^ delivery.target, low: delivery.event)
+    }
+
+    /// The sender of such a message.
+    package static func sender(_ account: AccountID) -> String { "account \(account)" }
+
+    /// The number for the id of the event in a message; nil if the body is something else.
+    static func fingerprint(ofBody body: ArraySlice<UInt8>) -> UInt64? {
+        guard body.starts(with: opening) else { return nil }
+        return body.dropFirst(opening.count).prefix(36).withUnsafeBytes { fingerprint($0) }
+    }
+
     /// Blocks of several nodes, oldest first. Each begins with its time.
     public static func inOrder(_ blocks: [[UInt8]]) -> [[UInt8]] {
         let times = blocks.enumerated().map { place, block in
@@ -64,7 +79,7 @@ public enum HistoryKey {
         while let kind = facts.next() {
             switch kind {
             case .name: break
-            case .event, .refused, .renamed:
+            case .event, .refused, .renamed, .enqueued:
                 if let fingerprint = facts.fixed() { visit(key(fingerprint)) }
             case .failed, .ended, .repeated:
                 guard let fingerprint = facts.fixed(), let sequence = facts.number() else { continue }

@@ -1,9 +1,10 @@
+import Authorization
 import EventModel
 import EventPattern
 import Router
 import SansIO
 
-/// What became of an event, as the history of this cell tells it.
+/// What became of an event, as the histories of this cell and others tell it.
 public struct EventStory: Sendable, Equatable {
     /// Why the event did not arrive, or where it is.
     public struct Cause: Sendable, Equatable {
@@ -11,7 +12,7 @@ public struct EventStory: Sendable, Equatable {
         public enum Kind: String, Sendable {
             case targetMissing, roleRefused, permissionMissing, targetRefused
             case cellAway, throttled, nodeProblem, targetFailing, receivedTooOften
-            case busMissing, ruleDisabled, ruleChanged, patternMismatch, wrongBus, noRules, noTargets
+            case busMissing, ruleDisabled, ruleChanged, patternMismatch, wrongBus, noRules, noTargets, sourcePending
             case consumed, received, inQueue, gone, delivered, elsewhere, underWay, lost, unknown
         }
 
@@ -23,7 +24,7 @@ public struct EventStory: Sendable, Equatable {
         public var advice = ""
     }
 
-    /// An event on one bus.
+    /// An event on one bus. A message from a rule of another cell has its queue as the bus, and one rule without a name.
     public struct Arrival: Sendable, Equatable {
         /// The ARN of the bus, or the name that the caller gave.
         public var bus: String
@@ -35,12 +36,17 @@ public struct EventStory: Sendable, Equatable {
         public var event: JSONObject = [:]
         /// What the bus made of it, if it did not take it in.
         public var refusal = ""
-        /// The id that the event has on the bus, if it came from another region. The story of that id has the rules.
+        /// The id that the event has on the bus, if it came from another region. A later arrival has the rules.
         public var newID: String?
+        /// The id under which the history has this arrival.
+        var id: String = ""
+        /// Whether the event was dropped because its partner event source was pending.
+        var isSourcePending: Bool = false
         /// Whether another cell has taken the event in.
         var isElsewhere = false
         /// What that cell tells of the event; the first line has the cause.
-        public var toldElsewhere: [String] = []
+        public var toldElsewhere: [String] { report?.lines ?? [] }
+        var report: HopReport?
         /// The rules of the bus as they were then.
         public var rules: [RulePart] = []
     }
@@ -111,8 +117,18 @@ public struct EventStory: Sendable, Equatable {
         public var deleted: Timestamp?
         /// Where the message of the delivery was last.
         var placed: PlacedMessage?
-        /// For a bus of another cell, what that cell tells of the event; the first line has the cause.
-        public var toldElsewhere: [String] = []
+        /// For a destination in another cell, what that cell tells of the event; the first line has the cause.
+        public var toldElsewhere: [String] { report?.lines ?? [] }
+        var report: HopReport?
+        /// The ARN of the target or the dead-letter queue that has taken the event.
+        var destination: String? {
+            if outcome == .deadLettered { return deadLetterQueue ?? placed?.queue }
+            return outcome == .delivered ? ARN(arn)?.canonical.description : nil
+        }
+        /// The ARN of the queue that got the dead letter.
+        var deadLetterQueue: String?
+        /// What happened to the message in queues, besides `received` and `deleted`.
+        var consumerNotes: Set<String> = []
         /// The last failure.
         var code = ""
         var message = ""
@@ -124,6 +140,8 @@ public struct EventStory: Sendable, Equatable {
     public var cause: Cause
     /// The buses that the event came to, in order.
     public var arrivals: [Arrival] = []
+    /// The hops to other cells and beyond, depth first.
+    public var hops: [Hop] = []
     /// What limits the answer.
     public var notes: [String] = []
 }
@@ -146,6 +164,7 @@ extension EventStory {
                 "kind": .string(cause.kind.rawValue), "text": .string(cause.text), "advice": .string(cause.advice),
             ]),
             "buses": .array(arrivals.map(\.json)), "notes": .array(notes.map(JSONValue.string)),
+            "hops": .array(hops.map(\.json)),
         ]
     }
 
@@ -164,11 +183,14 @@ extension EventStory.Arrival {
 
     fileprivate var lines: [String] {
         let time = at.map { " at \(EventStory.text($0))" } ?? ""
+        if rules.first?.name == "", let message = rules[0].targets.first {
+            return ["queue \(bus)", "    from \(sender)\(time)"] + message.lines.dropFirst()
+        }
         var lines = ["bus \(bus)", "    from \(sender)\(time)"]
         if !event.members.isEmpty { lines.append("    event \(JSONValue.object(event).text)") }
         if !refusal.isEmpty { lines.append("    \(refusal)") }
         if let newID { lines.append("    in \(region) it has the id \(newID)") }
-        if !toldElsewhere.isEmpty { lines += ["    that cell says:"] + toldElsewhere.map { "        \($0)" } }
+        lines += report?.lines(under: "that cell says:").map { "    \($0)" } ?? []
         return lines + rules.flatMap { $0.lines.map { "    " + $0 } }
     }
 
@@ -230,8 +252,7 @@ extension EventStory.TargetPart {
             lines.append("    \(EventStory.text(time)) a consumer received the message")
         }
         if let deleted { lines.append("    \(EventStory.text(deleted)) a consumer deleted the message") }
-        if !toldElsewhere.isEmpty { lines.append("    the other cell says:") }
-        return lines + (toldElsewhere.map { "    \($0)" } + notes).map { "    \($0)" }
+        return lines + (notes + (report?.lines(under: "the other cell says:") ?? [])).map { "    \($0)" }
     }
 
     fileprivate var json: JSONValue {

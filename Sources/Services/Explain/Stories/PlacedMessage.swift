@@ -24,10 +24,19 @@ struct PlacedMessage: Sendable, Equatable {
 }
 
 extension EventStory.TargetPart {
+    /// Removes what happened in a queue that the asker may not see.
+    mutating func forgetConsumers() {
+        placed = destination.map { PlacedMessage(queue: $0) }
+        (received, deleted) = ([], nil)
+        notes = notes.filter { !consumerNotes.contains($0) }
+    }
+
     /// Follows the message of the delivery through the queues.
     mutating func follow(_ facts: [HistoryFact.Consumption]) {
         let isQueue = ARN(arn)?.service == "sqs"
         if placed == nil, isQueue, outcome == .delivered { placed = PlacedMessage(queue: arn) }
+        let start = notes.count
+        defer { consumerNotes.formUnion(notes[start...]) }
         for fact in facts {
             // The fact that brought the message there can be missing.
             var present = placed.flatMap { $0.queue == fact.queue ? $0 : nil } ?? PlacedMessage(queue: fact.queue)
@@ -66,7 +75,7 @@ extension EventStory.TargetPart {
 
 /// Asks queues whether they still have the messages of a story. Purges, and the end of the retention period, leave no other trace.
 struct MessageCheck {
-    let queues: QueueDriver
+    let router: EventRouter
     /// The most messages. One question is a read of the store.
     private static let limit = 20
 
@@ -88,7 +97,8 @@ struct MessageCheck {
             for (rule, part) in one.rules.enumerated() {
                 for (target, delivery) in part.targets.enumerated() {
                     guard let message = delivery.placed, message.end == nil, let last = delivery.deliveries.last,
-                        let queue = ARN(message.queue).flatMap({ QueueKey($0) })
+                        let queue = ARN(message.queue).flatMap({ QueueKey($0) }),
+                        router.catalog.state.accounts.contains(queue.account)
                     else { continue }
                     let key = MessageKey(major: last.sequence, minor: last.target)
                     places.append(Place(arrival: arrival, rule: rule, target: target, queue: queue, key: key))
@@ -104,7 +114,7 @@ struct MessageCheck {
         _ completion: @escaping (EventStory) -> Void
     ) {
         guard let place = places.first else { return completion(story) }
-        queues.look(for: place.key, in: place.queue) { result in
+        router.queues.look(for: place.key, in: place.queue) { result in
             var story = story
             let isThere: Bool? =
                 switch result {

@@ -11,16 +11,27 @@ struct StoryCause {
     let arrivals: [EventStory.Arrival]
     let limits: StorySearch.Limits
     let id: String
-    /// Whether another cell asks, which may know the rules of this bus and no others.
+    /// Whether another cell asks, which may know the rules of these buses and no others.
     var isForPeer = false
 
     typealias Cause = EventStory.Cause
 
-    func find() -> Cause {
-        guard !arrivals.isEmpty else { return unknown }
-        var cause = best
-        if let names = missingNames { cause.text += " But this may not be all: the records of \(names) are missing." }
-        return cause
+    /// The cause of the story, and the finding at the hop where it lies.
+    func find() -> (cause: Cause, finding: Finding) {
+        let best = best
+        let own = best ?? Finding(rank: 8, cause: unknown)
+        var (cause, finding) = (own.cause, own)
+        if let later = laterHops.min(by: { $0.finding.rank < $1.finding.rank }),
+            best == nil || later.finding.rank < own.rank
+        {
+            (cause, finding) = later
+        }
+        if let names = missingNames, !arrivals.isEmpty {
+            let doubt = " But this may not be all: the records of \(names) are missing."
+            cause.text += doubt
+            finding.cause.text += doubt
+        }
+        return (cause, finding)
     }
 
     /// The members of the cell that did not answer; nil if all did.
@@ -28,16 +39,18 @@ struct StoryCause {
         limits.missing.isEmpty ? nil : limits.missing.sorted().joined(separator: " and ")
     }
 
-    private var best: Cause {
+    private var best: Finding? {
         var causes: [(rank: Int, cause: Cause)] = []
-        for arrival in arrivals {
+        for arrival in arrivals where !arrival.isElsewhere {
             if let newID = arrival.newID {
-                causes.append((8, renamed(arrival, newID)))
+                if !arrivals.contains(where: { $0.id == newID }) { causes.append((8, renamed(arrival, newID))) }
                 continue
             }
             if !arrival.refusal.isEmpty { causes.append(refusal(arrival)) }
             for rule in arrival.rules {
-                for target in rule.targets { causes.append(delivery(target, rule, arrival)) }
+                for target in rule.targets where target.report == nil || target.outcome != .delivered {
+                    causes.append(delivery(target, rule, arrival))
+                }
             }
             if let cause = disabled(arrival) { causes.append((4, cause)) }
             let isWanted = arrival.rules.contains { $0.outcome == .matched && !$0.isManaged }
@@ -48,11 +61,14 @@ struct StoryCause {
             }
         }
         // Of equal ranks the first counts.
-        return causes.enumerated().min { ($0.element.rank, $0.offset) < ($1.element.rank, $1.offset) }?.element.cause
-            ?? unknown
+        return causes.min { $0.rank < $1.rank }.map { Finding(rank: $0.rank, cause: $0.cause) }
     }
 
     private var unknown: Cause {
+        guard router.history != nil else {
+            let advice = "set store.historyMegabytes in the configuration of the node; it is 0 now."
+            return Cause(kind: .unknown, text: "This node keeps no history of events.", advice: advice)
+        }
         if let names = missingNames {
             return Cause(
                 kind: .unknown,
@@ -64,9 +80,10 @@ struct StoryCause {
         return Cause(
             kind: .unknown,
             text: "The history of this cell has no event with the id \(id). \(reach).",
-            advice:
-                "take the EventId from the answer of PutEvents, and ask a node of the cell that has the bus. An entry that was "
-                + "refused has no id; its answer has the reason."
+            advice: isForPeer
+                ? "if the account has moved since then, ask its former cell, which keeps the history: busbar explain \(id)"
+                : "take the EventId from the answer of PutEvents, and ask a node of the cell that has the bus. An entry that was "
+                    + "refused has no id; its answer has the reason."
         )
     }
 }
@@ -74,14 +91,17 @@ struct StoryCause {
 /// Events that got no further than the bus.
 extension StoryCause {
     private func refusal(_ arrival: EventStory.Arrival) -> (Int, Cause) {
-        guard !arrival.isElsewhere else {
-            return (
-                8, elsewhere("The cell that hosts \(short(arrival.bus)) has taken the event in.", arrival.toldElsewhere)
-            )
+        guard !arrival.isSourcePending else {
+            let source = name(of: arrival.bus)
+            let text = "The event source \(source) was pending, so the event was dropped."
+            let advice =
+                "account \(ARN(arrival.bus)?.account ?? "") must accept the source with create-event-bus --name \(source) "
+                + "--event-source-name \(source), or use activate-event-source if it has that bus. Then put the event again."
+            return (3, Cause(kind: .sourcePending, text: text, advice: advice))
         }
         let text = "There is no \(short(arrival.bus)), so the event was discarded."
         var advice = "put the event to a bus that exists, or create this one."
-        if let address = BusAddress(arn: arrival.bus) {
+        if !isForPeer, let address = BusAddress(arn: arrival.bus) {
             let names = router.catalog.state.busNames(of: address.account, region: address.region)
             let near = names.prefix(1_000).min {
                 Spelling.distance($0, address.name) < Spelling.distance($1, address.name)
@@ -96,13 +116,6 @@ extension StoryCause {
     private func renamed(_ arrival: EventStory.Arrival, _ newID: String) -> Cause {
         let text = "The event went to \(short(arrival.bus)). In \(arrival.region) it has the id \(newID)."
         return Cause(kind: .elsewhere, text: text, advice: "ask for that id: busbar explain \(newID)")
-    }
-
-    private func elsewhere(_ text: String, _ told: [String]) -> Cause {
-        let answer = told.first.map { " It says: \($0)" } ?? ""
-        let below = told.count > 1 ? "see below what that cell tells; " : ""
-        let advice = "\(below)a node of that cell tells the rest: busbar explain \(id)"
-        return Cause(kind: .elsewhere, text: text + answer, advice: advice)
     }
 
     private func disabled(_ arrival: EventStory.Arrival) -> Cause? {
@@ -315,11 +328,13 @@ extension StoryCause {
                     "correct the node; its log and `busbar cell status` name the cause. Waiting uses up no attempts."
             )
         }
-        if let bus = BusAddress(arn: target.arn), router.context.isRemote(bus.account), isAway(target, bus) {
+        if router.isInAnotherCell(target.arn), let owner = ARN(target.arn).flatMap({ AccountID($0.account) }),
+            isAway(target, owner)
+        {
             return Cause(
                 kind: .cellAway,
                 text:
-                    "The cell of account \(bus.account) cannot be reached, so the event waits for \(place): \(sentence(target.message))",
+                    "The cell of account \(owner) cannot be reached, so the event waits for \(place): \(sentence(target.message))",
                 advice: "start that cell, or mend the network to it. The event then goes there by itself.\(next)"
             )
         }
@@ -338,19 +353,15 @@ extension StoryCause {
         )
     }
 
-    /// Whether the last attempt did not reach the cell of a bus. A cell that answers can have other reasons to put an event off.
-    private func isAway(_ target: EventStory.TargetPart, _ bus: BusAddress) -> Bool {
+    /// Whether the last attempt did not reach the cell of the target. A cell that answers can have other reasons to put an event off.
+    private func isAway(_ target: EventStory.TargetPart, _ owner: AccountID) -> Bool {
         ["CONNECTION_FAILURE", "TIMEOUT"].contains(target.code)
-            || target.message == ForwardFailure.noRoute(to: bus.account).message
+            || target.message == ForwardFailure.noRoute(to: owner).message
     }
 
     private func delivered(_ target: EventStory.TargetPart) -> (Int, Cause) {
         if let message = target.placed { return outcome(of: message) }
         let place = short(target.arn)
-        if let bus = BusAddress(arn: target.arn), router.context.isRemote(bus.account) {
-            let text = "The cell that hosts account \(bus.account) has taken the event in for \(place)."
-            return (8, elsewhere(text, target.toldElsewhere))
-        }
         let time = target.attempts.last.map { " at \(EventStory.text($0.at))" } ?? ""
         return (9, Cause(kind: .delivered, text: "Target \(place) has taken the event\(time)."))
     }
@@ -398,7 +409,7 @@ extension StoryCause {
     }
 
     /// A target in few words: the kind and the name, with the account of a bus.
-    private func short(_ arn: String) -> String {
+    func short(_ arn: String) -> String {
         if let bus = BusAddress(arn: arn) { return "bus \(bus.name) of account \(bus.account)" }
         guard let parts = ARN(arn) else { return arn }
         let name = parts.resource.split(separator: "/").dropFirst().first.map(String.init) ?? parts.resource

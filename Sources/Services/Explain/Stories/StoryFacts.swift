@@ -9,6 +9,7 @@ struct StoryFacts {
     var events: [HistoryFact.Event] = []
     var refusals: [HistoryFact.Refusal] = []
     var renamings: [HistoryFact.Renaming] = []
+    var enqueuings: [HistoryFact.Enqueuing] = []
     var attempts: [HistoryFact.Delivery: [HistoryFact.Attempt]] = [:]
     var due: [HistoryFact.Delivery: Timestamp] = [:]
     var ends: [HistoryFact.Delivery: HistoryFact.End] = [:]
@@ -24,6 +25,7 @@ struct StoryFacts {
         case .event(let event): events.append(event)
         case .refused(let refusal): refusals.append(refusal)
         case .renamed(let renaming): renamings.append(renaming)
+        case .enqueued(let one): enqueuings.append(one)
         case .attempt(let attempt):
             places[attempt.target.key] = attempt.target
             attempts[HistoryFact.Delivery(sequence: attempt.sequence, target: attempt.target.key), default: []].append(
@@ -43,17 +45,27 @@ struct StoryFacts {
         }
     }
 
-    /// Keeps only what happened to events that came by one path.
-    mutating func keep(_ path: StoryPath) {
-        events.removeAll { $0.bus != path.bus || $0.sender != path.sender }
-        refusals.removeAll { $0.bus != path.bus || $0.sender != path.sender }
-        renamings.removeAll { $0.bus != path.bus || $0.sender != path.sender }
-        var known = Set(events.compactMap(\.sequence))
-        repetitions = repetitions.filter { one in
-            guard let former = one.former, known.contains(former.sequence) else { return false }
-            known.insert(one.sequence)
-            return true
+    /// Keeps the arrivals at the beginning of a scope, and those that their deliveries led to on buses that it shows.
+    mutating func keep(_ scope: StoryScope) {
+        var ways: Set<[String]> = [[scope.place, scope.sender]]
+        var known: Set<UInt64> = []
+        var count = 0
+        while count < ways.count {
+            count = ways.count
+            known.formUnion(events.filter { ways.contains([$0.bus, $0.sender]) }.compactMap(\.sequence))
+            for one in repetitions where one.former.map({ known.contains($0.sequence) }) ?? false {
+                known.insert(one.sequence)
+            }
+            for delivery in attempts.keys where known.contains(delivery.sequence) {
+                guard let place = places[delivery.target], let bus = BusAddress(arn: place.arn) else { continue }
+                if !ways.contains([bus.arn, place.rule]), scope.shows(bus) { ways.insert([bus.arn, place.rule]) }
+            }
         }
+        events.removeAll { !ways.contains([$0.bus, $0.sender]) }
+        refusals.removeAll { !ways.contains([$0.bus, $0.sender]) }
+        renamings.removeAll { !ways.contains([$0.bus, $0.sender]) }
+        enqueuings.removeAll { !ways.contains([$0.queue, $0.sender]) }
+        repetitions.removeAll { !known.contains($0.sequence) }
         attempts = attempts.filter { known.contains($0.key.sequence) }
         ends = ends.filter { known.contains($0.key.sequence) }
     }
@@ -61,7 +73,7 @@ struct StoryFacts {
     /// The sequences of the event, one for each bus that it came to.
     var sequences: Set<UInt64> {
         Set(events.compactMap(\.sequence)).union(attempts.keys.map(\.sequence)).union(ends.keys.map(\.sequence))
-            .union(repetitions.map(\.sequence))
+            .union(repetitions.map(\.sequence)).union(enqueuings.map(\.message.sequence))
     }
 }
 
@@ -89,9 +101,9 @@ struct StorySearch {
         }
     }
 
-    func run(completion: @escaping (StoryFacts, Limits) -> Void) {
+    func run(after limits: Limits, completion: @escaping (StoryFacts, Limits) -> Void) {
         // Ids are written in lower case, and may be copied from elsewhere.
-        find(HistoryQuestion(fingerprints: [HistoryKey.fingerprint(id)]), StoryFacts(), Limits()) { facts, limits in
+        find(HistoryQuestion(fingerprints: [HistoryKey.fingerprint(id)]), StoryFacts(), limits) { facts, limits in
             find(HistoryQuestion(sequences: facts.sequences), facts, limits) { facts, limits in
                 findRuleChanges(facts, limits, completion: completion)
             }
@@ -128,7 +140,7 @@ struct StorySearch {
         let question = HistoryQuestion(fingerprints: Set(facts.events.map { HistoryKey.fingerprint($0.bus) }))
         history.find(question, in: .troubles) { changes, findings in
             var (facts, limits) = (facts, limits)
-            limits.lacksRuleChanges = findings.isCut
+            limits.lacksRuleChanges = limits.lacksRuleChanges || findings.isCut
             var others = findings
             others.isCut = false
             limits.add(others)

@@ -4,72 +4,20 @@ import EventPattern
 import Router
 import SansIO
 
-extension EventRouter {
-    /// Tells what became of an event.
-    ///
-    /// - Parameters:
-    ///   - id: the event's id.
-    ///   - path: the bus and the sender that the story is to tell of; nil for all, also those of other cells.
-    ///   - completion: receives the story, usually within a second.
-    public func story(of id: String, by path: StoryPath? = nil, completion: @escaping (EventStory) -> Void) {
-        let id = id.lowercased()
-        guard let history = context.history else {
-            let text = "This node keeps no history of events."
-            let advice = "set store.historyMegabytes in the configuration of the node; it is 0 now."
-            return completion(EventStory(id: id, cause: .init(kind: .unknown, text: text, advice: advice)))
-        }
-        StorySearch(history: history, id: id).run { [self] facts, limits in
-            var facts = facts
-            if let path { facts.keep(path) }
-            let isForPeer = path != nil
-            let writer = StoryWriter(
-                router: self,
-                id: id,
-                facts: facts,
-                limits: limits,
-                isForPeer: isForPeer
-            ) { [self] story, conclude in
-                guard !isForPeer else { return completion(conclude(story)) }
-                StoryElsewhere(router: self).complete(story) { completion(conclude($0)) }
-            }
-            writer.run()
-        }
-    }
-}
-
-/// The way by which an event came to a bus.
-public struct StoryPath: Sendable, Equatable {
-    /// The ARN of the bus.
-    var bus: String
-    /// The ARN of the caller or the rule.
-    var sender: String
-}
-
 /// Puts the facts on an event in order, and compares it with the rules.
 final class StoryWriter {
     private let router: EventRouter
     private let facts: StoryFacts
-    private let limits: StorySearch.Limits
-    private let isForPeer: Bool
-    /// Receives the story without its cause, and what finds the cause.
-    private let completion: (EventStory, @escaping (EventStory) -> EventStory) -> Void
+    /// Receives the story without its cause.
+    private let completion: (EventStory) -> Void
     private var story: EventStory
     /// The places of arrivals whose event the history has no more.
     private var forgotten: Set<Int> = []
     private var state: CatalogState { router.catalog.state }
 
-    init(
-        router: EventRouter,
-        id: String,
-        facts: StoryFacts,
-        limits: StorySearch.Limits,
-        isForPeer: Bool,
-        completion: @escaping (EventStory, @escaping (EventStory) -> EventStory) -> Void
-    ) {
+    init(router: EventRouter, id: String, facts: StoryFacts, completion: @escaping (EventStory) -> Void) {
         self.router = router
         self.facts = facts
-        self.limits = limits
-        self.isForPeer = isForPeer
         self.completion = completion
         story = EventStory(id: id, cause: .init(kind: .unknown, text: ""))
     }
@@ -79,6 +27,9 @@ final class StoryWriter {
             var arrival = EventStory.Arrival(bus: refusal.bus, at: refusal.at, sender: refusal.sender)
             switch refusal.reason {
             case .unknownBus: arrival.refusal = "there is no such bus, so the event was discarded"
+            case .sourcePending:
+                arrival.refusal = "the event source was pending, so the event was dropped"
+                arrival.isSourcePending = true
             case .takenElsewhere:
                 arrival.refusal = "the cell of the bus has taken the event in"
                 arrival.isElsewhere = true
@@ -219,28 +170,15 @@ final class StoryWriter {
             arrival.newID = one.id
             return arrival
         }
-        if limits.damaged > 0 { story.notes.append("Parts of the history are damaged and could not be read.") }
-        for name in limits.missing.sorted() {
-            story.notes.append("\(name) does not answer; its records are missing.")
+        story.arrivals += facts.enqueuings.map { one in
+            var part = EventStory.TargetPart(deliveries: [one.message], id: "", arn: one.queue, outcome: .delivered)
+            part.follow(facts.consumed[one.message] ?? [])
+            var arrival = EventStory.Arrival(bus: one.queue, at: one.at, sender: one.sender)
+            arrival.rules = [EventStory.RulePart(name: "", outcome: .matched, targets: [part])]
+            return arrival
         }
-        if limits.isCut { story.notes.append("The history has more on this event than is read for one question.") }
-        if limits.lacksRuleChanges {
-            story.notes.append("The rules were changed too often since then: some may be shown in a later form.")
-        }
-        MessageCheck(queues: router.queues).complete(story) { [router, limits, isForPeer, completion] story in
-            completion(story) { story in
-                var story = story
-                let cause = StoryCause(
-                    router: router,
-                    arrivals: story.arrivals,
-                    limits: limits,
-                    id: story.id,
-                    isForPeer: isForPeer
-                )
-                story.cause = cause.find()
-                return story
-            }
-        }
+        for index in story.arrivals.indices { story.arrivals[index].id = story.id }
+        completion(story)
     }
 }
 
@@ -301,6 +239,7 @@ extension EventStory.TargetPart {
         attempts = former.attempts + attempts
         received = former.received + received
         notes = former.notes + notes
+        consumerNotes.formUnion(former.consumerNotes)
     }
 
     fileprivate func sentAgain(at time: Timestamp) -> Self {
@@ -315,6 +254,7 @@ extension EventStory.TargetPart {
             outcome = .deadLettered
             notes.append("\(EventStory.text(end.at)) moved to the dead-letter queue \(end.reason)")
             placed = PlacedMessage(queue: end.reason)
+            deadLetterQueue = end.reason
         case .dropped:
             outcome = .dropped
             notes.append("\(EventStory.text(end.at)) given up: \(end.reason)")

@@ -1,0 +1,107 @@
+import Authorization
+import EventModel
+import PeerProtocol
+import Router
+import SansIO
+
+/// Tells other cells what became of events that they have sent here, as far as the policies allow everyone who gets the report.
+final class HopResponder {
+    private unowned let router: EventRouter
+    private var searches: Int = 0
+
+    /// The most searches of the history for other cells at a time. Callers retry beyond it.
+    private static let maximumSearches: Int = 16
+
+    init(_ router: EventRouter) { self.router = router }
+
+    func respond(to call: IncomingCall, with respond: @escaping (CallResponse) -> Void) {
+        guard var question = HopQuestion(decoding: call.body), question.sender.account == call.source,
+            ARN(question.place)?.account == call.account.description
+        else { return respond(.rejected("The question is malformed.")) }
+        guard searches < Self.maximumSearches else {
+            return respond(.unavailable("The cell is explaining too many events."))
+        }
+        question.sender.organization = call.organization.provenPlace
+        report(question) { respond(.success($0.encoded)) }
+    }
+
+    /// The action that lets another account know what happened at a bus or queue.
+    static func action(for place: String) -> String {
+        ARN(place)?.service == "sqs" ? "sqs:GetQueueAttributes" : "events:DescribeRule"
+    }
+
+    fileprivate func report(_ question: HopQuestion, completion: @escaping (HopReport) -> Void) {
+        guard shows(question.place, question) else { return completion(.hidden(question.place, id: question.id)) }
+        let began = router.clock.now
+        let isBus = BusAddress(arn: question.place) != nil
+        let sender = isBus ? question.sender.principal : HistoryKey.sender(question.sender.account)
+        let scope = StoryScope(place: question.place, sender: sender) { [self] in
+            shows($0.arn, question)
+        }
+        searches += 1
+        LocalStory.collect(question.id, within: scope, in: router) { [self] local in
+            searches -= 1
+            var budget = question.budget
+            budget.time -= router.clock.now - began
+            var follower = HopFollower(router: router, budget: budget, audience: question.audience + [question.sender])
+            follower.shows = { [self] in shows($0, question) }
+            follower.complete(local) { story, finding in
+                completion(HopReport(status: .explained, finding: finding, lines: story.lines, hops: story.hops))
+            }
+        }
+    }
+
+    private func shows(_ place: String, _ question: HopQuestion) -> Bool {
+        let resource = router.resources.resource(named: place, caller: question.sender.account, region: nil)
+        // An event may return to an account that it has passed, which needs no permission for its own resources.
+        let askers = [question.sender] + question.audience.filter { $0.account != resource.account }
+        return askers.allSatisfy { router.decider.decide($0.request(Self.action(for: place), on: resource)).isAllowed }
+    }
+
+    /// Serves earlier releases, which ask for the verdict on a copy of the event and wait three seconds.
+    func annotation(of event: ArrivingEvent, by path: IntakePath) -> (any VerdictAnnotation)? {
+        var id = ""
+        EnvelopeMember.visitTexts(of: event.bytes, from: event.start) { member, value in
+            if member == .id { id = value.text(in: event.bytes) }
+            return id.isEmpty
+        }
+        let rule = path.sender.context().first { $0.key == "aws:SourceArn" }?.values.first ?? ""
+        guard !id.isEmpty, id != HypotheticalEvent.noID,
+            case .remote(let principal, let session, _, let organization) = path.sender.subject,
+            var sender = Asker(principal: principal, session: session, rule: rule)
+        else { return nil }
+        sender.organization = organization.provenPlace
+        var question = HopQuestion(id: id.lowercased(), place: path.bus, sender: sender)
+        question.budget = HopBudget(questions: 8, time: .seconds(2))
+        return ReportAnnotation(responder: self, question: question)
+    }
+}
+
+private struct ReportAnnotation: VerdictAnnotation {
+    let responder: HopResponder
+    let question: HopQuestion
+
+    func add(to frame: VerdictFrame, completion: @escaping (VerdictFrame) -> Void) {
+        responder.report(question) { report in
+            var frame = frame
+            frame.message = HopReport.limited(report.lines).joined(separator: "\n")
+            completion(frame)
+        }
+    }
+}
+
+extension HopReport {
+    /// The same whether or not the place exists, and whoever lacks the permission.
+    static func hidden(_ place: String, id: String) -> HopReport {
+        let text =
+            "The owner does not tell what became of the event. Its policy would have to allow "
+            + "\(HopResponder.action(for: place)) to each account that sent the event from cell to cell."
+        return .gap(.hidden, text, advice: askThere(id))
+    }
+}
+
+extension RemoteOrganization {
+    fileprivate var provenPlace: OrganizationPlace? {
+        if case .proven(let place) = self { place } else { nil }
+    }
+}

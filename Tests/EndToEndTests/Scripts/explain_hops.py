@@ -1,0 +1,58 @@
+"""`busbar explain` follows an event from an edge through a tunnel to another edge, and on through two cells.
+
+With a program as argument, the last cell runs that earlier release.
+"""
+
+import json
+import sys
+
+import cluster
+import harness
+from harness import A, B, bus_arn, check, entry, fails, part, put, queue_arn, until
+
+SHOP, DEPOT = "100000000001", "100000000002"
+is_mixed = len(sys.argv) > 1
+
+east = cluster.Node("east", "east-1", [B], gossip={})
+east.program = sys.argv[1] if is_mixed else cluster.BUSBAR
+east.start()
+settings = {"relay": {"enabled": True}, "partners": [{"domain": "p", "account": A}]}
+west = cluster.Node("west", "west-1", [A], gossip={"seeds": [east.peer_address]}, extra=settings).start()
+shop, depot = (
+    cluster.Node(cell, f"{cell}-1", [account], peers=False, uplink={"seeds": [west.peer_address]}).start()
+    for cell, account in (("shop", SHOP), ("depot", DEPOT))
+)
+chain = [(shop, SHOP), (depot, DEPOT), (west, A), (east, B)]
+targets = [bus_arn(account, "default") for _, account in chain[1:]] + [queue_arn(B, "last")]
+harness.make_queue(east.client("sqs", B), B, "last")
+for (node, account), target in zip(chain, targets, strict=True):
+    statement = {
+        "Effect": "Allow", "Principal": {"AWS": [SHOP, DEPOT, A, B]}, "Resource": bus_arn(account, "default"),
+        "Action": ["events:PutEvents", "events:DescribeRule"],
+    }
+    events = node.client("events", account)
+    events.put_permission(Policy=json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
+    cluster.route(events, account, "default", "next", target)
+
+
+def explains(node, event, words):
+    try:
+        until(words, lambda: words in node.run("explain", event).splitlines()[0], 10)
+    except AssertionError as error:
+        raise AssertionError(node.run("explain", event)) from error
+
+
+part("the first edge learns where the event has ended")
+[event] = put(shop.client("events", SHOP), entry(1))
+explains(shop, event, "runs an earlier release" if is_mixed else "The event is in queue last")
+hops = json.loads(shop.run("explain", event, "--json"))["hops"]
+check([hop["arn"] for hop in hops] == targets[:3], hops)
+explains(west, event, "The event is in queue last")
+
+part("the last cell asks too")
+[event] = put(east.client("events", B), entry(2, bus=bus_arn(A, "default"), source="other"))
+explains(east, event, "The pattern of rule next does not match")
+
+if is_mixed:
+    create = west.client("events", A).create_partner_event_source
+    fails("OperationDisabledException", "without partner event sources", create, Name="aws.partner/p/s", Account=B)
