@@ -132,10 +132,11 @@ let modules: [Target] = [
     library(.services, "Explain", ["Router"]),
     library(.services, "Functions", ["Router"]),
     library(.services, "HTTPTargets", ["Router", "Webhooks", "XMLReader"]),
+    library(.services, "Partners", ["Router"]),
     library(.services, "WebhookSources", ["Router", "Webhooks"]),
     library(.apis, "AWSWire", ["Authorization", "SigV4"]),
     library(.apis, "CloudWatchAPI", ["AWSWire", "Router"]),
-    library(.apis, "EventsAPI", ["AWSWire", "Archiving", "HTTPTargets"]),
+    library(.apis, "EventsAPI", ["AWSWire", "Archiving", "HTTPTargets", "Partners"]),
     library(.apis, "FunctionsAPI", ["AWSWire", "Functions"]),
     library(.apis, "IdentityAPI", ["AWSWire"]),
     library(.apis, "QueuesAPI", ["AWSWire"]),
@@ -174,8 +175,8 @@ let modules: [Target] = [
         .node,
         "NodeSettings",
         [
-            "Archiving", "EmbeddedStore", "Functions", "Gateway", "HTTPTargets", "Replication", "Transport", "Yams",
-            logging,
+            "Archiving", "EmbeddedStore", "Functions", "Gateway", "HTTPTargets", "Partners", "Replication", "Transport",
+            "Yams", logging,
         ]
     ),
     program(["CAllocator", "FunctionHost", "NodeRuntime", "Simulation", argumentParser]),
@@ -210,8 +211,8 @@ let testTargets: [Target] = [
     tests(
         "PeerTests",
         [
-            "AccountMigration", "Archiving", "Compression", "Explain", "Functions", "HTTPTargets", "Simulation",
-            "TestSupport",
+            "AccountMigration", "Archiving", "Compression", "Explain", "Functions", "HTTPTargets", "Partners",
+            "Simulation", "TestSupport",
         ]
     ),
     tests("QueueTests", ["MemoryPorts", "QueuesAPI"]),

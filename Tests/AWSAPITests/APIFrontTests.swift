@@ -45,9 +45,9 @@ import Testing
 
     @Test func whatThereIsNotIsNamed() {
         let scene = APIScene()
-        let operation = scene.events("CreatePartnerEventSource", "{}")
+        let operation = scene.events("CreateEndpoint", "{}")
         #expect(operation.code == "UnknownOperationException")
-        #expect(operation.message == "Busbar does not have the operation CreatePartnerEventSource of events.")
+        #expect(operation.message == "Busbar does not have the operation CreateEndpoint of events.")
         let prefix = scene.call(scene.request("Nonsense.Do", "{}", service: "events"))
         #expect(prefix.message == "Busbar does not have the operation Nonsense.Do.")
     }

@@ -4,6 +4,7 @@ import EventModel
 import Explain
 import HTTPTargets
 import MemoryPorts
+import Partners
 import QueuesAPI
 import SansIO
 import ServiceKit
@@ -50,6 +51,7 @@ final class DenyScene {
         router.clients = TargetClients(client)
         router.sealer = Secrets()
         router.operations = api.front
+        router.partners.registry = PartnerRegistry(["aws.partner/example.com": api.accounts[0]])
         ServiceRegistry.all().serve(on: api.front, router: router, digest: WeakDigest())
         let endpoints = AccountID(Self.external).map {
             [

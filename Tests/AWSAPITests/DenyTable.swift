@@ -34,6 +34,7 @@ struct DenyTable {
         addBus("b")
         addBus("default")
         addOtherEvents()
+        addEventSources()
         addQueues()
         addSchedules()
         addFunctions()
@@ -128,6 +129,18 @@ struct DenyTable {
         for arn in [scene.destination, scene.arn("events", "api-destination/d")] {
             add(destinations, Resource(arn: arn, spellings: [scene.connection]), destination)
         }
+    }
+
+    private mutating func addEventSources() {
+        let name = "aws.partner/example.com/s"
+        let source = Resource(arn: scene.arn("events", "event-source/\(name)", of: ""))
+        let fields = "'Name':'\(name)','EventSourceName':'\(name)','Account':'\(DenyScene.account)'"
+        add("CreatePartnerEventSource DescribePartnerEventSource ListPartnerEventSourceAccounts", source, fields)
+        add("CreateEventBus DescribeEventSource DeactivateEventSource ActivateEventSource", source, fields)
+        add("ListEventSources ListPartnerEventSources", none, "'NamePrefix':'\(name)'")
+        add("PutPartnerEvents", none, "'Entries':[{'Source':'\(name)','DetailType':'t','Detail':'{}'}]")
+        add("CreateEventBus DeleteEventBus", Resource(arn: scene.arn("events", "event-bus/\(name)")), fields)
+        add("DeletePartnerEventSource", source, fields)
     }
 
     private mutating func addQueues() {

@@ -187,8 +187,8 @@ private struct Story {
         let pattern = try b.failure("events", "put-rule", "--name", "bad", "--event-pattern", #"{"source": "shop"}"#)
         #expect(pattern.contains("(InvalidEventPatternException)"), "\(pattern)")
         #expect(pattern.contains("Event pattern is not valid. Reason: "), "\(pattern)")
-        let missing = try b.failure("events", "list-event-sources")
-        #expect(missing.contains("ListEventSources"), "\(missing)")
+        let missing = try b.failure("events", "list-endpoints")
+        #expect(missing.contains("ListEndpoints"), "\(missing)")
     }
 
     /// The node's credentials with another secret for profile a.

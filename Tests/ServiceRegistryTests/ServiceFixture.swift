@@ -18,6 +18,7 @@ struct ServiceFixture: Sendable {
 
     /// By the name of the service.
     static let all: [String: ServiceFixture] = [
+        "partner-registration": eventSources, "event-source": eventSources, "partner-source": eventSources,
         "catalog": catalog, "queues": queues, "schedules": schedules, "deliveries": deliveries, "metrics": metrics,
         "duplicate-window": window, "connection": connections, "api-destination": destinations, "functions": functions,
         "archives": archives, "replays": replays, "note": notes,
@@ -40,6 +41,19 @@ struct ServiceFixture: Sendable {
         try $0.call("sqs", "SendMessage", "'QueueUrl':'q','MessageBody':'hello'")
     } read: {
         try $0.send("sqs", "GetQueueAttributes", "'QueueUrl':'q','AttributeNames':['All']").body
+    }
+
+    /// Each account is its own partner.
+    static let eventSources = Self(evidence: "'ACTIVE'") {
+        let name = "'aws.partner/\($0.account)/a/b'"
+        try $0.call("events", "CreatePartnerEventSource", "'Name':\(name),'Account':'\($0.account)'")
+        try $0.call("events", "CreateEventBus", "'Name':\(name),'EventSourceName':\(name)")
+        try $0.call("events", "PutRule", #"'Name':'r','EventBusName':\#(name),'EventPattern':'{\'a\':[1]}'"#)
+    } read: { client in
+        let name = "'aws.partner/\(client.account)/a/b'"
+        return try ["DescribeEventSource", "ListPartnerEventSourceAccounts", "ListRules"].map {
+            try client.send("events", $0, "'Name':\(name),'EventSourceName':\(name),'EventBusName':\(name)").body
+        }.joined()
     }
 
     static let schedules = Self(evidence: "at(2100") {

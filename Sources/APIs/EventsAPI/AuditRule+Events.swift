@@ -13,6 +13,11 @@ extension AuditRule {
     static let events: [String: AuditRule] = [
         "PutEvents": data,
         "TailEvents": data,
+        "PutPartnerEvents": data,
+        "CreatePartnerEventSource": AuditRule(.change, "Name Account"),
+        "DeletePartnerEventSource": AuditRule(.change, "Name Account"),
+        "ActivateEventSource": named,
+        "DeactivateEventSource": named,
         "CreateEventBus": AuditRule(
             .change,
             "Name EventSourceName Description KmsKeyIdentifier DeadLetterConfig LogConfig Tags"

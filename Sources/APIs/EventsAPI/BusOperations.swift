@@ -1,5 +1,6 @@
 import AWSWire
 import EventModel
+import Partners
 import Router
 import SansIO
 
@@ -16,31 +17,39 @@ extension EventService {
     private func createBus(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
         var checker = ConstraintChecker(call.input)
         let name = checker.string("Name", required: true, length: 1...256, pattern: .busName) ?? ""
-        let source = checker.string("EventSourceName", length: 1...256)
+        let source = checker.sourceName("EventSourceName", required: false)
         let attributes = BusAttributes(&checker)
         let tags = TagList(&checker)
         try checker.finish()
-        if let source { throw AWSError(.resourceNotFound, "Event source \(source) does not exist.") }
-        guard !name.utf8.contains(UInt8(ascii: "/")) else {
-            throw .validation("Event bus name must not contain '/'.")
-        }
-        guard !name.utf8.starts(with: "aws.".utf8) else {
-            throw .validation("EventBus name starting with 'aws.' is not valid.")
-        }
+        try checkBusName(name, source: source)
         let resolved = resources.bus(call.ownBus(name))
         let address = try authorize(call, "events:CreateEventBus", on: resolved, context: tags.tags.requestContext)
         try authorizeTagging(tags, call, on: resolved)
         var bus = Bus(created: call.now)
         attributes.apply(to: &bus)
         bus.tags = try tags.checked()
-        catalog.createBus(bus, at: address) { result in
-            answer(
-                result.answer { bus in
-                    var output: JSONObject = ["EventBusArn": .string(address.arn)]
-                    bus.putAttributes(into: &output)
-                    return output
-                }
-            )
+        let output = { (bus: Bus) -> JSONObject? in
+            var output: JSONObject = ["EventBusArn": .string(address.arn)]
+            bus.putAttributes(into: &output)
+            return output
+        }
+        guard source != nil else { return catalog.createBus(bus, at: address) { answer($0.answer(output)) } }
+        try authorize(
+            call,
+            "events:CreateEventBus",
+            on: resources.eventSource(of: address),
+            context: tags.tags.requestContext
+        )
+        router.partners.customers.createBus(bus, at: address) { answer($0.response(output)) }
+    }
+
+    private func checkBusName(_ name: String, source: String?) throws(AWSError) {
+        if let source {
+            guard name == source else { throw .validation("Event bus name must match the event source name.") }
+        } else if name.utf8.contains(UInt8(ascii: "/")) {
+            throw .validation("Event bus name must not contain '/'.")
+        } else if name.utf8.starts(with: "aws.".utf8) {
+            throw .validation("EventBus name starting with 'aws.' is not valid.")
         }
     }
 
@@ -71,6 +80,9 @@ extension EventService {
         let name = checker.string("Name", required: true, length: 1...256, pattern: .busName) ?? ""
         try checker.finish()
         let address = try authorize(call, "events:DeleteEventBus", on: resources.bus(call.ownBus(name)))
+        guard !SourceName.isWellFormed(name) else {
+            return router.partners.customers.deleteBus(address) { answer($0.response { nil }) }
+        }
         catalog.deleteBus(address) { result in
             answer(result.emptyAnswer)
         }

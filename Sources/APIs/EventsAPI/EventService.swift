@@ -22,6 +22,8 @@ public final class EventService: APIService {
         addDestinationOperations()
         addArchiveOperations()
         addReplayOperations()
+        addEventSourceOperations()
+        addPartnerOperations()
         addChange("PutEvents") { [unowned self] call, answer throws(AWSError) in try putEvents(call, answer) }
         operations["PutEvents"]?.readBody = { [unowned self] body in putEvents(in: body) }
         addChange("TailEvents") { [unowned self] call, answer throws(AWSError) in try tailEvents(call, answer) }

@@ -48,7 +48,7 @@ extension EventService {
         }
     }
 
-    private static func output(_ results: [PutEventsResult]) -> JSONObject {
+    static func output(_ results: [PutEventsResult]) -> JSONObject {
         var failed = 0
         let list = results.map { result -> JSONValue in
             switch result {

@@ -16,7 +16,7 @@ extension EventService {
     /// The first call begins a tail, and gets its name. The policies are asked each time, so a change of them counts at once.
     func tailEvents(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
         var checker = ConstraintChecker(call.input)
-        let name = checker.string("EventBusName", length: 1...1_600, pattern: .ownBusNameOrARN)
+        let name = checker.string("EventBusName", length: 1...1_600, pattern: .busNameOrARN)
         let pattern = checker.string("EventPattern", length: 0...catalog.state.quotas.eventPatternCharacters)
         let tail = checker.string("Tail", length: 1...20)
         let wait = checker.integer("WaitSeconds", range: 0...Self.longestWait) ?? 0

@@ -6,6 +6,7 @@ import Functions
 import FunctionsAPI
 import HTTPTargets
 import IdentityAPI
+import Partners
 import QueuesAPI
 import Router
 import SchedulerAPI
@@ -28,6 +29,7 @@ package enum ServiceRegistry {
             ),
             .init(ScheduleService.outline, api: { ScheduleService(router: $0.router, zones: $0.zones) }),
             .init(MetricService.outline, api: { MetricService(router: $0.router) }),
+            .init(install: { $0.installPartners() }),
             .init(install: { $0.installArchiving(archives: archives) }),
             SourceService.registration,
             .init(install: { $0.installExplain() }),

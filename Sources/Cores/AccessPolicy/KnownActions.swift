@@ -9,7 +9,8 @@ enum KnownActions {
 
     static let events: [Action] = {
         let groups: [(names: String, resources: [String])] = [
-            ("PutEvents CreateEventBus DescribeEventBus UpdateEventBus DeleteEventBus", ["event-bus/"]),
+            ("CreateEventBus", ["event-bus/", "event-source/"]),
+            ("PutEvents DescribeEventBus UpdateEventBus DeleteEventBus", ["event-bus/"]),
             (
                 "PutRule DescribeRule DeleteRule EnableRule DisableRule PutTargets RemoveTargets ListTargetsByRule",
                 ["rule/"]
@@ -28,8 +29,9 @@ enum KnownActions {
             ("DescribeApiDestination DeleteApiDestination InvokeApiDestination", ["api-destination/"]),
             ("CreateEndpoint DescribeEndpoint UpdateEndpoint DeleteEndpoint", ["endpoint/"]),
             ("ActivateEventSource DeactivateEventSource DescribeEventSource", ["event-source/"]),
+            ("ListPartnerEventSourceAccounts", ["event-source/"]),
             ("ListApiDestinations ListArchives ListConnections ListEndpoints ListEventBuses ListEventSources", []),
-            ("ListPartnerEventSourceAccounts ListPartnerEventSources ListReplays ListRuleNamesByTarget ListRules", []),
+            ("ListPartnerEventSources ListReplays ListRuleNamesByTarget ListRules", []),
             ("PutPermission RemovePermission PutPartnerEvents TestEventPattern", []),
         ]
         return groups.flatMap { group in

@@ -34,6 +34,17 @@ extension SeriesDeclaration {
         .init("busbar_webhook_requests_total", .counter, labels: ["outcome"], "Requests to webhook sources."),
         .init("busbar_webhook_receipts", .gauge, "Deliveries that webhook sources remember to recognize repetitions."),
         .init("busbar_webhook_receipts_evicted_total", .counter, "Such deliveries that were forgotten early."),
+        .init(
+            "busbar_partner_events_total",
+            .counter,
+            labels: ["outcome"],
+            "Events of partners: accepted, or dropped because their source was pending."
+        ),
+        .init(
+            "busbar_partner_sources_unconfirmed",
+            .gauge,
+            "Partner event sources whose creation or deletion has not reached the customer."
+        ),
         .init("busbar_function_workers", .gauge, labels: ["state"], "Workers of functions."),
         .init("busbar_function_invocations_waiting", .gauge, "Events in memory that wait for a worker."),
         .init(

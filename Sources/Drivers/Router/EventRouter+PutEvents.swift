@@ -196,7 +196,7 @@ extension EventRouter {
         guard var bytes = try? envelope.bytes(detail: entry.detail, after: head) else {
             return .refused(.refused(code: "MalformedDetail", message: "Detail is malformed."))
         }
-        guard !entry.source.utf8.starts(with: "aws.".utf8) else {
+        guard !entry.source.utf8.starts(with: "aws.".utf8) || putter.isEventSource(entry.source) else {
             let message = "Not authorized for the source."
             return .refused(.refused(code: "NotAuthorizedForSourceException", message: message))
         }

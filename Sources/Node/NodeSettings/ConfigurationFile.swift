@@ -168,6 +168,7 @@ package enum ConfigurationFile {
         configuration.archiveGatheringTime =
             archives?.integer("gatherSeconds", in: 0...600).map { .seconds($0) } ?? defaults.archiveGatheringTime
         archives?.finish()
+        configuration.partners = PartnerReader.read(reader.list("partners"))
         let regions = reader.regions("regions")
         configuration.regions = regions.isEmpty ? defaults.regions : regions
         configuration.strictCompatibility = reader.bool("strictCompatibility") ?? false

@@ -6,6 +6,7 @@ import EventModel
 import Functions
 import Gateway
 import Logging
+import Partners
 import Replication
 import Router
 import Scheduler
@@ -136,6 +137,7 @@ package struct NodeConfiguration: Sendable {
     package var accountQuotas: [Quota: Int] = [:]
     /// Regions that clients may name; each account has its own buses and queues in each region.
     package var regions = NodeConfiguration.commonRegions
+    package var partners: PartnerRegistry = PartnerRegistry()
     package var strictCompatibility = false
     package var maximumHops = 16
     package var catalogMegabytes: Int = RouterSettings().catalogBytes >> 20

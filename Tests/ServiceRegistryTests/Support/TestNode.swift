@@ -6,6 +6,7 @@ import EventModel
 import Foundation
 import MemoryPorts
 import NodeSettings
+import Partners
 import Router
 import SansIO
 import ServiceHosting
@@ -72,6 +73,7 @@ final class TestNode {
         )
         front = APIFront(keys: AccessKeys(), clock: clock, digest: OpenSSLDigest(), seed: seed)
         services.install(in: router)
+        for account in cluster.accounts { router.partners.registry.owners["aws.partner/\(account)"] = account }
         services.serve(on: front, router: router, digest: OpenSSLDigest())
         router.resourceStorage.sealer = Sealer(key: cell)
         connectPeers()

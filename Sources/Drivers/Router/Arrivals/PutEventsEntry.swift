@@ -49,7 +49,7 @@ public struct PutEventsEntry: Sendable, Equatable {
     }
 
     /// The first fault, in EventBridge's order (spec: patterns §1.7). `Detail` is checked later, when the envelope is written.
-    var fault: PutEventsResult? {
+    package var fault: PutEventsResult? {
         guard source.isEmpty || detailType.isEmpty || detail.isEmpty else { return nil }
         let name = source.isEmpty ? "Source" : detailType.isEmpty ? "DetailType" : "Detail"
         return .refused(

@@ -21,6 +21,14 @@ public struct ResourceResolver {
         return Resolved(address: address, resource: resource)
     }
 
+    /// Resolves the partner event source with the name of a bus. Only the policies of the bus's account apply.
+    package func eventSource(of bus: BusAddress) -> Resolved<BusAddress> {
+        Resolved(
+            address: bus,
+            resource: PolicyResource(arn: bus.eventSourceARN, account: bus.account, region: bus.region)
+        )
+    }
+
     /// Resolves a rule, to which the policy of its bus applies. `caller` counts as the creator of a rule that does not exist.
     public func rule(
         _ name: String,

@@ -54,6 +54,9 @@ public struct BusAddress: Hashable, Sendable {
         "arn:\(ARN.partition(of: region)):events:\(region):\(account):event-bus/\(name)"
     }
 
+    /// The ARN of the partner event source with the name of this bus. It has no account (spec: control §3.1).
+    package var eventSourceARN: String { "arn:\(ARN.partition(of: region)):events:\(region)::event-source/\(name)" }
+
     /// The ARN of a rule of this bus; rule ARNs of the default bus omit the bus (spec: control §3.1).
     public func ruleARN(_ rule: String) -> String {
         let path = name == Self.defaultName ? rule : "\(name)/\(rule)"

@@ -56,15 +56,17 @@ public enum CatalogDelta: Sendable {
     /// Reads an entry; nil for a key of another kind or a value that this version cannot read.
     init?(entry: ConfigurationEntry, recordTypes: [any CatalogRecord.Type]) {
         guard let object = CatalogCoding.object(entry.value) else { return nil }
-        if let path = Self.path(entry.key, behind: Self.busPrefix, parts: 3) {
+        if let path = Self.path(entry.key, behind: Self.busPrefix) {
             guard let address = Self.address(path), let bus = CatalogCoding.bus(object) else { return nil }
             self = .bus(address, bus)
-        } else if let path = Self.path(entry.key, behind: Self.rulePrefix, parts: 4) {
-            guard let address = Self.address(path), let rule = CatalogCoding.rule(object, name: path[3]) else {
+        } else if var path = Self.path(entry.key, behind: Self.rulePrefix) {
+            guard let name = path.popLast(), let address = Self.address(path),
+                let rule = CatalogCoding.rule(object, name: name)
+            else {
                 return nil
             }
-            self = .rule(address, name: path[3], rule)
-        } else if let path = Self.path(entry.key, behind: Self.revisionPrefix, parts: 1) {
+            self = .rule(address, name: name, rule)
+        } else if let path = Self.path(entry.key, behind: Self.revisionPrefix), path.count == 1 {
             guard let key = UInt64(path[0]), let revision = CatalogCoding.revision(object) else { return nil }
             self = .revision(key: key, revision)
         } else if let type = recordTypes.first(where: { entry.key.utf8.starts(with: $0.prefix.utf8) }) {
@@ -76,14 +78,16 @@ public enum CatalogDelta: Sendable {
         }
     }
 
-    private static func path(_ key: String, behind prefix: String, parts: Int) -> [String]? {
+    private static func path(_ key: String, behind prefix: String) -> [String]? {
         guard key.utf8.starts(with: prefix.utf8) else { return nil }
-        let path = key.dropFirst(prefix.count).split(separator: "/", omittingEmptySubsequences: false)
-        return path.count == parts ? path.map(String.init) : nil
+        return key.dropFirst(prefix.count).split(separator: "/", omittingEmptySubsequences: false).map(String.init)
     }
 
+    /// Reads region, account and name. Only the name of a partner bus has several segments.
     private static func address(_ path: [String]) -> BusAddress? {
-        guard let account = AccountID(path[1]) else { return nil }
-        return BusAddress(region: path[0], account: account, name: path[2])
+        guard path.count == 3 || path.count > 4 && path[2] == "aws.partner", let account = AccountID(path[1]) else {
+            return nil
+        }
+        return BusAddress(region: path[0], account: account, name: path[2...].joined(separator: "/"))
     }
 }

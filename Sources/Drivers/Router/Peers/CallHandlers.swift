@@ -30,6 +30,9 @@ package final class CallHandlers {
     /// The concurrent calls of one cell. Events share its links, which carry 512 requests.
     private static let callsPerCell: Int = 384
 
+    /// Counts an event in a call for the rate of its source account; false if it exceeds that rate.
+    package internal(set) var admitsEvent: (AccountID) -> Bool = { _ in true }
+
     private var handlers: [String: Handler] = [:]
     private var loads: [CellIdentity: Load] = [:]
 

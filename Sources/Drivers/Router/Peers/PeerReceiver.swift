@@ -75,6 +75,11 @@ public final class PeerReceiver: PeerFrameHandler {
         quotas = AccountQuotas(rate: settings.accountRate)
         scopes = AccountScopes(trustDomain: settings.trustDomain)
         held = HeldAnswers(clock: router.context.clock) { [unowned router] in router.targets.isBehind($0) }
+        router.calls.admitsEvent = { [weak self, unowned router] account in
+            guard self?.quotas.delay(of: account, now: router.clock.now) != nil else { return true }
+            router.context.statistics.peers.beyondRate += 1
+            return false
+        }
     }
 
     /// Accounts that lately exceeded the rate for remote cells, with the number of refused entries.

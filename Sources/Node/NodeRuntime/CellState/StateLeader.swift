@@ -3,6 +3,7 @@ import EmbeddedStore
 import HTTPTargets
 import NIOCore
 import NodeSettings
+import Partners
 import Replication
 import Router
 import Scheduler
@@ -89,6 +90,7 @@ final class StateLeader {
             if let services { core.router.services = ServiceDirectory(services) }
             core.router.sealer = configuration.endpoints.sealing.map(ConnectionSealer.init)
             core.router.webhookSources.grants.all = configuration.serviceEvents
+            core.router.partners.registry = configuration.partners
             core.router.schedules.settings.missed = configuration.schedules.missed
             return tables.map(core.admit)
         }.wait()

@@ -70,6 +70,7 @@ struct BusMap {
         var isHosted = true
         var from: [Route] = []
         var to: [Route] = []
+        var sources: [OutsideSource] = []
     }
 
     private(set) var places: [Place] = []
@@ -120,6 +121,23 @@ struct BusMap {
             places.append(place)
             if isCutOff { return }
         }
+    }
+
+    /// Adds the sources that bring events from outside to the buses of accounts.
+    mutating func addSources(of accounts: Set<AccountID>, from providers: [any OutsideSourceProvider]) {
+        var indices = Dictionary(uniqueKeysWithValues: zip(places.map(\.bus), places.indices))
+        for account in accounts.sorted() where !isCutOff && (filter.account ?? account) == account {
+            let sources = providers.flatMap { $0.outsideSources(of: account) }.filter { filter.matches($0.bus) }
+            isCutOff = routeCount + sources.count > Self.maximumRoutes
+            for source in sources.prefix(Self.maximumRoutes - routeCount) {
+                let index = indices[source.bus] ?? places.count
+                if index == places.count { places.append(Place(bus: source.bus)) }
+                indices[source.bus] = index
+                places[index].sources.append(source)
+                routeCount += 1
+            }
+        }
+        places = places.map { (arn: $0.bus.arn, place: $0) }.sorted { $0.arn < $1.arn }.map(\.place)
     }
 
     /// Whether a route over a link is wanted.

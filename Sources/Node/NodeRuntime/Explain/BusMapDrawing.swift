@@ -36,7 +36,8 @@ extension BusMap {
         let rows = places.map { place in
             let refused = place.from.count { $0.verdict == .denied }
             let from = Self.count(place.from.count - refused, "account")
-            let more = refused > 0 ? ", \(refused) refused" : ""
+            var more = refused > 0 ? ", \(refused) refused" : ""
+            if !place.sources.isEmpty { more += ", " + Self.count(place.sources.count, "source") }
             let to = Set(place.to.map(\.bus)).count
             return [place.bus.arn, place.isHosted ? from + more : "not hosted", Self.count(to, "bus", "buses")]
         }
@@ -59,18 +60,21 @@ extension BusMap {
             lines.append(" └── nobody: this cell does not host the account any more, and keeps the bus in its store")
             return lines + [""]
         }
-        let rows =
+        let routes =
             groups(of: place.from)
             + place.to.map { route in
                 (title: "to   \(route.bus.arn)" + (route.rule.map { " by rule \($0)" } ?? ""), route: route)
             }
+        var rows = place.sources.map { (title: "from \($0.kind) \($0.arn)", isOpen: $0.isOpen, details: $0.details) }
+        for (title, route) in routes {
+            rows.append((title, route.verdict != .denied && route.verdict != .unreachable, route.details))
+        }
         if rows.isEmpty { lines.append(" └── nobody outside its account") }
         for (index, row) in rows.enumerated() {
             let isLast = index == rows.count - 1
-            let isOpen = row.route.verdict != .denied && row.route.verdict != .unreachable
-            lines.append(" \(isLast ? "└" : "├")──\(isOpen ? "─" : "✗") \(row.title)")
+            lines.append(" \(isLast ? "└" : "├")──\(row.isOpen ? "─" : "✗") \(row.title)")
             let stem = isLast ? "      " : " │    "
-            for detail in row.route.details { lines.append(stem + detail) }
+            for detail in row.details { lines.append(stem + detail) }
         }
         return lines + [""]
     }
@@ -103,10 +107,20 @@ extension BusMap {
                         "bus": .string(place.bus.arn), "account": .string(place.bus.account.description),
                         "isHosted": .bool(place.isHosted),
                         "from": .array(place.from.map(\.json)), "to": .array(place.to.map(\.json)),
+                        "sources": .array(place.sources.map(\.json)),
                     ])
                 }
             ),
             "isCutOff": .bool(isCutOff),
+        ])
+    }
+}
+
+extension OutsideSource {
+    fileprivate var json: JSONValue {
+        .object([
+            "arn": .string(arn), "kind": .string(kind), "isOpen": .bool(isOpen),
+            "details": .array(details.map(JSONValue.string)),
         ])
     }
 }

@@ -5,10 +5,12 @@ import EventModel
 import Explain
 import Functions
 import NodeSettings
+import Partners
 import Queues
 import Replication
 import Router
 import SansIO
+import ServiceKit
 import StorePorts
 import TLS
 import Transport
@@ -138,7 +140,9 @@ final class AdminEndpoints: HTTPRequestHandler {
         do throws(BusMapFilter.Fault) {
             let filter = try BusMapFilter(query: query)
             let links: any AccountLinks = cluster ?? LoneCell(accounts: router.catalog.state.accounts)
-            let map = BusMap(router.catalog.state, links: links, filter: filter) { try? router.explain($0) }
+            var map = BusMap(router.catalog.state, links: links, filter: filter) { try? router.explain($0) }
+            let providers = router.durableServices.all.compactMap { $0 as? any OutsideSourceProvider }
+            map.addSources(of: router.catalog.state.accounts, from: providers)
             return AdminResponse.json(["map": map.json, "lines": .array(map.lines.map(JSONValue.string))])
         } catch {
             return AdminResponse.json(["error": .string(error.text)], status: 400)
@@ -189,6 +193,7 @@ final class AdminEndpoints: HTTPRequestHandler {
         page.add(router.schedules, of: router.catalog.state.accounts)
         page.add(router.archives, now: router.now)
         page.add(router.replays)
+        page.add(router.partners)
         page.single("busbar_metrics_left_out_total", router.metrics.leftOut)
         var counters = HTTPServerCounters()
         for server in servers { counters += server.counters }

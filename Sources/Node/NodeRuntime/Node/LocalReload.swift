@@ -67,7 +67,8 @@ struct LocalReload: Sendable {
     private func changesNeedingRestart(_ reading: ConfigurationFile.Reading) -> [String] {
         var live =
             Self.logSettings + [
-                "identities", "quotas", "services", "serviceEvents", "schedules", "admin.users", "admin.allowedHosts",
+                "identities", "quotas", "services", "serviceEvents", "partners", "schedules", "admin.users",
+                "admin.allowedHosts",
             ]
         if certificates != nil, reading.tree["peers"] != nil {
             live += Self.certificateFiles + ["cells", "relay"]

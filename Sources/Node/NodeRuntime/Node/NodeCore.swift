@@ -13,6 +13,7 @@ import HTTPTargets
 import Logging
 import NIOCore
 import NodeSettings
+import Partners
 import Queues
 import Replication
 import Router
@@ -105,6 +106,7 @@ final class NodeCore {
         calls = OutboundCalls(configuration, for: router, shard: eventLoop, log: log)
         router.services = ServiceDirectory(configuration.services)
         router.webhookSources.grants.all = configuration.serviceEvents
+        router.partners.registry = configuration.partners
         cluster = try Self.cluster(configuration, certificates, router, eventLoop, clock, seed: random.next(), log: log)
         front = APIFront(
             keys: AccessKeys(),

@@ -7,6 +7,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import NodeSettings
+import Partners
 import Router
 import SansIO
 import Scheduler
@@ -39,6 +40,8 @@ struct NodeReload: Sendable {
         var missed: ScheduleSettings.Missed?
         /// What the node is to become; nil if it remains what it is.
         var plan: CellChange.Plan?
+        /// The registered partners; nil to keep the present ones.
+        var partners: PartnerRegistry?
     }
 
     /// What a reload replaces of the links to other cells; nil to keep what is there.
@@ -92,6 +95,7 @@ struct NodeReload: Sendable {
             if let services = work.services { core.value.router.services = ServiceDirectory(services) }
             if let missed = work.missed { core.value.router.schedules.settings.missed = missed }
             core.value.router.webhookSources.grants.all = serviceEvents
+            if let partners = work.partners { core.value.router.partners.registry = partners }
             core.value.admin.reloads.last = report
             core.value.audit?.changes.record(report)
             return (former, report)
@@ -121,7 +125,20 @@ struct NodeReload: Sendable {
         }
         let tables = AccountTables(accounts.accounts, quotas: quotas)
         let plan = reading.flatMap(node.plan)
-        return Work(report: report, tables: tables, links: links, services: changed, missed: missed, plan: plan)
+        var partners: PartnerRegistry?
+        if let reading, reading.isSound("partners") {
+            partners = reading.configuration.partners
+            report.applied += settings.take(["partners"], from: reading.configuration.settings)
+        }
+        return Work(
+            report: report,
+            tables: tables,
+            links: links,
+            services: changed,
+            missed: missed,
+            plan: plan,
+            partners: partners
+        )
     }
 
     /// Finds the services that are elsewhere from now on; nil if they stay as they are.

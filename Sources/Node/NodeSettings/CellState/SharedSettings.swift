@@ -9,12 +9,14 @@ package enum SharedSettings {
         "services", "functions", "cells", "regions", "strictCompatibility", "maximumHops", "endpoints.allowedNetworks",
         "peers.retentionHours", "peers.queueEvents", "peers.queueMegabytes", "peers.whenFull",
         "peers.drainEventsPerSecond", "peers.compression", "peers.putTimeoutSeconds", "peers.accountEventsPerSecond",
-        "peers.newAccountMinutes", "relay", "serviceEvents", "peers.acceptGateways", "gateway",
+        "peers.newAccountMinutes", "relay", "serviceEvents", "partners", "peers.acceptGateways", "gateway",
     ]
     /// Sections whose keys are shared one by one.
     private static let sections: [String] = ["quotas", "limits", "schedules", "archives"]
     /// What a leader applies while it runs.
-    private static let live: [String] = ["services", "serviceEvents", "cells", "relay", "quotas", "schedules"]
+    private static let live: [String] = [
+        "services", "serviceEvents", "partners", "cells", "relay", "quotas", "schedules",
+    ]
 
     /// Whether a place of the configuration file, such as `limits.rulesPerBus`, is shared.
     package static func covers(_ place: String) -> Bool {

@@ -1,0 +1,27 @@
+import EventModel
+import SansIO
+
+/// Fields of records and messages. Numbers may come from another cell, so they are bounded far below an overflow.
+extension JSONObject {
+    init?(decoding bytes: [UInt8]) {
+        guard let object = (try? JSONValue(parsing: bytes))?.object else { return nil }
+        self = object
+    }
+
+    var encoded: [UInt8] { JSONValue.object(self).bytes }
+
+    func account(_ key: String) -> AccountID? { self[key]?.string.flatMap { AccountID($0) } }
+
+    func natural(_ key: String) -> Int? { self[key]?.integer.flatMap { (0..<1 << 52).contains($0) ? $0 : nil } }
+
+    func time(_ key: String) -> Timestamp? {
+        self[key]?.integer.flatMap { $0.magnitude < 1 << 52 ? Timestamp(milliseconds: Int64($0)) : nil }
+    }
+
+    /// Decodes an array; nil if any element is malformed.
+    func list<Element>(_ key: String, _ decode: (JSONValue) -> Element?) -> [Element]? {
+        guard let values = self[key]?.array else { return nil }
+        let elements = values.compactMap(decode)
+        return elements.count == values.count ? elements : nil
+    }
+}

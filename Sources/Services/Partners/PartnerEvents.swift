@@ -1,0 +1,65 @@
+import EventModel
+import Router
+import ServiceKit
+import StorePorts
+
+/// PutPartnerEvents on the partner's side: routes each entry to the customer of its source.
+package struct PartnerEvents {
+    package static let maximumEntries: Int = 20
+    /// The size of entries at which a request is divided. Escapes can make its body six times as long.
+    private static let requestBytes: Int = 256 << 10
+
+    let registry: PartnerRegistry
+    let sources: PartnerSources
+    let link: CustomerLink
+
+    /// Completes with a result for each entry. A customer that is throttled or unreachable fails only its own entries.
+    package func put(
+        _ entries: [PutEventsEntry],
+        by partner: AccountID,
+        region: String,
+        completion: @escaping ([PutEventsResult]) -> Void
+    ) {
+        var results = [PutEventsResult?](repeating: nil, count: entries.count)
+        var batches: [(request: PartnerRequest, indices: [Int])] = []
+        for (index, entry) in entries.enumerated() {
+            let key = sources.key(entry.source, of: partner, region: region)
+            if let fault = entry.fault {
+                results[index] = fault
+            } else if let last = batches.lastIndex(where: { $0.request.key == key }),
+                batches[last].request.entries.size + entry.size <= Self.requestBytes
+            {
+                batches[last].request.entries.append(entry)
+                batches[last].indices.append(index)
+            } else if !registry.account(partner, owns: entry.source) {
+                results[index] = .refused(code: EntryCode.notAuthorized, message: "Not authorized for the source.")
+            } else if let offer = sources.table[key]?.current {
+                batches.append((PartnerRequest(key: key, offer: offer, entries: [entry]), [index]))
+            } else {
+                results[index] = .refused(code: EntryCode.notFound, message: PartnerError.notFound(key.name).message)
+            }
+        }
+        var missing = batches.count
+        guard missing > 0 else { return completion(results.compactMap(\.self)) }
+        for (request, indices) in batches {
+            link.sendEvents(request) { response in
+                if case .refused(EntryCode.notFound, _)? = response.results.first { sources.recheck(request.key) }
+                for (index, result) in zip(indices, response.results) { results[index] = result }
+                missing -= 1
+                if missing == 0 { completion(results.compactMap(\.self)) }
+            }
+        }
+    }
+}
+
+/// The error codes of single entries.
+package enum EntryCode {
+    package static let throttled: String = "ThrottlingException"
+    static let notAuthorized: String = "NotAuthorizedForSourceException"
+    static let notFound: String = "ResourceNotFoundException"
+    static let internalFailure: String = "InternalFailure"
+
+    static func code(of failure: PutEventsFailure) -> String {
+        if case .store(let error) = failure, error.code != .full { internalFailure } else { throttled }
+    }
+}
