@@ -56,6 +56,25 @@ import Testing
         expectSuccess(try await runWithCluster("explain.py", nodes))
     }
 
+    private static let hops = [
+        "west/west-1=111122223333", "east/east-1=444455556666", "shop/shop-1=100000000001",
+        "depot/depot-1=100000000002",
+    ]
+
+    @Test func anEventIsExplainedThroughEdgesAndCells() async throws {
+        expectSuccess(try await runWithCluster("explain_hops.py", Self.hops))
+    }
+
+    @Test(.enabled(if: TestScale.isLong || Tools.formerBusbar != nil, "runs with deploy/test --long"))
+    func aHopOfTheLastReleaseIsNamed() async throws {
+        let former = try #require(Tools.formerBusbar, "BUSBAR_FORMER_BINARY is not set")
+        expectSuccess(try await runWithCluster("explain_hops.py", Self.hops, with: [former]))
+    }
+
+    @Test func aPartnerSendsToACustomerInAnotherCell() async throws {
+        expectSuccess(try await runWithCluster("partners.py", ["west/west-1=*", "east/east-1=*"]))
+    }
+
     @Test func aReloadDoesWhatItCan() async throws {
         let nodes = ["shop/shop-1=111122223333,222233334444", "books/books-1=444455556666"]
         expectSuccess(try await runWithCluster("reload.py", nodes))
