@@ -190,6 +190,7 @@ final class NodeCore {
             directory: decider.directory
         )
         front.keys = tables.keys
+        gateway?.api.legacyKeys = tables.legacyKeys
         decider.directory = tables.directory
         router.host(tables.accounts)
         router.ledger.apply(tables.quotas)
