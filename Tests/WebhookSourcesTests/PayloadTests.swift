@@ -34,6 +34,7 @@ import Testing
                 + "'deletion-type':'Permanently Deleted'}"
         ),
         (record("minio", "s3:ObjectCreated:PutTagging", "'key':'k'"), "'Object Tags Added'"),
+        (record("minio", "s3:ObjectRemoved:Delete", "'key':'k'").replacing("x-amz-request-id", with: "error"), nil),
         (record("minio", "s3:ObjectCreated:PutRetention", "'key':'k'"), nil),
         (record("ceph", "ObjectCreated:Post", "'key':'k','eTag':''"), nil),
     ]

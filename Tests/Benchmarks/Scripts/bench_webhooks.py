@@ -12,9 +12,13 @@ import socket
 import statistics
 import subprocess
 import time
+from typing import Any
 from urllib.parse import urlsplit
 
-from bench_put import Node, request_body, signed_headers
+import bench_put
+
+# That module has no type annotations.
+baseline: Any = bench_put
 
 
 def message(url: str, headers: dict[str, str], body: bytes) -> bytes:
@@ -43,13 +47,13 @@ def send(url: str, template: bytes, numbers: range, connections: int) -> None:
 
 def measure(options: argparse.Namespace, kind: str) -> float:
     """Microseconds of CPU time for a request, on a fresh node."""
-    node = Node(options)
+    node = baseline.Node(options)
     try:
         node.make_route()
-        entry = json.loads(request_body())["Entries"][0]
+        entry = json.loads(baseline.request_body())["Entries"][0]
         if kind == "put":
             body = json.dumps({"Entries": [entry]}, separators=(",", ":")).encode()
-            template = message(node.http, signed_headers(node, node.http, body), body)
+            template = message(node.http, baseline.signed_headers(node, node.http, body), body)
         else:
             create = ["source", "create", "--kind", "github", "--source", "bench", "--json", "--profile", "a"]
             source = json.loads(subprocess.check_output([options.busbar, *create, "--endpoint", node.http]))

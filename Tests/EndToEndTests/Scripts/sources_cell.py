@@ -59,7 +59,8 @@ source, store = tenant.create("--kind", "github"), tenant.create("--kind", "s3")
 equal(deliver(east, 0), "accepted")
 
 part("an account moves only to a cell with the grants that it uses")
-busbar(east, "account", "move", B, "--to", "west", status=1, says="serviceEvents")
+refusal = busbar(east, "account", "move", B, "--to", "west", status=1)
+harness.check("Allow that in serviceEvents" in refusal, refusal)
 leader.extra["serviceEvents"] = GRANTS
 equal(leader.ask_to_reload()[0], 0)
 east.run("account", "move", B, "--to", "west")

@@ -44,6 +44,8 @@ private struct Record {
         let name = String(given.dropFirst(given.hasPrefix("s3:") ? 3 : 0))
         // The start of a multipart upload.
         if isCeph, name == "ObjectCreated:Post", self["s3", "object", "eTag"] == nil { return nil }
+        // MinIO also reports expirations that have failed.
+        guard self["responseElements", "error"] == nil else { return nil }
         let change = ObjectChange.named[name]
         // MinIO reports an expiration as a deletion by this client.
         if case .deleted(let isMarker, _)? = change, self["source", "userAgent"]?.hasPrefix("Internal: [ILM") == true {
