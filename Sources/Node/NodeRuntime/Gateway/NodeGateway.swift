@@ -6,6 +6,7 @@ import Logging
 import Membership
 import NIOCore
 import NodeSettings
+import PeerProtocol
 import Router
 import SansIO
 import TLS
@@ -29,6 +30,7 @@ final class NodeGateway {
         )
         host = cluster.gateways
         host.api = api
+        cluster.tunnels.acceptors[GatewayProtocol.channelPath] = host
         guard let settings = configuration.gateway else { return }
         let tls = try cluster.certificates.makeContext(
             role: .client,
@@ -42,7 +44,9 @@ final class NodeGateway {
         let own = CellIdentity(of: cluster.identity)
         let follower = CellFollower(own: own, trustDomain: trustDomain, links: links, clock: clock, seed: random.next())
         let dialer = PeerDialer(links: links, follower: follower) { account, completion in
-            _ = clock.schedule(after: .zero) { completion(.failure(DialFailure(.unreachable, "no tunnel"))) }
+            cluster.tunnels.openChannel(path: GatewayProtocol.channelPath, to: account) {
+                completion($0.mapError(DialFailure.init))
+            }
         }
         let driver = GatewayDriver(
             directory: ClusterDirectory(cluster),
@@ -67,6 +71,16 @@ final class NodeGateway {
         host.api = nil
         entrance?.driver.stop()
         _ = links?.close(within: .zero)
+    }
+}
+
+extension DialFailure {
+    fileprivate init(_ end: TunnelEnd) {
+        switch end.code {
+        case .unsupported: self.init(.unsupported, end.reason)
+        case .untrusted: self.init(.rejected, end.reason)
+        case .noRoute, .disabled, .unreachable, .quota: self.init(.unreachable, end.reason)
+        }
     }
 }
 
