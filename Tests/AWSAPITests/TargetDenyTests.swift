@@ -53,9 +53,10 @@ import Testing
     }
 
     @Test func everyKindHasARow() {
-        // Tests below cover the first three. The last needs two cells: see `RemoteDenyTests`.
+        // Tests below cover the first three. The others need two cells: see `RemoteDenyTests` and `cross_account.py`.
         let others: [any TargetKind.Type] = [
             ArchiveTarget.self, OperationTarget.self, PublishTarget.self, RemoteBusTarget.self,
+            RemoteQueueTarget.self, RemoteFunctionTarget.self,
         ]
         let scene = DenyScene()
         defer { withExtendedLifetime(scene) {} }

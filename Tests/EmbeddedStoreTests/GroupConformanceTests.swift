@@ -80,11 +80,11 @@ struct GroupConformanceTests {
         #expect(Set(next).isSuperset(of: [1, 301]))
     }
 
-    @Test(arguments: StoreKind.allCases)
-    func aRepetitionIsLeftOutForFiveMinutes(kind: StoreKind) throws {
+    @Test(arguments: StoreKind.allCases, [true, false])
+    func aRepetitionIsLeftOutForFiveMinutes(kind: StoreKind, hasGroup: Bool) throws {
         let test = try StoreUnderTest(kind)
         func send(_ major: UInt64, at time: Int64, in queue: UInt64 = 4) throws -> [RepeatedMessage] {
-            let group = MessageGroup(number: major, isOrdered: true)
+            let group = hasGroup ? MessageGroup(number: major, isOrdered: true) : nil
             var message = QueueMessage.sample(major, sentAt: time, visibleAt: time, group: group)
             message.deduplication = Deduplication(digest: WordPair(1, 2), id: WordPair(major, 0))
             return try test.send(QueueSend(queue: queue, messages: [message], durable: true))

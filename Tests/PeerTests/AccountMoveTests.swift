@@ -376,10 +376,5 @@ import Testing
         #expect(large.contains("8 MB of users"), "\(large)")
         let down = try refusal { $0.peers.crash(1) }
         #expect(down.contains("does not answer"), "\(down)")
-        let foreign = try refusal { scene in
-            let queue = scene.peers.createQueue("other", of: scene.b, on: 0)
-            scene.peers.putRule("foreign", on: scene.peers.bus(scene.a), of: 0, to: queue)
-        }
-        #expect(foreign.contains("another account"), "\(foreign)")
     }
 }

@@ -202,7 +202,7 @@ import Testing
         #expect(scene.hosts == [1], "\(scene.status?.text ?? "")")
     }
 
-    @Test func aScheduleForAQueueOfAnotherAccountKeepsTheAccountHere() throws {
+    @Test func aScheduleForAQueueOfAnotherAccountMoves() throws {
         let scene = AccountMoveScene()
         let target: JSONObject = ["Arn": .string("arn:aws:sqs:us-east-1:\(scene.b):other")]
         let schedule = Schedule(
@@ -215,8 +215,6 @@ import Testing
         scene.peers.run(.seconds(1))
         try scene.begin()
         scene.peers.run(.seconds(60))
-        #expect(scene.hosts == [0])
-        let text = scene.status?.text ?? ""
-        #expect(text.contains("schedule \(address.arn) uses the queue"), "\(text)")
+        #expect(scene.hosts == [1], "\(scene.status?.text ?? "")")
     }
 }

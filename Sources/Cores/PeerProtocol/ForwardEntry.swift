@@ -1,7 +1,7 @@
 import EventModel
 import SansIO
 
-/// One event for a bus of a remote cell, with everything that is sent in addition to the envelope.
+/// One event for a bus of a remote cell, or one message for a queue or a function, with what the sender claims about it.
 public struct ForwardEntry: Sendable, Equatable {
     /// Identifies the delivery; the same for every attempt.
     public var id: DeliveryID
@@ -9,6 +9,8 @@ public struct ForwardEntry: Sendable, Equatable {
     public var traceHeader: String
     /// The event, in the bytes in which it was received or stored.
     public private(set) var content: ArraySlice<UInt8>
+    /// Whether ``content`` is a ``TargetMessage``, and ``bus`` names a queue or a function.
+    public fileprivate(set) var isMessage: Bool = false
     /// What the entries of one rule have in common. It is shared, so that copying an entry copies no strings.
     private(set) var claims: EntryClaims
 
@@ -37,6 +39,12 @@ public struct ForwardEntry: Sendable, Equatable {
     /// Creates an entry with the same sender, rule and buses as another one.
     public init(id: DeliveryID, like other: ForwardEntry, traceHeader: String, content: ArraySlice<UInt8>) {
         self.init(id: id, claims: other.claims, traceHeader: traceHeader, content: content)
+    }
+
+    /// Creates an entry for a queue or a function, with the claims of another one.
+    public init(id: DeliveryID, like other: ForwardEntry, traceHeader: String = "", message: TargetMessage) {
+        self.init(id: id, claims: other.claims, traceHeader: traceHeader, content: message.encoded[...])
+        isMessage = true
     }
 
     init(id: DeliveryID, claims: EntryClaims, traceHeader: String, content: ArraySlice<UInt8>) {
@@ -175,6 +183,8 @@ enum EntryTag {
     static let hop: UInt8 = 6
     static let rule: UInt8 = 7
     static let envelope: UInt8 = 8
+    /// In place of ``envelope``.
+    static let message: UInt8 = 24
     static let firstOptional: UInt8 = 128
     static let traceHeader: UInt8 = 129
 
@@ -191,7 +201,7 @@ extension ForwardEntry {
         bytes.appendInteger(id.target)
         bytes.append(contentsOf: claims.encoded)
         if !traceHeader.isEmpty { bytes.appendField(EntryTag.traceHeader, traceHeader.utf8) }
-        bytes.appendField(EntryTag.envelope, content)
+        bytes.appendField(isMessage ? EntryTag.message : EntryTag.envelope, content)
     }
 
     /// Reads the fields of an entry, in any order.
@@ -337,6 +347,13 @@ private struct EntryDraft {
         case EntryTag.bus:
             bus = try reader.text(value, limit: limits.textBytes, "the bus")
         case EntryTag.traceHeader: traceHeader = try reader.text(value, limit: limits.textBytes, "the trace header")
+        case EntryTag.envelope where envelope != nil, EntryTag.message where envelope != nil:
+            throw FrameError(.malformed, "an entry has both an event and a message")
+        case EntryTag.message:
+            guard value.count <= TargetMessage.maximumBytes else {
+                throw FrameError(.tooLarge, "a message of \(value.count) bytes")
+            }
+            envelope = value
         case EntryTag.envelope:
             guard value.count <= limits.envelopeBytes else {
                 throw FrameError(
@@ -359,7 +376,9 @@ private struct EntryDraft {
         guard let id, let envelope, let claims = known ?? claims else {
             throw FrameError(.malformed, "id, source account, principal, bus or event is missing")
         }
-        return ForwardEntry(id: id, claims: claims, traceHeader: traceHeader, content: bytes[envelope])
+        var entry = ForwardEntry(id: id, claims: claims, traceHeader: traceHeader, content: bytes[envelope])
+        entry.isMessage = seen & (1 << UInt32(EntryTag.message)) != 0
+        return entry
     }
 
     private var claims: EntryClaims? {

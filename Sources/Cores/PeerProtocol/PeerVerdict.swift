@@ -26,6 +26,8 @@ public enum PeerVerdict: Sendable, Equatable {
     /// The receiver has hosted the account only for a short time, and the bus does not exist yet, or has no policy or no
     /// rule yet; the sender should retry after this time.
     case busPending(retryAfter: Duration)
+    /// A verdict of a queue or a function, with its reason.
+    case target(TargetVerdict, String)
 
     /// The name of the verdict, the same for all verdicts of one kind.
     public var kind: String {
@@ -42,6 +44,7 @@ public enum PeerVerdict: Sendable, Equatable {
         case .tooLarge: "tooLarge"
         case .failed: "failed"
         case .busPending: "busPending"
+        case .target(let verdict, _): verdict.name
         }
     }
 
@@ -70,6 +73,7 @@ public enum PeerVerdict: Sendable, Equatable {
         case .tooLarge: 10
         case .failed: 11
         case .busPending: 12
+        case .target(let verdict, _): verdict.rawValue
         }
     }
 
@@ -77,7 +81,7 @@ public enum PeerVerdict: Sendable, Equatable {
     public var reason: String {
         switch self {
         case .denied(let text), .notCovered(let text), .loop(let text), .malformed(let text), .tooLarge(let text),
-            .failed(let text), .throttled(_, let text):
+            .failed(let text), .throttled(_, let text), .target(_, let text):
             text
         case .accepted, .duplicate, .unknownBus, .notHosted, .busPending: ""
         }
@@ -99,7 +103,10 @@ public enum PeerVerdict: Sendable, Equatable {
         case 10: self = .tooLarge(reason)
         case 11: self = .failed(reason)
         case 12: self = .busPending(retryAfter: .milliseconds(Int64(milliseconds)))
-        default: self = .failed("verdict \(code), which this release does not know: \(reason)")
+        default:
+            self =
+                TargetVerdict(rawValue: code).map { .target($0, reason) }
+                ?? .failed("verdict \(code), which this release does not know: \(reason)")
         }
     }
 

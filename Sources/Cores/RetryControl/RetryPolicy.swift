@@ -16,7 +16,7 @@ public struct RetryPolicy: Hashable, Sendable {
     /// The most retries after the first attempt.
     public let maximumRetryAttempts: Int
     /// The age at which retrying ends.
-    public let maximumEventAge: Duration
+    public private(set) var maximumEventAge: Duration
 
     /// Creates the policy of a target that has none of its own: 185 retries within 24 hours.
     public init() {
@@ -41,6 +41,13 @@ public struct RetryPolicy: Hashable, Sendable {
         precondition(age >= .seconds(1), "an age is at least a second")
         maximumRetryAttempts = Int.max
         maximumEventAge = age
+    }
+
+    /// This policy with another maximum age, which may exceed ``ageRange``.
+    public func lasting(_ age: Duration) -> RetryPolicy {
+        var policy = self
+        policy.maximumEventAge = age
+        return policy
     }
 
     /// The last moment at which an attempt may begin.

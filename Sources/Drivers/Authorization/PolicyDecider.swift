@@ -335,7 +335,7 @@ extension PolicyDecider {
 }
 
 extension AccessRequest.Subject {
-    var name: String {
+    package var name: String {
         switch self {
         case .principal(let arn, _), .role(let arn, _, _), .session(let arn, _), .remote(let arn, _, _, _): arn
         case .service(let name, _, _): name

@@ -79,6 +79,8 @@ public struct DeliveryFailure: Error, Sendable, Equatable {
     public var isOwn: Bool
     /// Whether the target works, and only this event failed there. The other deliveries of the target then go on as before.
     public var isOfEvent = false
+    /// Whether the attempt ended on the way to a target of another cell. That opens the circuit breaker, but uses up no retry.
+    public var isOfLink: Bool = false
     /// How long to wait, as the target asked or as this side knows.
     public var retryAfter: Duration?
     /// The longest wait before the next attempt, where the failure is known to pass soon; nil for the backoff's own.

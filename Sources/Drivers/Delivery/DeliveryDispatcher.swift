@@ -12,6 +12,9 @@ public protocol DeliveryDispatcher: AnyObject {
     /// Whether a target revision has a dead-letter queue.
     func hasDeadLetterQueue(_ target: UInt64) -> Bool
 
+    /// Whether another cell has that queue.
+    func hasRemoteDeadLetterQueue(_ target: UInt64) -> Bool
+
     /// The bounds of a target's queue; nil when only the disk bounds it.
     func backlogLimits(of target: UInt64) -> BacklogLimits?
 
@@ -55,6 +58,9 @@ public protocol DeliveryDispatcher: AnyObject {
 }
 
 extension DeliveryDispatcher {
+    /// False.
+    public func hasRemoteDeadLetterQueue(_ target: UInt64) -> Bool { false }
+
     /// No bounds.
     public func backlogLimits(of target: UInt64) -> BacklogLimits? { nil }
 

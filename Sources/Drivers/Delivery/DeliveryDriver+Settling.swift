@@ -103,10 +103,12 @@ extension DeliveryDriver {
         now: Timestamp,
         _ aftermath: inout Aftermath
     ) {
-        let attempts = attempt.attempts + 1
-        let decision = policy(of: attempt).decide(
+        let attempts = attempt.attempts + (failure.isOfLink ? 0 : 1)
+        var policy = policy(of: attempt)
+        if failure.isOfLink { policy = RetryPolicy(unlimitedRetriesWithin: policy.maximumEventAge) }
+        let decision = policy.decide(
             after: failure.isRetryable ? .transient : .permanent,
-            attempts: Int(attempts),
+            attempts: Int(attempt.attempts) + 1,
             acceptedAt: attempt.acceptedAt,
             now: now,
             retryAfter: failure.retryAfter.map { now + min($0, settings.longestWait) },
@@ -269,11 +271,13 @@ extension DeliveryDriver {
         queue.fresh.bury(leaving)
         // A dead letter contains the rendered payload.
         let cost = dispatcher.growth(of: queue.target).cost(of: letters.lazy.map(\.attempt))
-        countInFlight(cost, of: queue, isLocal: true)
+        // A cell that does not respond must not hold up the deliveries to this cell's disk.
+        let isLocal = !dispatcher.hasRemoteDeadLetterQueue(queue.target)
+        countInFlight(cost, of: queue, isLocal: isLocal)
         dispatcher.deadLetter(letters, target: queue.target) { [self] outcomes in
             precondition(outcomes.count == letters.count, "a dispatcher answers every dead letter")
             queue.fresh.endBurial(leaving)
-            countInFlight(-cost, of: queue, isLocal: true)
+            countInFlight(-cost, of: queue, isLocal: isLocal)
             if isOverflow { noteOverflow(outcomes, of: queue.target) }
             var aftermath = Aftermath()
             var settled = 0

@@ -12,6 +12,13 @@ public struct QueuedMessage: Sendable, Equatable {
     public var isReceived: Bool
     /// Id, body and attributes; nil when they cannot be read.
     public var content: QueueMessageContent?
+
+    package init(key: MessageKey, sentAt: Timestamp, isReceived: Bool, content: QueueMessageContent?) {
+        self.key = key
+        self.sentAt = sentAt
+        self.isReceived = isReceived
+        self.content = content
+    }
 }
 
 /// Messages as operators see them: without receiving or hiding them.

@@ -66,6 +66,8 @@ public struct QueueDelivery: Sendable {
     public var acceptedAt: Timestamp
     /// What a dead letter keeps of its delivery (``QueueMessageContent/keptDelivery``).
     public var keptDelivery: [UInt8]?
+    /// What the repeats of a delivery from another cell have in common, whose `ref` differs each time.
+    public var digest: WordPair?
 
     /// Creates a delivery.
     public init(
@@ -171,6 +173,7 @@ extension QueueDriver {
     ///   - mayRepeat: whether the queue may already hold a message of the batch from before a restart.
     ///   - payer: the account that the deliveries count for until they are in the queue. If it owns the queue, it stores no more
     ///     than before, so no quota refuses them.
+    ///   - isDurable: whether the write waits for the fsync, because another cell has the deliveries.
     ///   - completion: receives the outcome.
     public func deliver(
         _ batch: [QueueDelivery],
@@ -179,6 +182,7 @@ extension QueueDriver {
         finishing: [ParkedRef],
         mayRepeat: Bool,
         payer: AccountID? = nil,
+        isDurable: Bool = false,
         completion: @escaping (Result<Void, QueueDeliveryFault>) -> Void
     ) {
         guard let state = state(of: queue) else { return completion(.failure(.noSuchQueue)) }
@@ -214,7 +218,7 @@ extension QueueDriver {
             settling: settling,
             finishing: finishing,
             mayRepeat: mayRepeat,
-            durable: false
+            durable: isDurable
         )
         store.send(send) { [self] result in
             usage.store(-added)
@@ -245,7 +249,7 @@ extension QueueDriver {
             sender: Self.deliverySender,
             traceHeader: delivery.traceHeader,
             groupID: delivery.groupID,
-            deduplicationID: deduplication.map { _ in delivery.deduplicationID ?? id.description },
+            deduplicationID: state.queue.attributes.isFIFO ? delivery.deduplicationID ?? id.description : nil,
             attributes: attributes,
             body: [],
             keptDelivery: delivery.keptDelivery

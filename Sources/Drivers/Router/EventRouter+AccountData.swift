@@ -18,9 +18,9 @@ extension EventRouter {
     /// Metrics precede the services that count them, so that they are removed after those.
     func addCoreServices() {
         let services: [any DurableService] = [
-            CatalogData(context, targets), MetricData(metrics), QueueData(context, targets),
+            CatalogData(context, targets), MetricData(metrics), QueueData(context),
             DuplicateWindowData(context), ScheduleData(context, ruleSchedules, scheduledTargets),
-            DeliveryData(context, targets),
+            DeliveryData(context, targets), RemoteTargetSupport(context),
         ]
         for service in services { durableServices.add(service) }
     }

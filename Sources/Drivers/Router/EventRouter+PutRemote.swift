@@ -142,7 +142,8 @@ extension EventRouter {
             return .refused(code: "ThrottlingException", message: text.isEmpty ? "Rate exceeded" : text)
         case .success(.malformed(let text)), .success(.tooLarge(let text)):
             return .refused(code: "InvalidArgument", message: text)
-        case .success(.loop(let text)), .success(.notCovered(let text)), .success(.failed(let text)):
+        case .success(.loop(let text)), .success(.notCovered(let text)), .success(.failed(let text)),
+            .success(.target(_, let text)):
             return .internalFailure(text)
         case .success(.busPending):
             return .internalFailure("\(IntakeRefusal.pendingText(address.arn)) Put the event again later.")

@@ -91,6 +91,8 @@ public final class EventRouter {
 
     /// The handlers for calls from other cells.
     package let calls: CallHandlers = CallHandlers()
+    /// What takes the deliveries of other cells, by the service in the ARN of their target.
+    package var inboxes: [String: any TargetInbox] = [:]
 
     /// Moves and purges accounts; nil if the node does neither. Set it before the start.
     package var migration: (any MigrationPort)?
@@ -166,6 +168,11 @@ public final class EventRouter {
         intake = BusIntake(context, targets: targets)
         ruleSchedules = RuleSchedules(context)
         scheduledTargets = ScheduledTargets(context, targets)
+        inboxes["sqs"] = QueueInbox(context: context)
+        calls.register(RemoteLetters.method) { [context] call, respond in
+            RemoteLetters(context: context).answer(call.body, for: call.account, scope: call.scope, respond: respond)
+        }
+        register(RemoteQueueTarget.self, backend: context)
         register(QueueTarget.self, backend: queues)
         register(RemoteBusTarget.self, backend: intake)
         register(LocalBusTarget.self, backend: intake)
@@ -212,7 +219,7 @@ public final class EventRouter {
             guard let self else { return }
             let accounts = returned
             returned = []
-            targets.retryBuses(of: accounts)
+            targets.retryTargets(of: accounts)
         }
     }
 

@@ -3,6 +3,7 @@ import Router
 extension EventRouter {
     /// Lets remote cells ask what happened to the events that they sent here. Local questions need no installation.
     public func installExplain() {
+        answerPolicyChecks()
         let responder = HopResponder(self)
         calls.register(HopQuestion.method, handler: responder.respond)
         annotateVerdict = responder.annotation

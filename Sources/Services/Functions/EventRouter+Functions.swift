@@ -7,6 +7,8 @@ extension EventRouter {
         catalog.register(FunctionRecord.self)
         attach(FunctionWorkers(clock: clock) { [catalog] in catalog.state.paused.contains($0) })
         durableServices.add(FunctionData(self))
+        inboxes["lambda"] = FunctionInbox(resources: resources, workers: functions)
+        register(RemoteFunctionTarget.self, backend: context)
         register(FunctionTarget.self, backend: functions)
     }
 }

@@ -87,7 +87,7 @@ final class FunctionTarget: TargetKind {
     }
 
     private func invocation(_ payload: TargetPayload, of reference: FunctionReference) -> Invocation {
-        let id = requestID(of: payload.attempt, contentFrom: payload.head.end)
+        let id = Self.requestID(of: payload, for: target)
         // The payload of Invoke is no envelope, so no field is removed from it.
         let body = target.revision.isInvocation ? payload.attempt.event[payload.head.end...] : payload.body
         var invocation = Invocation(reference, requestID: id, payload: body)
@@ -98,7 +98,8 @@ final class FunctionTarget: TargetKind {
 
     /// The id that the function sees. All attempts of a delivery have the same, as on AWS, also after a restart and after the
     /// account has moved to another cell: functions tell by it what they have done already.
-    private func requestID(of attempt: DeliveryAttempt, contentFrom start: Int) -> String {
+    static func requestID(of payload: TargetPayload, for target: RuleTarget) -> String {
+        let (attempt, start) = (payload.attempt, payload.head.end)
         // The event's own id is in the first bytes of its content.
         let content = Fingerprint.of(attempt.event.prefix(start + 512))
         let revision = target.revision
@@ -129,7 +130,7 @@ final class FunctionTarget: TargetKind {
 
 extension DeliveryOutcome {
     /// What an outcome of a function means for the delivery (spec: patterns §5.3, §5.4).
-    fileprivate init(_ outcome: InvocationOutcome, of reference: FunctionReference, _ workers: FunctionWorkers) {
+    init(_ outcome: InvocationOutcome, of reference: FunctionReference, _ workers: FunctionWorkers) {
         var arn: String { reference.arn }
         var failure: DeliveryFailure
         switch outcome {

@@ -50,7 +50,9 @@ struct DeadLetterCommand: AsyncParsableCommand {
                     for line in Self.lines(arn, count, sum, now: .system) { print(line) }
                 }
             }
-            if queues.isEmpty, !json {
+            let remote = (answer["remoteQueues"]?.array ?? []).compactMap(\.string)
+            for arn in remote where !json { print("\(arn): in another cell; `busbar dlq peek` shows its letters") }
+            if queues.isEmpty, remote.isEmpty, !json {
                 print("No target has a dead-letter queue. Events that cannot be delivered are lost: give targets one.")
             }
             if answer["isCut"]?.bool == true { StandardStreams.say("There are further queues: name an --account.") }

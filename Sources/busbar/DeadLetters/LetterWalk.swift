@@ -46,6 +46,10 @@ struct LetterWalk {
         queue = try Self.queue(name, in: answer)
         var choice = options.members(now: .system)
         choice["end"] = answer["end"]
+        if !(answer["queues"]?.array ?? []).map({ $0.object?["queue"]?.string }).contains(queue) {
+            let first: JSONObject = ["queue": .string(queue), "action": "peek", "limit": 1]
+            choice["remoteEnd"] = try client.post("/dead-letters", first)["remoteEnd"]
+        }
         self.choice = choice
     }
 
@@ -59,7 +63,10 @@ struct LetterWalk {
             )
         }
         let queues = (answer["queues"]?.array ?? []).compactMap(\.object)
-        let found = queues.compactMap { $0["queue"]?.string }.filter { ARN($0)?.resource == name }
+        var found = queues.compactMap { $0["queue"]?.string }.filter { ARN($0)?.resource == name }
+        if found.isEmpty {
+            found = (answer["remoteQueues"]?.array ?? []).compactMap(\.string).filter { ARN($0)?.resource == name }
+        }
         guard let first = found.first else {
             let way = "`busbar dlq list` shows the dead-letter queues"
             throw ValidationError("There is no dead-letter queue \(name): \(way).")

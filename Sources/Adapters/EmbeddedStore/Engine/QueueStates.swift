@@ -146,7 +146,8 @@ struct QueueStates {
 
     private static func isInLine(_ message: QueueMessage, _ state: QueueState?) -> Bool {
         guard let state, let newest = state.newest else { return false }
-        return message.group == nil && message.key > newest && message.key >= state.line.unread
+        return message.group == nil && message.deduplication == nil && message.key > newest
+            && message.key >= state.line.unread
             && message.sentAt.ordered >= state.line.newestSent
             && message.visibleAt == message.sentAt && message.receiveCount == 0 && message.firstReceivedAt == nil
     }

@@ -1,4 +1,3 @@
-import Delivery
 import EventModel
 import PeerProtocol
 import Queues
@@ -11,11 +10,9 @@ final class QueueData: DurableService {
     let name: String = "queues"
     let keyPrefixes: [String] = [QueueKey.configurationPrefix]
     private let context: RouterContext
-    private let dispatcher: TargetDispatcher
 
-    init(_ context: RouterContext, _ dispatcher: TargetDispatcher) {
+    init(_ context: RouterContext) {
         self.context = context
-        self.dispatcher = dispatcher
     }
 
     func load(completion: @escaping StoreCompletion<[String]>) { context.queues.load(completion: completion) }
@@ -38,40 +35,6 @@ final class QueueData: DurableService {
                 return completion(.failure(StoreError(.failed, "the queue \(key) cannot be removed")))
             }
             remove(account, completion: completion)
-        }
-    }
-
-    /// Names a rule or schedule that sends to a queue of another account, if the account or the other one would be left behind:
-    /// rules and schedules reach queues only within a cell. Schedules of the account itself are checked while they are copied.
-    func obstacle(toMoving account: AccountID) -> String? {
-        for key in context.catalog.state.revisions.keys.sorted() {
-            guard let revision = context.catalog.state.revision(key) else { continue }
-            let user = revision.bus.account
-            let isSchedule = revision.scheduleGroup != nil
-            // The schedule may be gone. What still waits for its queue would be stranded.
-            if isSchedule, user == account, dispatcher.delivery.isDrained(key) { continue }
-            for queue in Self.queues(of: revision.target.arn, revision.target.definition) where queue.owner != user {
-                guard queue.owner == account || user == account else { continue }
-                return isSchedule
-                    ? Self.foreignQueue(queue.arn, of: "schedule", "in \(revision.ruleARN)")
-                    : Self.foreignQueue(queue.arn, of: "rule", revision.ruleARN)
-            }
-        }
-        return nil
-    }
-
-    static func foreignQueue(_ queue: String, of kind: String, _ name: String) -> String {
-        "\(kind) \(name) uses the queue \(queue) of another account, and \(kind)s reach queues only within their cell. "
-            + "Let the \(kind) send to a bus of that account first, or remove the target"
-    }
-
-    /// The queues that a target uses, with their accounts.
-    static func queues(of arn: String, _ definition: JSONObject) -> [(arn: String, owner: AccountID)] {
-        [arn, definition["DeadLetterConfig"]?.object?["Arn"]?.string].compactMap { text in
-            guard let text, let arn = ARN(text), arn.service == "sqs", let owner = AccountID(arn.account) else {
-                return nil
-            }
-            return (text, owner)
         }
     }
 

@@ -87,14 +87,13 @@ final class ScheduleData: DurableService {
         .read { [self] in
             context.schedules.copies(of: move.account, from: position, completion: $0)
         } then: { [self] (page: (copies: [ScheduleDriver.Copy], next: ScheduleDriver.Position?)) in
-            for copy in page.copies {
+            let isForeign = page.copies.contains { copy in
                 let target = copy.schedule.members["Target"]?.object ?? [:]
-                let queues = QueueData.queues(of: target["Arn"]?.string ?? "", target)
-                guard let queue = queues.first(where: { $0.owner != move.account }) else { continue }
-                return [.failure(MoveFault(QueueData.foreignQueue(queue.arn, of: "schedule", copy.address.arn)))]
+                return !RemoteTargetSupport.foreignOwners(in: target, of: move.account).isEmpty
             }
             move.totals.schedules += UInt64(page.copies.count { !$0.address.isRule })
-            let pieces = ExportStep.pieces(of: page.copies.map { MoveEntry($0.entry) }, as: MovePiece.schedules)
+            var pieces = ExportStep.pieces(of: page.copies.map { MoveEntry($0.entry) }, as: MovePiece.schedules)
+            if isForeign { pieces.append(.piece(RemoteTargetSupport.requirement)) }
             return page.next.map { pieces + [schedules(from: $0, in: move)] } ?? pieces
         }
     }

@@ -19,9 +19,7 @@ final class QueueTarget: TargetKind {
     let target: RuleTarget
     private let host: any TargetHost
     private let queues: QueueDriver
-    /// The `MessageGroupId` of the messages: a constant, or a path into the event (spec: patterns §4.8).
-    private let group: TargetParameter?
-    private let isFIFO: Bool
+    private let form: QueueMessageForm
     private let key: QueueKey?
     /// The queue as it is now; nil if it does not exist.
     private var queue: Resolved<QueueKey>? { key.flatMap(queues.queue).map { Resolved($0) } }
@@ -31,10 +29,7 @@ final class QueueTarget: TargetKind {
         self.target = target
         self.host = host
         self.queues = queues
-        let definition = target.revision.target.definition
-        let text = definition["SqsParameters"]?.object?["MessageGroupId"]?.string ?? ""
-        group = text.isEmpty ? nil : target.isScheduled ? .text(text) : TargetParameter(text)
-        isFIFO = target.revision.target.arn.hasSuffix(".fifo")
+        form = QueueMessageForm(target)
         key = ARN(target.revision.target.arn).flatMap { QueueKey($0) }
     }
 
@@ -78,37 +73,13 @@ final class QueueTarget: TargetKind {
                 traceHeader: payload.traceHeader.isEmpty ? nil : payload.traceHeader,
                 acceptedAt: payload.attempt.acceptedAt
             )
-            if let failure = complete(&delivery, for: payload) { return .failed(failure) }
+            if let failure = form.complete(&delivery, for: payload) { return .failed(failure) }
             batch.append(Message(index: index, delivery: delivery))
             return nil
         }
         if !batch.isEmpty { send(batch, attempts, to: queue.address.arn, report: report) }
         if !results.isEmpty { report(results) }
     }
-
-    /// Adds the group and the event's id to a message that needs them.
-    private func complete(_ delivery: inout QueueDelivery, for payload: TargetPayload) -> DeliveryFailure? {
-        guard group != nil || isFIFO else { return nil }
-        let event = target.isScheduled ? [] : Array(payload.envelope)
-        if let group {
-            let id = group.text(for: event) ?? "{}"
-            guard (1...128).contains(id.utf8.count), id.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
-                return .invalidGroup(id)
-            }
-            delivery.groupID = id
-        }
-        guard isFIFO else { return nil }
-        if target.isScheduled {
-            delivery.deduplicationID = payload.occurrence.map { OccurrenceID.eventID(of: $0.id) }
-        } else if let id = Self.eventID.text(for: event) {
-            // A replayed event has the id of the first one, and is to come again.
-            delivery.deduplicationID = Self.replay.text(for: event).map { "\(id)/\($0)" } ?? id
-        }
-        return nil
-    }
-
-    private static let eventID = TargetParameter("$.id")
-    private static let replay = TargetParameter("$.replay-name")
 
     private func send(
         _ batch: [Message],
@@ -134,8 +105,7 @@ final class QueueTarget: TargetKind {
                 host.notice(.storeFailed(error))
                 report(all(.failed(DeliveryFailure(error))))
             case .failure(.tooLarge(let refs, let limit)):
-                let text = "One or more parameters are invalid. Reason: Message must be shorter than \(limit) bytes."
-                let failure = DeliveryFailure.permanent("INVALID_PARAMETER", text)
+                let failure = DeliveryFailure.messageTooLong(limit)
                 let large = Set(refs)
                 let rest = batch.filter { !large.contains($0.delivery.ref) }
                 if !rest.isEmpty { send(rest, attempts, to: queue, report: report) }
@@ -156,22 +126,5 @@ final class QueueTarget: TargetKind {
         return target.foresee(event, at: host.clock.wall) { bytes in
             .delivered(["a message of \(bytes.count) bytes"])
         }
-    }
-}
-
-extension DeliveryFailure {
-    /// The path of `MessageGroupId` leads to something that is no group id.
-    fileprivate static func invalidGroup(_ id: String) -> DeliveryFailure {
-        let reason = "MessageGroupId can only include alphanumeric and punctuation characters. 1 to 128 in length."
-        return .permanent(
-            "INVALID_PARAMETER",
-            "Value \(id.prefix(200)) for parameter MessageGroupId is invalid. Reason: \(reason)"
-        )
-    }
-
-    /// The queue does not exist (spec: patterns §5.4).
-    static func missingQueue(_ arn: String) -> DeliveryFailure {
-        let text = "The specified queue does not exist: \(arn)."
-        return .permanent("NO_RESOURCE", text)
     }
 }

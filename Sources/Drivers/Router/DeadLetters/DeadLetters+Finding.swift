@@ -1,5 +1,9 @@
+import Cluster
+import Delivery
 import EventModel
 import EventTransform
+import PeerProtocol
+import Queues
 
 /// The way from a dead letter back to its target.
 extension DeadLetters {
@@ -8,8 +12,11 @@ extension DeadLetters {
     /// The target is the one with the same id in the same rule, so a corrected ARN counts. Letters of versions that kept no
     /// delivery lead to the target with the same ARN.
     func delivery(of letter: StoredLetter, _ work: inout LetterWork) -> Result<RepeatedDelivery, LetterFault> {
-        if letter.isScheduled { return occurrence(of: letter, &work) }
         let refuse = { (text: String) in Result<RepeatedDelivery, LetterFault>.failure(LetterFault(text: text)) }
+        if let account = ARN(letter.rule).flatMap({ AccountID($0.account) }), context.isRemote(account) {
+            return refuse("another cell hosts account \(account): run the command there, with the ARN of this queue")
+        }
+        if letter.isScheduled { return occurrence(of: letter, &work) }
         let state = context.catalog.state
         guard let (bus, name) = BusAddress.rule(arn: letter.rule), state.accounts.contains(bus.account) else {
             return refuse("this cell does not host the account of the rule")
@@ -26,7 +33,7 @@ extension DeadLetters {
             return refuse("the target's definition cannot be read")
         }
         // A second failure would lose the event.
-        let obstacle: String? = work.obstacles[found.key] ?? targets.deadLetterObstacle(of: target)
+        let obstacle: String? = work.obstacles[found.key] ?? self.obstacle(of: target, schedule: nil, &work)
         work.obstacles[found.key] = .some(obstacle)
         if let obstacle { return refuse(obstacle) }
         let event: [UInt8]
@@ -38,6 +45,46 @@ extension DeadLetters {
             return refuse("an earlier version wrote the letter without its event: send the payload yourself")
         }
         return .success(.event(event, target: found.key, bus: bus))
+    }
+
+    /// Why no letter of the page's queue may go to a target, as far as this cell knows.
+    func obstacle(of target: RuleTarget, schedule: String?, _ work: inout LetterWork) -> String? {
+        // Another cell can write any letter, so only the targets that have chosen its queue trust it.
+        if isRemote(work.queue), target.deadLetterQueue != work.queue.description {
+            return "the queue is in another cell, and is not the dead-letter queue of the target"
+        }
+        if let obstacle = targets.deadLetterObstacle(of: target) { return obstacle }
+        if targets.letterSender(of: target) != nil { work.remoteTargets.append((schedule, target)) }
+        return nil
+    }
+
+    /// Adds an obstacle for each target whose dead-letter queue in another cell would not take a letter again.
+    func askRemoteQueues(of letters: [StoredLetter], _ work: LetterWork, completion: @escaping (LetterWork) -> Void) {
+        guard let forwarder = context.forwarder else { return completion(work) }
+        var (work, trial) = (work, work)
+        for letter in letters { _ = delivery(of: letter, &trial) }
+        var missing = 1
+        let answered = {
+            missing -= 1
+            if missing == 0 { completion(work) }
+        }
+        for (schedule, target) in trial.remoteTargets {
+            guard case .remoteTarget(let owner, let entry)? = targets.letterSender(of: target)?.forecast else {
+                continue
+            }
+            missing += 1
+            forwarder.inquire(entry, to: owner, timeout: .seconds(3)) { result in
+                defer { answered() }
+                guard let failure = DeliveryFailure(result, fromTarget: entry.bus) else { return }
+                let text = "its dead-letter queue would not take the event if it failed again: \(failure.message)"
+                if let schedule {
+                    work.obstaclesOfSchedules[schedule] = text
+                } else {
+                    work.obstacles[target.revision.target.key] = text
+                }
+            }
+        }
+        answered()
     }
 }
 

@@ -31,7 +31,8 @@ extension DeadLetters {
             return refuse("the schedule does not exist any more")
         }
         // A second failure would lose the event.
-        let obstacle: String? = work.obstaclesOfSchedules[letter.rule] ?? letterObstacle(of: schedule, at: address)
+        let obstacle: String? =
+            work.obstaclesOfSchedules[letter.rule] ?? letterObstacle(of: schedule, at: address, &work)
         work.obstaclesOfSchedules[letter.rule] = .some(obstacle)
         if let obstacle { return refuse(obstacle) }
         guard let execution = letter.execution else { return refuse("the letter does not tell its scheduled time") }
@@ -46,12 +47,13 @@ extension DeadLetters {
     }
 
     /// Why the dead-letter queue of a schedule would not take another letter; nil if it would.
-    private func letterObstacle(of schedule: Schedule, at address: ScheduleAddress) -> String? {
+    private func letterObstacle(of schedule: Schedule, at address: ScheduleAddress, _ work: inout LetterWork) -> String?
+    {
         let definition = schedule.members["Target"]?.object ?? [:]
         let target = Target(key: 0, id: "schedule", arn: definition["Arn"]?.string ?? "", definition: definition)
         let rule = TargetRevision.rule(ofGroup: address.group)
         let revision = TargetRevision(bus: BusAddress(address), rule: rule, target: target)
-        return targets.deadLetterObstacle(of: RuleTarget(revision))
+        return obstacle(of: RuleTarget(revision), schedule: address.arn, &work)
     }
 
     /// Lets occurrences happen again, and removes the letters of those that are durable.

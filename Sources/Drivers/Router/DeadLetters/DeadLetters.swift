@@ -35,9 +35,11 @@ public final class DeadLetters {
     ///
     /// - Parameters:
     ///   - account: the owner of the queues; nil for all.
+    ///   - remote: receives the queues of other cells that targets name, before the completion.
     ///   - completion: receives the first queues by region, account and name, with their sizes.
     public func queues(
         of account: AccountID?,
+        remote: @escaping ([QueueKey]) -> Void = { _ in },
         completion: @escaping ([(queue: QueueKey, size: QueueSize)]) -> Void
     ) {
         var named: Set<QueueKey> = []
@@ -47,6 +49,7 @@ public final class DeadLetters {
             guard let queue = letters.flatMap({ ARN($0) }).flatMap({ QueueKey($0) }) else { return }
             if account == nil || queue.account == account { named.insert(queue) }
         } then: { [self] in
+            remote(named.filter(isRemote).sorted { $0.description < $1.description })
             context.queues.find(of: account) { [named] queue, size in
                 size.count > 0 || named.contains(queue)
             } completion: { [self, named] queues in
@@ -95,34 +98,54 @@ public final class DeadLetters {
             if changes { busy.remove(request.queue) }
             completion(result)
         }
-        context.queues.look(
-            into: request.queue,
-            after: request.after,
-            limit: request.mostRead,
-            bytes: Self.pageBytes
-        ) { [self] result in
+        look(request) { [self] result, end in
             switch result {
-            case .failure(let fault): finish(.failure(LetterFault(fault, request.queue)))
+            case .failure(let fault): finish(.failure(fault))
             case .success(let messages):
                 let letters = messages.map { ($0.key, StoredLetter($0)) }
                 let isPlan = request.action == .plan || request.action == .redrive
-                readSchedules(of: isPlan ? letters.compactMap(\.1) : []) { [self] schedules in
-                    take(letters, schedules, request, completion: finish)
+                let planned = isPlan ? letters.compactMap(\.1) : []
+                readSchedules(of: planned) { [self] schedules in
+                    let work = LetterWork(queue: request.queue, schedules: schedules, now: context.clock.now)
+                    askRemoteQueues(of: planned, work) { [self] work in
+                        take(letters, work, request, end: end, completion: finish)
+                    }
                 }
             }
         }
     }
 
+    /// Reads the messages of a page, and the end of a queue of another cell.
+    private func look(
+        _ request: LetterRequest,
+        completion: @escaping (Result<[QueuedMessage], LetterFault>, _ end: MessageKey?) -> Void
+    ) {
+        let queue = request.queue
+        guard !isRemote(queue) else {
+            return RemoteLetters(context: context).look(request) { completion($0.map(\.messages), try? $0.get().end) }
+        }
+        context.queues.look(into: queue, after: request.after, limit: request.mostRead, bytes: Self.pageBytes) {
+            completion($0.mapError { LetterFault($0, queue) }, nil)
+        }
+    }
+
+    /// Whether another cell has a queue. The store keeps the queues of an account that was removed here.
+    public func isRemote(_ queue: QueueKey) -> Bool {
+        context.isRemote(queue.account) && context.queues.size(of: queue) == nil
+    }
+
     private func take(
         _ letters: [(MessageKey, StoredLetter?)],
-        _ schedules: [String: Schedule],
+        _ work: LetterWork,
         _ request: LetterRequest,
+        end: MessageKey?,
         completion: @escaping (Result<LetterPage, LetterFault>) -> Void
     ) {
         var page = LetterPage()
         page.cursor = request.after
         page.isLast = letters.isEmpty
-        var work = LetterWork(schedules: schedules, now: context.clock.now)
+        page.end = end
+        var work = work
         for (key, letter) in letters {
             if let end = request.before, key >= end {
                 page.isLast = true
@@ -204,18 +227,24 @@ public final class DeadLetters {
         completion: @escaping (Result<LetterPage, LetterFault>) -> Void
     ) {
         guard !keys.isEmpty else { return completion(.success(page)) }
-        context.queues.remove(keys, from: request.queue) { [context] result in
-            if request.action == .purge, case .success = result {
-                context.history?.note(QueueConsumption(.removed, keys, in: request.queue.description))
-            }
+        let finish = { (result: Result<Int, LetterFault>) in
             completion(
                 result.map { count in
                     var page = page
                     // What a consumer has deleted meanwhile was sent all the same, but not removed here.
                     page.done += request.action == .purge ? count : keys.count
                     return page
-                }.mapError { LetterFault($0, request.queue) }
+                }
             )
+        }
+        if isRemote(request.queue) {
+            return RemoteLetters(context: context).remove(keys, from: request.queue, completion: finish)
+        }
+        context.queues.remove(keys, from: request.queue) { [context] result in
+            if request.action == .purge, case .success = result {
+                context.history?.note(QueueConsumption(.removed, keys, in: request.queue.description))
+            }
+            finish(result.mapError { LetterFault($0, request.queue) })
         }
     }
 
@@ -247,6 +276,9 @@ enum RepeatedDelivery {
 
 /// What a page changes.
 struct LetterWork {
+    let queue: QueueKey
+    /// The targets of the letters whose dead-letter queues other cells have, by key or by the ARN of their schedule.
+    var remoteTargets: [(schedule: String?, target: RuleTarget)] = []
     /// The schedules of letters, by ARN.
     let schedules: [String: Schedule]
     /// The occurrences of schedules that happen again.
@@ -264,7 +296,8 @@ struct LetterWork {
 
     var count: Int { keys.count + occurrences.count }
 
-    init(schedules: [String: Schedule], now: Timestamp) {
+    init(queue: QueueKey, schedules: [String: Schedule], now: Timestamp) {
+        self.queue = queue
         self.schedules = schedules
         batch = IntakeBatch(now: now, capacity: 0)
     }

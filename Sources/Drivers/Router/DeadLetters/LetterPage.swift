@@ -75,6 +75,8 @@ public struct LetterPage: Sendable {
     public var wait: String?
     /// Where the next page begins.
     public var cursor: MessageKey?
+    /// For a queue of another cell, a key that is higher than that of every letter so far.
+    public var end: MessageKey?
     /// Whether there is nothing behind the cursor.
     public var isLast = false
 

@@ -24,6 +24,14 @@ package final class RuleTarget {
     /// The ARN of the principal that delivers: the role or the account's root.
     let principal: String
 
+    /// The account that owns the target, if it is a queue or a function.
+    let owner: AccountID?
+
+    package static func owner(ofQueueOrFunction text: String) -> AccountID? {
+        guard let arn = ARN(text), arn.service == "sqs" || arn.service == "lambda" else { return nil }
+        return AccountID(arn.account)
+    }
+
     package var account: AccountID { revision.bus.account }
     /// The service that delivers.
     var service: String { isScheduled ? ServicePrincipal.scheduler : ServicePrincipal.events }
@@ -43,6 +51,7 @@ package final class RuleTarget {
         let partition = ARN.partition(of: revision.bus.region)
         roleARN = definition["RoleArn"]?.string.map { ARN($0)?.canonicalRole(in: partition).description ?? $0 }
         rule = revision.ruleARN
+        owner = Self.owner(ofQueueOrFunction: revision.target.arn)
         isScheduled = revision.scheduleGroup != nil
         session = revision.scheduleGroup ?? revision.rule
         principal = roleARN ?? "arn:\(partition):iam::\(revision.bus.account):root"

@@ -24,6 +24,11 @@ extension TargetDispatcher {
 
     /// Why the dead-letter queue of a target would not take a delivery that fails now; nil if it would.
     func deadLetterObstacle(of target: RuleTarget) -> String? {
+        if let sender = letterSender(of: target) {
+            return sender.refusal.map {
+                "its dead-letter queue would refuse the event if it failed again: \($0.message)"
+            }
+        }
         if let obstacle = deadLetterObstacle(target.deadLetterQueue) { return obstacle }
         guard let text = target.deadLetterQueue, let queue = context.resources.queue(text) else {
             return nil
@@ -50,6 +55,9 @@ extension TargetDispatcher {
         if isMoving(target) { return completion(letters.map { _ in .retryLater("the account is moving") }) }
         guard let definition = self.target(target)?.target, let text = definition.deadLetterQueue else {
             return completion(letters.map { _ in .noQueue })
+        }
+        if let sender = letterSender(of: definition) {
+            return send(letters, of: definition, by: sender, completion: completion)
         }
         guard let queue = context.resources.queue(text) else {
             return completion(letters.map { _ in .refused("the dead-letter queue \(text) does not exist") })
@@ -104,7 +112,7 @@ extension TargetDispatcher {
         }
     }
 
-    private func letter(_ letter: DeadLetter, of target: RuleTarget, limit: Int?) -> QueueDelivery {
+    func letter(_ letter: DeadLetter, of target: RuleTarget, limit: Int?) -> QueueDelivery {
         let attempt = letter.attempt
         if target.isScheduled, let head = StoredEvent.Head(of: attempt.event), let occurrence = StoredOccurrence(head) {
             return target.letter(letter, of: occurrence, attempt.event[head.end...], limit: limit)

@@ -21,8 +21,8 @@ package final class TargetDispatcher {
         settings: context.settings.delivery
     )
     private var prepared: [UInt64: any TargetKind] = [:]
-    /// The prepared targets that are buses, by the account of the bus.
-    private(set) var busTargets: [AccountID: Set<UInt64>] = [:]
+    /// The prepared targets that are buses, queues or functions, by the account that owns them.
+    private(set) var targetsByOwner: [AccountID: Set<UInt64>] = [:]
     /// Revisions that no rule has any more; deliveries may still wait for them.
     package var retired = RetiredRevisions()
 
@@ -39,8 +39,12 @@ package final class TargetDispatcher {
         guard let revision = context.catalog.state.revision(key) else { return nil }
         let target = kinds.prepare(revision)
         prepared[key] = target
-        if let bus = BusAddress(arn: revision.target.arn) { busTargets[bus.account, default: []].insert(key) }
+        if let owner = Self.owner(of: revision) { targetsByOwner[owner, default: []].insert(key) }
         return target
+    }
+
+    private static func owner(of revision: TargetRevision) -> AccountID? {
+        BusAddress(arn: revision.target.arn)?.account ?? RuleTarget.owner(ofQueueOrFunction: revision.target.arn)
     }
 
     /// Whether a target still needs its revision for events whose deliveries have ended.
@@ -48,9 +52,9 @@ package final class TargetDispatcher {
 
     func forget(_ key: UInt64) {
         prepared[key] = nil
-        guard let bus = context.catalog.state.revision(key).flatMap({ BusAddress(arn: $0.target.arn) }) else { return }
-        busTargets[bus.account]?.remove(key)
-        if busTargets[bus.account]?.isEmpty == true { busTargets[bus.account] = nil }
+        guard let owner = context.catalog.state.revision(key).flatMap(Self.owner) else { return }
+        targetsByOwner[owner]?.remove(key)
+        if targetsByOwner[owner]?.isEmpty == true { targetsByOwner[owner] = nil }
     }
 
     /// Drops all prepared targets, so that the next delivery finds its target kind again.
@@ -62,16 +66,16 @@ package final class TargetDispatcher {
         kinds.removeAll()
     }
 
-    /// Drops the prepared buses of accounts that came to this cell or left it. The next delivery prepares them anew.
+    /// Drops the prepared targets in accounts that came to this cell or left it. The next delivery prepares them anew.
     func hostingChanged(of accounts: Set<AccountID>) {
         for account in accounts.sorted() {
-            for key in busTargets[account] ?? [] { prepared[key] = nil }
+            for key in targetsByOwner[account] ?? [] { prepared[key] = nil }
         }
     }
 
-    /// Retries deliveries to buses of these accounts at once, because the cell that hosts the accounts is reachable again.
-    func retryBuses(of accounts: Set<AccountID>) {
-        delivery.retryNow(accounts.flatMap { busTargets[$0] ?? [] }.sorted())
+    /// Retries deliveries to targets in these accounts at once, because the cell that hosts the accounts is reachable again.
+    func retryTargets(of accounts: Set<AccountID>) {
+        delivery.retryNow(accounts.flatMap { targetsByOwner[$0] ?? [] }.sorted())
     }
 
     /// Whether the target slows down remote cells and gets events faster than it can take them.
@@ -89,7 +93,13 @@ package final class TargetDispatcher {
 
 extension TargetDispatcher: DeliveryDispatcher {
     package func retryPolicy(of key: UInt64, acceptedAt: Timestamp) -> RetryPolicy? {
-        target(key)?.retryPolicy(acceptedAt: acceptedAt)
+        guard let kind = target(key) else { return nil }
+        if let owner = kind.target.owner, !type(of: kind).isExternal,
+            let policy = context.retryPolicy(of: kind.target, to: owner, acceptedAt: acceptedAt)
+        {
+            return policy
+        }
+        return kind.retryPolicy(acceptedAt: acceptedAt)
     }
 
     package func backlogLimits(of key: UInt64) -> BacklogLimits? { target(key)?.limits }

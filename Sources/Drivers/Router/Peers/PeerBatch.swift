@@ -86,12 +86,14 @@ final class PeerBatch {
         }
         taken.reserveCapacity(items.count)
         var decided: [(Int, PeerVerdict)] = []
+        var messages: [TargetReceiver.Entry] = []
         for (index, item) in items.enumerated() {
             switch item {
             case .faulty(let error):
                 let isLarge = error.code == .tooLarge
                 report(error.message, account: "")
                 decided.append((index, isLarge ? .tooLarge(error.message) : .malformed(error.message)))
+            case .entry(let entry) where entry.isMessage: messages.append((index, entry))
             case .entry(let entry):
                 if let verdict = judge(entry, index) { decided.append((index, verdict)) }
             }
@@ -101,6 +103,11 @@ final class PeerBatch {
         let append = taken.isEmpty ? nil : appendTaken
         for (index, verdict) in decided { give(verdict, at: index) }
         append?()
+        guard !messages.isEmpty else { return }
+        receiver.targets.receive(
+            messages,
+            in: .init(authority: authority, sender: sender, payer: payer, isQuestion: isQuestion, give: give)
+        )
     }
 
     /// The verdict on an entry; nil if its event is being written or if it waits for another request with the same delivery.

@@ -24,6 +24,8 @@ public final class PeerReceiver: PeerFrameHandler {
 
     /// The event rates of the accounts that remote cells send for.
     var quotas: AccountQuotas
+    /// Takes the entries for queues and functions.
+    private(set) lazy var targets: TargetReceiver = TargetReceiver(self)
     private let held: HeldAnswers
     private var scopes: AccountScopes
 
@@ -115,10 +117,12 @@ public final class PeerReceiver: PeerFrameHandler {
             let node = NodeIdentity(identity, trustDomain: settings.trustDomain)
         else { return false }
         router.context.statistics.peers.questions += 1
-        let authority = PeerAuthority(node: node, scope: scopes.scope(of: identity), trustDomain: settings.trustDomain)
+        let scope = scopes.scope(of: identity)
         do throws(FrameError) {
             let (frame, payer) = (try CallFrame(decoding: bytes), payer(for: CellIdentity(of: node)))
-            router.calls.handle(frame, from: authority, payer: payer, in: router.context) { completion($0.encoded) }
+            router.calls.handle(frame, from: node, scope: scope, payer: payer, in: router.context) {
+                completion($0.encoded)
+            }
         } catch {
             let isNewer = error.code == .unsupportedVersion
             completion((isNewer ? CallResponse.unsupported : .rejected("The call cannot be read: \(error).")).encoded)

@@ -3,6 +3,24 @@ import EventModel
 import Queues
 import SansIO
 
+extension QueueDelivery {
+    fileprivate static let truncationFlag: String = "IS_PAYLOAD_TRUNCATED"
+
+    /// The dead letter of a schedule with a body that is cut to a queue's limit; nil for other messages, or if nothing can be cut.
+    func truncated(to limit: Int) -> QueueDelivery? {
+        // Each attribute counts with its name, its type and its value.
+        let room = max(0, attributes.reduce(limit) { $0 - $1.name.utf8.count - 6 - $1.value.utf8.count })
+        guard attributes.last?.name == Self.truncationFlag, payload.count > room else { return nil }
+        var letter = self
+        letter.attributes[attributes.count - 1].value = "true"
+        letter.payload = payload.prefix(room)
+        // A character is left out as a whole: its first byte is the last one that does not begin with the bits 10.
+        while let last = letter.payload.last, last & 0xC0 == 0x80 { letter.payload.removeLast() }
+        if let last = letter.payload.last, last >= 0xC0 { letter.payload.removeLast() }
+        return letter
+    }
+}
+
 extension RuleTarget {
     /// The dead letter of a schedule (spec: patterns §8.8).
     ///
@@ -22,7 +40,7 @@ extension RuleTarget {
         let input = failure.body?[...] ?? occurrence.fill(payload, attempt: letter.attempt.attempts + 1)
         let request = TemplatedRequest(revision.target, payload: input)
         let targetARN = request?.targetARN ?? revision.target.arn
-        var body = request.map { JSONValue.object($0.fields).bytes[...] } ?? input
+        let body = request.map { JSONValue.object($0.fields).bytes[...] } ?? input
         var attributes: [(name: String, value: String)] = [
             ("SCHEDULE_ARN", occurrence.schedule), ("TARGET_ARN", targetARN),
             ("SCHEDULED_TIME", occurrence.timeText), ("EXECUTION_ID", occurrence.id),
@@ -33,18 +51,8 @@ extension RuleTarget {
         if let exhausted = letter.exhausted {
             attributes.append(("EXHAUSTED_RETRY_CONDITION", exhausted.rawValue))
         }
-        let truncated = "IS_PAYLOAD_TRUNCATED"
-        // Each attribute counts with its name, its type and its value.
-        let others = attributes.reduce(truncated.utf8.count + 11) { $0 + $1.name.utf8.count + 6 + $1.value.utf8.count }
-        let room = max(0, (limit ?? .max) - others)
-        attributes.append((truncated, body.count > room ? "true" : "false"))
-        if body.count > room {
-            body = body.prefix(room)
-            // A character is left out as a whole: its first byte is the last one that does not begin with the bits 10.
-            while let last = body.last, last & 0xC0 == 0x80 { body.removeLast() }
-            if let last = body.last, last >= 0xC0 { body.removeLast() }
-        }
-        return QueueDelivery(
+        attributes.append((QueueDelivery.truncationFlag, "false"))
+        let whole = QueueDelivery(
             ref: letter.attempt.ref,
             payload: body,
             attributes: attributes,
@@ -52,6 +60,7 @@ extension RuleTarget {
             acceptedAt: letter.attempt.acceptedAt,
             keptDelivery: KeptFailure(target: revision.target.arn, code: failure.code).encoded
         )
+        return limit.flatMap(whole.truncated) ?? whole
     }
 
     /// The event that a schedule puts to a bus, which `EventBridgeParameters` describe (spec: patterns §8.7). All attempts put the

@@ -1,4 +1,5 @@
 import Delivery
+import EventModel
 import PeerProtocol
 
 /// A hypothetical event on its way to a target.
@@ -29,6 +30,8 @@ package enum TargetForecast {
     case forwarded(to: BusAddress, reasons: [String])
     /// A remote cell would get this entry, and only that cell knows the outcome.
     case remote(BusAddress, ForwardEntry)
+    /// The same for a queue or a function of an account.
+    case remoteTarget(AccountID, ForwardEntry)
 }
 
 extension DeliveryID {

@@ -29,7 +29,10 @@ struct DeadLetterEndpoints {
         }
         var page = LetterRequest(action, of: queue, limit: min(max(1, body["limit"]?.integer ?? 100), 100))
         page.after = body["after"]?.string.flatMap { MessageKey(text: $0) }
-        page.before = body["end"]?.string.flatMap { MessageKey(text: $0) }
+        // The keys of another cell have their own end.
+        page.before = body[router.deadLetters.isRemote(queue) ? "remoteEnd" : "end"]?.string.flatMap {
+            MessageKey(text: $0)
+        }
         page.choice.reason = body["reason"]?.string
         page.choice.target = body["target"]?.string
         page.choice.rule = body["rule"]?.string
@@ -50,12 +53,20 @@ struct DeadLetterEndpoints {
         }
         // Whatever comes into a queue from now on has a higher key.
         let end = router.deadLetters.end
+        var remote: [JSONValue] = []
         router.deadLetters.queues(of: account) { queues in
+            remote = queues.prefix(DeadLetters.mostQueues).map { .string($0.description) }
+        } completion: { queues in
             let list = queues.prefix(DeadLetters.mostQueues).map { queue, size in
                 JSONValue.object(["queue": .string(queue.description), "messages": .integer(size.count)])
             }
             let isCut = queues.count > DeadLetters.mostQueues
-            reply.send(AdminResponse.json(["queues": .array(list), "isCut": .bool(isCut), "end": .string(end.text)]))
+            reply.send(
+                AdminResponse.json([
+                    "queues": .array(list), "remoteQueues": .array(remote), "isCut": .bool(isCut),
+                    "end": .string(end.text),
+                ])
+            )
         }
     }
 }
@@ -67,6 +78,7 @@ extension LetterPage {
             "others": .integer(others), "isLast": .bool(isLast),
         ]
         if !letters.isEmpty { members["letters"] = .array(letters.map { .object($0.json) }) }
+        members["remoteEnd"] = end.map { .string($0.text) }
         members["wait"] = wait.map(JSONValue.string)
         members["cursor"] = cursor.map { .string($0.text) }
         return members

@@ -54,7 +54,7 @@ struct ReplayForwarding {
                 case .unknownBus:
                     counts.events -= 1
                     counts.refuse("There is no such bus.")
-                case .notCovered(let text), .failed(let text), .throttled(_, let text):
+                case .notCovered(let text), .failed(let text), .throttled(_, let text), .target(_, let text):
                     fault = StoreError(.failed, text)
                 case .notHosted, .busPending: fault = StoreError(.failed, "The remote cell has no such bus yet.")
                 }

@@ -103,23 +103,29 @@ extension EventRouter {
             let line = "allowed: the resource has no policy, and belongs to the account of the rule"
             return AccessExplanation(verdict: .allowed, lines: [line])
         }
-        guard let bus = BusAddress(arn: question.resource), context.isRemote(bus.account) else {
+        let (arn, bus) = (question.resource, BusAddress(arn: question.resource))
+        let owner = bus?.account ?? (isElsewhere(arn) ? nil : RuleTarget.owner(ofQueueOrFunction: arn))
+        guard let owner, context.isRemote(owner) else {
             return decider.explain(request)
         }
         request.policy = DeliveryAuthorizer.openPolicy
         guard catalog.state.accounts.contains(account) else {
             let line = "the policies of account \(account) are not known here"
-            var explanation = AccessExplanation(verdict: .allowed, lines: [line] + linesOnBus(bus, target: nil))
+            var explanation = AccessExplanation(
+                verdict: .allowed,
+                lines: [line] + lines(on: arn, of: owner, target: nil)
+            )
             explanation.isOpen = true
             return explanation
         }
         var explanation = decider.explain(request)
         if explanation.verdict.isAllowed {
-            explanation.lines = ["the caller's side allows it; the policy of the bus is not known here"]
+            let kind = bus == nil ? "resource" : "bus"
+            explanation.lines = ["the caller's side allows it; the policy of the \(kind) is not known here"]
             explanation.statement = nil
             explanation.isOpen = true
         }
-        explanation.lines += linesOnBus(bus, target: nil)
+        explanation.lines += lines(on: arn, of: owner, target: nil)
         return explanation
     }
 
@@ -160,6 +166,11 @@ extension EventRouter {
         }
         if case .principal = subject, region == nil, question.first("aws:SourceArn") == nil, let own = resource.region {
             keys.append(("aws:RequestedRegion", [own]))
+        }
+        if case .service(_, _, let account) = subject, context.isRemote(account),
+            case .proven(let place) = context.statedOrganizations[account], question.first("aws:SourceOrgID") == nil
+        {
+            keys.append(("aws:SourceOrgID", [place.id]))
         }
         var checks = AccessRequest.checks(subject: subject, action: question.action, resource: resource, context: keys)
         for index in checks.indices { checks[index].contextAliases += aliases }

@@ -19,6 +19,9 @@ extension EventRouter {
         completion: @escaping (AccessExplanation) -> Void
     ) throws(AccessQuestion.Fault) {
         var explanation = try explain(question)
+        if explanation.isOpen, let owner = RuleTarget.owner(ofQueueOrFunction: question.resource) {
+            return ask(cellOf: owner, question, by: try question.subject().subject, explanation, completion: completion)
+        }
         guard explanation.isOpen, let forwarder, let bus = BusAddress(arn: question.resource),
             catalog.state.accounts.contains(try question.subject().account)
         else { return completion(explanation) }

@@ -1,4 +1,5 @@
 import Delivery
+import EventModel
 import Router
 import SansIO
 import StorePorts
@@ -12,12 +13,17 @@ extension EventRouter {
     ///   - target: the key of the target revision that leads to the bus; nil for PutEvents.
     /// - Returns: lines for a person.
     func linesOnBus(_ bus: BusAddress, target: UInt64?) -> [String] {
-        var lines = describeCell?(bus.account) ?? []
+        lines(on: bus.arn, of: bus.account, target: target)
+    }
+
+    /// The same for any resource of a remote cell.
+    func lines(on arn: String, of owner: AccountID, target: UInt64?) -> [String] {
+        var lines = describeCell?(owner) ?? []
         if let target {
             lines.append(linesOnQueue(targets.delivery.backlog(of: target), target))
             if !targets.hasRoom(target) { lines.append("its queue is full and refuses events") }
         }
-        if let line = context.recentVerdicts.line(of: bus.arn, now: context.clock.now) { lines.append(line) }
+        if let line = context.recentVerdicts.line(of: arn, now: context.clock.now) { lines.append(line) }
         return lines
     }
 

@@ -1,4 +1,5 @@
 import Cluster
+import Delivery
 import EventModel
 import PeerProtocol
 import Router
@@ -25,7 +26,11 @@ extension EventRouter {
         to address: BusAddress,
         completion: @escaping (WalkStep) -> Void
     ) {
-        let walk = simulate(event, by: caller, of: account, to: address)
+        answerQuestions(in: simulate(event, by: caller, of: account, to: address), completion: completion)
+    }
+
+    /// Asks the questions of a walk, and then those about the dead-letter queues that refusals have added.
+    private func answerQuestions(in walk: WalkStep, completion: @escaping (WalkStep) -> Void) {
         var questions: [WalkStep.Question] = []
         walk.collect(&questions)
         questions = Array(questions.prefix(Self.maximumQuestions))
@@ -38,7 +43,7 @@ extension EventRouter {
                 missing -= 1
                 guard missing == 0 else { return }
                 var rest = answers[...]
-                completion(walk.answered(&rest))
+                self.answerQuestions(in: walk.answered(&rest), completion: completion)
             }
         }
     }
@@ -53,15 +58,28 @@ extension WalkStep {
     /// The walk with the answers to its first questions, in the order of `collect`.
     fileprivate func answered(_ answers: inout ArraySlice<Result<PeerVerdict, ForwardFailure>?>) -> WalkStep {
         var step = self
-        if let question {
-            if let answer = answers.popFirst() ?? nil {
-                step.take(answer, question)
-            } else {
-                step.reasons.insert("that cell was not asked: there were too many questions", at: 0)
-            }
+        let answer = question == nil ? nil : answers.popFirst() ?? nil
+        step.next = next.map { $0.answered(&answers) }
+        guard let question else { return step }
+        step.question = nil
+        switch answer {
+        case let answer? where question.entry.isMessage: step.take(ofTarget: answer, question)
+        case let answer?: step.take(answer, question)
+        case nil: step.reasons.insert("that cell was not asked: there were too many questions", at: 0)
         }
-        step.next = step.next.map { $0.answered(&answers) }
         return step
+    }
+
+    /// Gives a queue or a function the outcome that it would have in this cell.
+    private mutating func take(ofTarget result: Result<PeerVerdict, ForwardFailure>, _ question: Question) {
+        if case .failure = result { return take(result, question) }
+        guard let failure = DeliveryFailure(result, fromTarget: arn) else {
+            outcome = place == .target ? .delivered : .kept
+            return reasons.insert("that cell was asked: its policy allows it", at: 0)
+        }
+        reasons.insert("\(failure.code): \(failure.message)", at: 0)
+        outcome = failure.isRetryable ? .waiting : place == .target ? .failed : .lost
+        if outcome == .failed { next += question.ifRefused }
     }
 
     private mutating func take(_ result: Result<PeerVerdict, ForwardFailure>, _ question: Question) {

@@ -162,6 +162,11 @@ struct EventWalk {
             var step = WalkStep(.target, bus.arn, .decidedRemotely, reasons: linesOnBus(bus, revision.target.key))
             step.question = WalkStep.Question(entry: entry, account: bus.account, ifRefused: [deadLetter(target)])
             return step
+        case .remoteTarget(let owner, let entry):
+            let reasons = router.lines(on: arn, of: owner, target: revision.target.key)
+            var step = WalkStep(.target, arn, .decidedRemotely, reasons: reasons)
+            step.question = WalkStep.Question(entry: entry, account: owner, ifRefused: [deadLetter(target)])
+            return step
         }
     }
 
@@ -194,6 +199,14 @@ struct EventWalk {
     private func deadLetter(_ target: RuleTarget) -> WalkStep {
         guard let text = target.deadLetterQueue else {
             return WalkStep(.deadLetterQueue, "(none)", .lost, reasons: ["the target has no dead-letter queue"])
+        }
+        switch router.targets.letterSender(of: target)?.forecast {
+        case .failed(let failure, _)?: return WalkStep(.deadLetterQueue, text, .lost, reasons: [failure.message])
+        case .remoteTarget(let owner, let entry)?:
+            var step = WalkStep(.deadLetterQueue, text, .decidedRemotely)
+            step.question = WalkStep.Question(entry: entry, account: owner, ifRefused: [])
+            return step
+        default: break
         }
         guard let queue = router.resources.queue(text) else {
             return WalkStep(.deadLetterQueue, text, .lost, reasons: ["the dead-letter queue does not exist"])

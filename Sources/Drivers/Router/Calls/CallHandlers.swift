@@ -42,13 +42,14 @@ package final class CallHandlers {
     /// Checks a call against the certificate and the limits of `payer`, and runs its handler.
     func handle(
         _ frame: CallFrame,
-        from authority: PeerAuthority,
+        from node: NodeIdentity,
+        scope: AccountScope,
         payer: CellIdentity,
         in context: RouterContext,
         respond: @escaping (CallResponse) -> Void
     ) {
-        let (source, node) = (frame.source, authority.node)
-        if let source, !authority.scope.covers(source) {
+        let source = frame.source
+        if let source, !scope.covers(source) {
             let reason = "The certificate of \(node) does not speak for account \(source)."
             context.notice(.peerRefused(peer: node.uri, account: source.description, reason: reason))
             return respond(.rejected(reason))
@@ -62,14 +63,13 @@ package final class CallHandlers {
             return respond(.unavailable("Too many calls to the cell of account \(frame.account) are in progress."))
         }
         count(1, of: source, payer)
-        let scope = authority.scope
         let call = IncomingCall(
             account: frame.account,
             source: source,
             organization: RemoteOrganization(
                 frame.organization,
                 within: scope.organizations,
-                trustDomain: authority.trustDomain
+                trustDomain: context.settings.peers?.trustDomain ?? ""
             ),
             scope: scope,
             node: node,

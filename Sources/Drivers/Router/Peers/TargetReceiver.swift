@@ -1,0 +1,200 @@
+import Authorization
+import EventModel
+import Membership
+import PeerProtocol
+import SansIO
+import StorePorts
+
+/// Takes in the entries of remote cells for queues and functions, and passes them to their ``TargetInbox``.
+///
+/// The order of the checks: certificate, account, duplicates, resource and policy, order, room. Duplicates precede the policy, so
+/// that a delivery which has succeeded does not also become a dead letter.
+final class TargetReceiver {
+    /// The entries of one frame.
+    struct Batch {
+        let authority: PeerAuthority
+        let sender: DuplicateWindow.Sender
+        let payer: CellIdentity
+        let isQuestion: Bool
+        /// Sets the verdict of the entry at an index of the frame.
+        let give: (PeerVerdict, Int) -> Void
+    }
+
+    typealias Entry = (index: Int, entry: ForwardEntry)
+
+    private struct Key: Hashable {
+        var id: DeliveryID
+        let sender: DuplicateWindow.Sender
+        let arn: String
+    }
+
+    /// What follows from the claims of an entry.
+    private struct Destination {
+        let arn: ARN
+        let inbox: any TargetInbox
+        let principal: RemotePrincipal
+        /// Why new deliveries are refused.
+        var refusal: PeerVerdict?
+    }
+
+    private static let failuresPerGeneration: Int = 8_192
+
+    private unowned let receiver: PeerReceiver
+    private let context: RouterContext
+    /// The deliveries that an inbox has. The sender's share or the limits of the inbox bound them.
+    private var running: Set<Key> = []
+    /// The failures that no poll has fetched, in two generations. A delivery whose failure is forgotten runs again.
+    private var failures: (new: [Key: PeerVerdict], old: [Key: PeerVerdict]) = ([:], [:])
+    /// The ids of this turn, on their way to the durable window.
+    private var accepted: WindowRecord = WindowRecord()
+
+    init(_ receiver: PeerReceiver) {
+        self.receiver = receiver
+        context = receiver.router.context
+    }
+
+    func receive(_ entries: [Entry], in batch: Batch) {
+        var rest = entries[...]
+        while let first = rest.first?.entry {
+            let run = rest.prefix { $0.entry.claimsTheSame(as: first) }
+            rest = rest[run.endIndex...]
+            switch destination(of: first, batch) {
+            case .failure(let refusal): for one in run { batch.give(refusal.verdict, one.index) }
+            case .success(let found) where batch.isQuestion:
+                for one in run { batch.give(found.refusal ?? found.inbox.foresee(found.arn), one.index) }
+            case .success(let found): deliver(run, to: found, batch)
+            }
+        }
+    }
+
+    private func destination(of entry: ForwardEntry, _ batch: Batch) -> Result<Destination, InboxRefusal> {
+        let (authority, source) = (batch.authority, entry.sourceAccount)
+        func refuse(_ verdict: PeerVerdict) -> Result<Destination, InboxRefusal> {
+            if !batch.isQuestion {
+                context.notice(.peerRefused(peer: authority.node.uri, account: "\(source)", reason: verdict.reason))
+            }
+            return .failure(InboxRefusal(verdict))
+        }
+        guard authority.scope.covers(source) else {
+            return refuse(.notCovered("The certificate of \(authority.node) does not speak for account \(source)."))
+        }
+        let principal = RemotePrincipal(
+            account: source,
+            name: entry.principal,
+            session: entry.session,
+            sourceARN: entry.rule
+        )
+        if let fault = principal.fault { return refuse(.denied(fault)) }
+        guard let arn = ARN(entry.bus), let owner = AccountID(arn.account),
+            let inbox = receiver.router.inboxes[arn.service]
+        else { return refuse(.malformed("\(entry.bus) is not the ARN of a queue or a function.")) }
+        guard context.hosts(owner) else { return .failure(InboxRefusal(.notHosted)) }
+        let organization = RemoteOrganization(
+            authority.organizations[source],
+            within: authority.scope.organizations,
+            trustDomain: authority.trustDomain
+        )
+        context.statedOrganizations.note(organization, of: source)
+        var destination = Destination(arn: arn, inbox: inbox, principal: principal)
+        switch inbox.resource(arn) {
+        case _ where context.isPaused(owner):
+            destination.refusal = .throttled(retryAfter: .seconds(2), reason: "Account \(owner) is moving.")
+        case .failure(let refusal): destination.refusal = refusal.verdict
+        case .success(let resource):
+            let request = principal.request(inbox.action, on: resource, organization: organization, host: context)
+            if case .denied(let text) = context.decider.decide(request) { destination.refusal = .denied(text) }
+        }
+        return .success(destination)
+    }
+
+    private func deliver(_ run: ArraySlice<Entry>, to destination: Destination, _ batch: Batch) {
+        var deliveries: [IncomingDelivery] = []
+        // The bytes of the entries without a verdict, by index. They count for the sender's share.
+        var unanswered: [Int: Int] = [:]
+        let answer = { [receiver] (verdict: PeerVerdict, index: Int) -> Bool in
+            guard let bytes = unanswered.removeValue(forKey: index) else { return false }
+            receiver.release(bytes, of: batch.payer)
+            receiver.router.context.appending.remove(bytes: bytes)
+            batch.give(verdict, index)
+            return true
+        }
+        for (index, entry) in run {
+            let key = Key(id: entry.id, sender: batch.sender, arn: entry.bus)
+            let message: TargetMessage
+            do throws(FrameError) { message = try TargetMessage(decoding: Array(entry.content)) } catch {
+                batch.give(.malformed(error.message), index)
+                continue
+            }
+            if let verdict = state(of: key, message) ?? destination.refusal ?? delay(key, message, entry, batch) {
+                batch.give(verdict, index)
+                continue
+            }
+            running.insert(key)
+            unanswered[index] = entry.size
+            receiver.appending[batch.payer, default: 0] += entry.size
+            context.appending.add([], bytes: entry.size, byTarget: false)
+            let delivery = IncomingDelivery(
+                id: entry.id,
+                sender: batch.sender,
+                principal: destination.principal,
+                message: message,
+                payload: message.payload ?? [],
+                traceHeader: entry.traceHeader
+            ) { [self] verdict in
+                running.remove(key)
+                if verdict.isTaken { remember(key) }
+                if !answer(verdict, index), !verdict.isTaken { keep(verdict, of: key) }
+            }
+            deliveries.append(delivery)
+        }
+        destination.inbox.accept(deliveries, to: destination.arn)
+        guard destination.inbox.isLongRunning else { return }
+        for index in unanswered.keys.sorted() { _ = answer(.target(.running, ""), index) }
+    }
+
+    /// The verdict on a poll or a repeated delivery; nil for a new one.
+    private func state(of key: Key, _ message: TargetMessage) -> PeerVerdict? {
+        let isPoll = message.payload == nil
+        if isAccepted(key) { return isPoll ? .accepted : .duplicate }
+        if running.contains(key) { return .target(.running, "") }
+        let failure = failures.new.removeValue(forKey: key) ?? failures.old.removeValue(forKey: key)
+        return failure ?? (isPoll ? .target(.resend, "") : nil)
+    }
+
+    private func isAccepted(_ key: Key) -> Bool { context.duplicates.contains(key.id, from: key.sender, on: key.arn) }
+
+    /// Why an allowed delivery must come again later.
+    private func delay(_ key: Key, _ message: TargetMessage, _ entry: ForwardEntry, _ batch: Batch) -> PeerVerdict? {
+        if let event = message.predecessor {
+            var earlier = key
+            earlier.id = DeliveryID(event: event, target: key.id.target)
+            guard running.contains(earlier) || isAccepted(earlier) else { return .target(.resend, "") }
+        }
+        guard receiver.router.intake.hasRoom(),
+            receiver.appending[batch.payer, default: 0] < receiver.settings.appendingBytesPerCell
+        else { return .throttled(retryAfter: receiver.settings.retryAfter) }
+        guard let delay = receiver.quotas.delay(of: entry.sourceAccount, now: context.clock.now) else { return nil }
+        context.statistics.peers.beyondRate += 1
+        context.notice(.beyondRate(account: entry.sourceAccount.description, peer: batch.authority.node.uri))
+        return .throttled(retryAfter: delay)
+    }
+
+    private func keep(_ failure: PeerVerdict, of key: Key) {
+        if failures.new.count >= Self.failuresPerGeneration { failures = ([:], failures.new) }
+        failures.new[key] = failure
+    }
+
+    /// Adds a delivery to the duplicate window. The ids of a turn share one write, for which no verdict waits.
+    private func remember(_ key: Key) {
+        context.duplicates.note(key.id, from: key.sender, on: key.arn)
+        if accepted.isEmpty {
+            _ = context.clock.schedule(after: .zero) { [self] in
+                context.duplicates.adopt(accepted) { [context] result in
+                    if case .failure(let error) = result { context.notice(.storeFailed(error)) }
+                }
+                accepted = WindowRecord()
+            }
+        }
+        accepted.add(key.id, from: key.sender, on: key.arn)
+    }
+}

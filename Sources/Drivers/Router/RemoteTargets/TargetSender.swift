@@ -1,0 +1,193 @@
+import Authorization
+import Cluster
+import Delivery
+import EventModel
+import PeerProtocol
+import RetryControl
+import SansIO
+import StorePorts
+
+/// Sends the deliveries of one target to a queue or a function of another cell, and follows each until its outcome is known.
+package final class TargetSender {
+    /// A delivery on its way.
+    package struct Item {
+        fileprivate let id: DeliveryID
+        fileprivate let message: TargetMessage
+        fileprivate let traceHeader: String
+        fileprivate let completion: (DeliveryOutcome) -> Void
+        /// How often the receiver has answered without an outcome.
+        fileprivate var rounds: Int = 0
+
+        package init(
+            _ ref: DeliveryRef,
+            _ message: TargetMessage,
+            traceHeader: String,
+            completion: @escaping (DeliveryOutcome) -> Void
+        ) {
+            id = DeliveryID(event: ref.event, target: ref.target)
+            self.message = message
+            self.traceHeader = traceHeader
+            self.completion = completion
+        }
+    }
+
+    /// Polls end up a second apart, so this exceeds the time that an invocation can wait and run.
+    private static let maximumRounds: Int = 1_200
+    /// The messages and bytes that are in flight to a FIFO queue: one request.
+    private static let orderedWindow: (count: Int, bytes: Int) = (64, 40 << 10)
+
+    private let context: RouterContext
+    private let target: RuleTarget
+    private let action: String
+    private let resource: PolicyResource
+    private let isDeadLetter: Bool
+    private let usesRole: Bool
+    /// The claims that all entries share.
+    private let template: ForwardEntry
+    /// The messages that wait for earlier ones. The delivery driver bounds them.
+    private var ordered: [Item] = []
+    private var isSendingOrdered: Bool = false
+
+    package init(
+        _ target: RuleTarget,
+        action: String,
+        on resource: PolicyResource,
+        isDeadLetter: Bool = false,
+        context: RouterContext
+    ) {
+        self.context = context
+        self.target = target
+        self.action = action
+        self.resource = resource.inRemoteCell
+        self.isDeadLetter = isDeadLetter
+        usesRole = target.roleARN != nil && (!isDeadLetter || target.isScheduled)
+        template = ForwardEntry(
+            id: .hypothetical,
+            sourceAccount: target.account,
+            principal: usesRole ? target.principal : target.service,
+            session: usesRole ? target.session : "",
+            rule: target.rule,
+            bus: resource.arn,
+            envelope: []
+        )
+    }
+
+    /// The bounds of the backlog, as for a bus of another cell.
+    package var limits: BacklogLimits? { context.settings.peers?.queues }
+
+    /// Why the target's role may not deliver; nil if the receiving policy decides.
+    package var refusal: DeliveryFailure? {
+        guard usesRole else { return nil }
+        return context.authorizer.refusal(of: action, on: resource, from: target, isDeadLetter: isDeadLetter)
+    }
+
+    /// The question whether the receiver would accept a delivery.
+    package var forecast: TargetForecast {
+        if let refusal { return .failed(refusal) }
+        let entry = ForwardEntry(id: .hypothetical, like: template, message: TargetMessage(payload: []))
+        return .remoteTarget(resource.account, entry)
+    }
+
+    /// Sends deliveries. With `keepsOrder`, the receiver stores them in the order of the calls, unless an attempt fails.
+    package func send(_ items: [Item], keepsOrder: Bool = false) {
+        for item in items where !item.message.fits {
+            let text = "A message to another cell must be shorter than \(TargetMessage.maximumBytes >> 20) MB."
+            item.completion(.failed(.permanent("INVALID_PARAMETER", text)))
+        }
+        let items = items.filter { $0.message.fits }
+        guard keepsOrder else { return sendUnordered(items, arePolls: false) }
+        ordered += items
+        sendOrdered()
+    }
+
+    private func sendUnordered(_ items: [Item], arePolls: Bool) {
+        exchange(items, items.map { arePolls ? TargetMessage(payload: nil) : $0.message }) { [self] open, _ in
+            guard let first = open.first else { return }
+            _ = context.clock.schedule(after: Self.delay(after: first.item.rounds)) { [self] in
+                sendUnordered(open.filter(\.isRunning).map(\.item), arePolls: true)
+                sendUnordered(open.filter { !$0.isRunning }.map(\.item), arePolls: false)
+            }
+        }
+    }
+
+    /// Sends the next window. The forwarder may split it over parallel requests, so each message names its predecessor.
+    private func sendOrdered() {
+        guard !isSendingOrdered, !ordered.isEmpty else { return }
+        isSendingOrdered = true
+        var (items, messages, bytes) = ([Item](), [TargetMessage](), 0)
+        for item in ordered.prefix(Self.orderedWindow.count) where bytes < Self.orderedWindow.bytes {
+            var message = item.message
+            message.predecessor = items.last?.id.event
+            bytes += message.payload?.count ?? 0
+            items.append(item)
+            messages.append(message)
+        }
+        ordered.removeFirst(items.count)
+        exchange(items, messages) { [self, count = items.count] open, outage in
+            ordered.insert(contentsOf: open.map(\.item), at: 0)
+            if let outage {
+                // Otherwise each window would wait for a timeout of its own.
+                let waiting = ordered
+                ordered = []
+                for item in waiting { item.completion(.failed(outage)) }
+            }
+            let delay = open.count == count ? Self.delay(after: open[0].item.rounds) : .zero
+            _ = context.clock.schedule(after: delay) { [self] in
+                isSendingOrdered = false
+                sendOrdered()
+            }
+        }
+    }
+
+    private static func delay(after rounds: Int) -> Duration { .milliseconds(4 << min(rounds, 8)) }
+
+    /// Completes the items that get an outcome. `then` receives the others in order, and a failure to reach the target, if any.
+    private func exchange(
+        _ items: [Item],
+        _ messages: [TargetMessage],
+        then: @escaping (_ open: [(item: Item, isRunning: Bool)], _ outage: DeliveryFailure?) -> Void
+    ) {
+        guard let forwarder = context.forwarder, context.isServing else {
+            let failure = DeliveryFailure.nodeProblem("CONNECTION_FAILURE", "The node is starting or stopping.")
+            for item in items { item.completion(.failed(failure)) }
+            return then([], failure)
+        }
+        let entries = zip(items, messages).map {
+            ForwardEntry(id: $0.id, like: template, traceHeader: $0.traceHeader, message: $1)
+        }
+        var open = [(item: Item, isRunning: Bool)?](repeating: nil, count: items.count)
+        var (missing, outage) = (items.count, DeliveryFailure?.none)
+        forwarder.forward(entries, to: resource.account) { [self] index, result in
+            var item = items[index]
+            item.rounds += 1
+            if case .success(.target(let verdict, _)) = result, verdict == .running || verdict == .resend,
+                item.rounds < Self.maximumRounds
+            {
+                open[index] = (item, verdict == .running)
+            } else if let failure = DeliveryFailure(result, fromTarget: resource.arn) {
+                context.recentVerdicts.note(failure.message, of: resource.arn, at: context.clock.now)
+                if failure.isOfLink { outage = failure }
+                item.completion(.failed(failure))
+            } else {
+                item.completion(.delivered)
+            }
+            missing -= 1
+            if missing == 0 { then(open.compactMap { $0 }, outage) }
+        }
+    }
+}
+
+extension RouterContext {
+    /// The retry policy for a queue or a function of `owner`. Unless the target sets a maximum age, events for another cell wait
+    /// for the retention, and keep it when a move brings both accounts into one cell.
+    func retryPolicy(of target: RuleTarget, to owner: AccountID, acceptedAt: Timestamp) -> RetryPolicy? {
+        guard let peers = settings.peers, owner != target.account, !target.isScheduled,
+            target.revision.target.definition["RetryPolicy"]?.object?["MaximumEventAgeInSeconds"] == nil
+        else { return nil }
+        if isRemote(owner) { return target.retryPolicy.lasting(peers.retention) }
+        guard acceptedAt < max(catalog.state.arrival(of: owner), catalog.state.arrival(of: target.account)) else {
+            return nil
+        }
+        return target.retryPolicy.lasting(max(peers.retention, target.retryPolicy.maximumEventAge))
+    }
+}

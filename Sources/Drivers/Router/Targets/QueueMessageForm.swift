@@ -1,0 +1,78 @@
+import Delivery
+import EventModel
+import PeerProtocol
+import Queues
+
+/// What a target adds to a payload for a queue, in this cell or another.
+struct QueueMessageForm {
+    private let target: RuleTarget
+    /// The `MessageGroupId` of the messages: a constant, or a path into the event (spec: patterns §4.8).
+    private let group: TargetParameter?
+    let isFIFO: Bool
+
+    init(_ target: RuleTarget) {
+        self.target = target
+        let definition = target.revision.target.definition
+        let text = definition["SqsParameters"]?.object?["MessageGroupId"]?.string ?? ""
+        group = text.isEmpty ? nil : target.isScheduled ? .text(text) : TargetParameter(text)
+        isFIFO = target.revision.target.arn.hasSuffix(".fifo")
+    }
+
+    /// Adds the group and the event's id to a message that needs them.
+    func complete(_ delivery: inout QueueDelivery, for payload: TargetPayload) -> DeliveryFailure? {
+        guard group != nil || isFIFO else { return nil }
+        let event = target.isScheduled ? [] : Array(payload.envelope)
+        if let group {
+            let id = group.text(for: event) ?? "{}"
+            guard Self.isGroup(id) else {
+                return .invalidGroup(id)
+            }
+            delivery.groupID = id
+        }
+        guard isFIFO else { return nil }
+        if target.isScheduled {
+            delivery.deduplicationID = payload.occurrence.map { OccurrenceID.eventID(of: $0.id) }
+        } else if let id = Self.eventID.text(for: event) {
+            // A replayed event has the id of the first one, and is to come again.
+            delivery.deduplicationID = Self.replay.text(for: event).map { "\(id)/\($0)" } ?? id
+        }
+        return nil
+    }
+
+    private static let eventID = TargetParameter("$.id")
+    private static let replay = TargetParameter("$.replay-name")
+
+    static func isGroup(_ id: String) -> Bool {
+        (1...128).contains(id.utf8.count) && id.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F }
+    }
+}
+
+extension TargetMessage {
+    init(_ delivery: QueueDelivery) {
+        self.init(payload: delivery.payload, groupID: delivery.groupID, id: delivery.deduplicationID)
+        attributes = delivery.attributes.map { Attribute(name: $0.name, value: $0.value) }
+        keptDelivery = delivery.keptDelivery
+    }
+}
+
+extension DeliveryFailure {
+    /// The path of `MessageGroupId` leads to something that is no group id.
+    fileprivate static func invalidGroup(_ id: String) -> DeliveryFailure {
+        let reason = "MessageGroupId can only include alphanumeric and punctuation characters. 1 to 128 in length."
+        return .permanent(
+            "INVALID_PARAMETER",
+            "Value \(id.prefix(200)) for parameter MessageGroupId is invalid. Reason: \(reason)"
+        )
+    }
+
+    /// The queue does not exist (spec: patterns §5.4).
+    static func missingQueue(_ arn: String) -> DeliveryFailure {
+        let text = "The specified queue does not exist: \(arn)."
+        return .permanent("NO_RESOURCE", text)
+    }
+
+    static func messageTooLong(_ limit: Int) -> DeliveryFailure {
+        let text = "One or more parameters are invalid. Reason: Message must be shorter than \(limit) bytes."
+        return .permanent("INVALID_PARAMETER", text)
+    }
+}
