@@ -41,13 +41,19 @@ extension APIFront {
         exchange.reply.send(response)
     }
 
-    /// Records a call that no client has made, but a schedule with the role of its target.
-    package func record(_ called: NamedOperation, of service: ServedService, _ call: APICall, _ result: APIResult) {
+    /// Records a call that no client has made, but a schedule with the role of its target, or another cell.
+    package func record(
+        _ called: NamedOperation,
+        of service: ServedService,
+        _ call: APICall,
+        _ result: APIResult,
+        from origin: String = "scheduler.amazonaws.com"
+    ) {
         guard let trail, called.operation.audit.kind == .change else { return }
         let audited = AuditedCall(called, call)
         var record = blank(audited, source: service.model.signingName)
         record.actor = .principal(call.caller, accessKeyID: nil)
-        record.address = "scheduler.amazonaws.com"
+        record.address = origin
         record.userAgent = record.address
         record.requestID = call.requestID
         switch result {

@@ -60,6 +60,13 @@ extension [ServiceRegistration] {
             let message = "a request sets a field that has no effect"
             router?.notice(.service(ServiceNotice(kind: "ignored \(warning.field)", .warning, message, fields: fields)))
         }
-        for api in compactMap({ $0.makeAPI(environment) }) { front.serve(api) }
+        for api in compactMap({ $0.makeAPI(environment) }) {
+            guard let shared = api as? any CrossAccountService else {
+                front.serve(api)
+                continue
+            }
+            front.serve(RemoteOperationClient(shared, router: router))
+            RemoteOperationServer(shared, front: front, router: router)
+        }
     }
 }

@@ -1,0 +1,124 @@
+import AWSWire
+import Authorization
+import EventModel
+import Queues
+import Router
+import SansIO
+
+/// The formats in which an API call and its result travel between cells.
+///
+/// The request is JSON. The result is JSON too, and comes in parts, because ten messages can exceed a frame. The first byte of a
+/// part is 1 if another one follows.
+struct RemoteOperation {
+    /// The methods for a service. The body of `more` and `endWait` is the request ID.
+    struct Methods {
+        let service: String
+
+        var run: String { "\(service).operation" }
+        var more: String { "\(service).operation.more" }
+        var endWait: String { "\(service).operation.endWait" }
+    }
+
+    let name: String
+    var call: APICall
+
+    var encoded: [UInt8] {
+        var fields = RemotePrincipal(call.caller.subject, sourceARN: call.caller.source).json
+        fields.put("operation", name)
+        fields.put("userID", call.caller.userID)
+        fields.put("region", call.region)
+        fields.put("requestID", call.requestID)
+        fields.put("endpoint", call.endpoint)
+        fields.put("userAgent", call.userAgent)
+        fields.put("referer", call.referer)
+        fields.put("traceHeader", call.traceHeader)
+        fields["isSecure"] = .bool(call.isSecure)
+        fields["input"] = .object(call.input)
+        return JSONValue.object(fields).bytes
+    }
+}
+
+extension RemoteOperation {
+    /// Reads a request; nil if it is malformed, or claims a name outside of its account. The call has no source address.
+    init?(_ incoming: IncomingCall, now: Timestamp) {
+        guard let account = incoming.source, let fields = (try? JSONValue(parsing: incoming.body))?.object,
+            let name = fields["operation"]?.string, let input = fields["input"]?.object,
+            let region = fields["region"]?.string, let userID = fields["userID"]?.string,
+            let requestID = fields["requestID"]?.string, MessageID(requestID) != nil,
+            let trace = fields["traceHeader"]?.string, trace.utf8.count <= 500, userID.utf8.count <= 256
+        else { return nil }
+        let principal = RemotePrincipal(fields, of: account)
+        guard principal.fault == nil, !principal.isService else { return nil }
+        // `SenderId` must not pass for another account, or for the service that writes dead letters.
+        let isReserved = userID == QueueDriver.deliverySender || AccountID(userID) != nil
+        var caller = Caller(account: account, arn: principal.name, userID: isReserved ? account.description : userID)
+        caller.subject = .remote(
+            arn: principal.name,
+            session: principal.session,
+            account: account,
+            organization: incoming.organization
+        )
+        caller.source = principal.sourceARN.isEmpty ? nil : principal.sourceARN
+        self.name = name
+        call = APICall(
+            caller: caller,
+            region: region,
+            requestID: requestID,
+            now: now,
+            input: input,
+            endpoint: String((fields["endpoint"]?.string ?? "").unicodeScalars.prefix(1_024)),
+            isSecure: fields["isSecure"]?.bool == true,
+            userAgent: fields["userAgent"]?.string ?? "",
+            referer: fields["referer"]?.string ?? "",
+            traceHeader: trace
+        )
+    }
+
+    static func encode(_ result: APIResult) -> [UInt8] {
+        var fields = JSONObject()
+        switch result {
+        case .success(let output): fields["output"] = output.map(JSONValue.object)
+        case .failure(let error):
+            fields.put("code", error.kind.code)
+            fields.put("legacyCode", error.kind.legacyCode)
+            fields.put("queryMessage", error.kind.queryMessage)
+            fields.put("fault", error.kind.fault.rawValue)
+            fields.put("message", error.message)
+            fields.put("reason", error.reason)
+            fields["status"] = .integer(error.kind.status)
+        }
+        return JSONValue.object(fields).bytes
+    }
+
+    /// Reads a result; nil if it is malformed. What becomes a status or a header is checked, because another cell wrote it.
+    static func result(_ bytes: [UInt8], of operation: ServiceOperation) -> APIResult? {
+        guard let fields = (try? JSONValue(parsing: bytes))?.object, isShallow(.object(fields), levels: 16) else {
+            return nil
+        }
+        guard let code = fields["code"]?.string else {
+            let output = fields["output"]?.object
+            guard (operation.rest?.payload?.headers ?? []).allSatisfy({ isToken(output?[$0.name]?.string) }),
+                (200..<300).contains(output?["StatusCode"]?.integer ?? 200)
+            else { return nil }
+            return .success(output)
+        }
+        let legacyCode = fields["legacyCode"]?.string
+        guard let status = fields["status"]?.integer, (400..<600).contains(status), isToken(code), isToken(legacyCode),
+            let fault = fields["fault"]?.string.flatMap(AWSErrorKind.Fault.init)
+        else { return nil }
+        var kind = AWSErrorKind(code, status: status, legacyCode: legacyCode, fault: fault)
+        kind.queryMessage = fields["queryMessage"]?.string
+        var error = AWSError(kind, fields["message"]?.string ?? "")
+        error.reason = fields["reason"]?.string
+        return .failure(error)
+    }
+
+    private static func isToken(_ text: String?) -> Bool {
+        text.map { $0.utf8.count <= 256 && $0.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F } } ?? true
+    }
+
+    private static func isShallow(_ value: JSONValue, levels: Int) -> Bool {
+        let children = value.array ?? value.object?.members.map(\.value) ?? []
+        return levels > 0 && children.allSatisfy { isShallow($0, levels: levels - 1) }
+    }
+}

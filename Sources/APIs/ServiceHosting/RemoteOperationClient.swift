@@ -1,0 +1,102 @@
+import AWSWire
+import Authorization
+import Cluster
+import EventModel
+import PeerProtocol
+import Router
+
+/// Serves a service, and runs the calls for resources of other cells there. This cell checks the caller's own policies, and the
+/// owner's cell the policy of the resource.
+final class RemoteOperationClient: APIService {
+    private static let timeout: Duration = .seconds(10)
+    /// Ten messages of the largest size, in which JSON escapes every byte.
+    private static let maximumResultBytes: Int = 32 << 20
+
+    private let service: any CrossAccountService
+    private let router: EventRouter
+    private let local: ServiceModel
+    private let methods: RemoteOperation.Methods
+
+    init(_ service: any CrossAccountService, router: EventRouter) {
+        self.service = service
+        self.router = router
+        local = service.model
+        methods = RemoteOperation.Methods(service: local.name)
+    }
+
+    var model: ServiceModel {
+        var model = local
+        for (name, operation) in local.operations {
+            model.operations[name]?.run = { [self] call, answer in
+                guard let forwarder = router.forwarder, let access = service.foreignAccess(of: name, call),
+                    router.context.isRemote(access.resource.account)
+                else { return operation.run(call, answer) }
+                run(RemoteOperation(name: name, call: call), operation, access, forwarder, answer)
+            }
+        }
+        return model
+    }
+
+    private func run(
+        _ request: RemoteOperation,
+        _ operation: ServiceOperation,
+        _ access: ForeignAccess,
+        _ forwarder: PeerForwarder,
+        _ answer: @escaping (APIResult) -> Void
+    ) {
+        let (call, owner) = (request.call, access.resource.account)
+        let check = AccessRequest(
+            subject: call.caller.subject,
+            action: access.action,
+            resource: access.resource.inRemoteCell,
+            context: call.conditionContext
+        )
+        if case .denied(let text) = router.decider.decide(check) {
+            return answer(.failure(AWSError(service.accessDenied, text)))
+        }
+        let (source, id) = (call.caller.account, Array(call.requestID.utf8))
+        let frame = { (method: String, body: [UInt8]) in
+            CallFrame(method: method, account: owner, source: source, body: body)
+        }
+        var isCancelled = false
+        if access.wait > .zero {
+            // Otherwise the long poll of a client that has gone would hide the next message.
+            let endWait = { [methods] in forwarder.call(frame(methods.endWait, id), timeout: Self.timeout) { _ in } }
+            call.onClientEnd(endWait)
+            call.onCancel {
+                isCancelled = true
+                endWait()
+            }
+        }
+        var bytes: [UInt8] = []
+        func receive(_ result: Result<[UInt8], CallFailure>) {
+            guard !isCancelled else { return }
+            switch result {
+            case .failure(var failure):
+                if !bytes.isEmpty { failure.mayHaveArrived = true }
+                answer(.failure(Self.error(failure, owner)))
+            case .success(let part):
+                bytes += part.dropFirst()
+                if part.first == 1, part.count > 1 << 20, bytes.count < Self.maximumResultBytes {
+                    return forwarder.call(frame(methods.more, id), timeout: Self.timeout, completion: receive)
+                }
+                let text = "The response of the cell of account \(owner) cannot be read."
+                answer(RemoteOperation.result(bytes, of: operation) ?? .failure(AWSError(.outcomeUnknown, text)))
+            }
+        }
+        let body = request.encoded
+        guard body.count <= CallFrame.maximumBodyBytes else {
+            let text = "A request for another cell can have at most \(CallFrame.maximumBodyBytes) bytes as JSON."
+            return answer(.failure(AWSError(.requestTooLarge, text)))
+        }
+        forwarder.call(frame(methods.run, body), timeout: Self.timeout + access.wait, completion: receive)
+    }
+
+    private static func error(_ failure: CallFailure, _ owner: AccountID) -> AWSError {
+        if failure.mayHaveArrived {
+            let text = "The cell of account \(owner) did not respond; the call may have taken effect."
+            return AWSError(.outcomeUnknown, "\(text) \(failure.message)")
+        }
+        return AWSError(failure.code == .unsupported ? .unsupported : .serviceUnavailable, failure.message)
+    }
+}
