@@ -161,7 +161,7 @@ let modules: [Target] = [
     library(.adapters, "TLS", ["COpenSSL", "SansIO", nio("NIOCore"), nio("NIOPosix")]),
     library(.adapters, "Transport", ["HTTP2", "RetryControl", "TLS", nio("NIOHTTP1")]),
     library(.simulator, "MemoryPorts", ["StorePorts", collections("HeapModule")]),
-    library(.simulator, "Simulation", ["Gateway", "MemoryPorts", "Replication", "Router"]),
+    library(.simulator, "Simulation", ["Functions", "Gateway", "MemoryPorts", "Replication"]),
     library(.node, "FunctionHost", ["NodeSettings"]),
     library(
         .node,
@@ -211,8 +211,8 @@ let testTargets: [Target] = [
     tests(
         "PeerTests",
         [
-            "AccountMigration", "Archiving", "Compression", "Explain", "Functions", "HTTPTargets", "Partners",
-            "Simulation", "TestSupport",
+            "AccountMigration", "Archiving", "Compression", "Explain", "HTTPTargets", "Partners", "Simulation",
+            "TestSupport",
         ]
     ),
     tests("QueueTests", ["MemoryPorts", "QueuesAPI"]),

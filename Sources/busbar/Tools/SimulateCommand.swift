@@ -28,12 +28,15 @@ struct SimulateCommand: AsyncParsableCommand {
         case cell
         /// Two gateways relay calls to cells of two members, and one more cell lies.
         case gateways
+        /// Rules deliver to queues and functions of other cells, and one cell lies.
+        case targets
     }
 
     @Option(
         help: """
             What the nodes do: membership, forwarding (at least 3 cells send events to each other), cells (both) or cell (3 \
-            members replicate the log of one cell). With gateways, calls are relayed to cells, one of which lies.
+            members replicate the log of one cell). With gateways, calls are relayed to cells, one of which lies. \
+            With targets, rules deliver to queues and functions of other cells.
             """
     )
     var workload = WorkloadName.membership
@@ -126,6 +129,7 @@ struct SimulateCommand: AsyncParsableCommand {
             case .forwarding: Scenario.forwarding(in: world, cells: options.nodes)
             case .cells: Scenario.forwarding(in: world, cells: options.nodes, isGossiping: true)
             case .gateways: Scenario.gateways(in: world)
+            case .targets: Scenario.remoteTargets(in: world, nodes: options.nodes)
             case .cell: Scenario.cell(faults: options.faults)
             }
         }.run()

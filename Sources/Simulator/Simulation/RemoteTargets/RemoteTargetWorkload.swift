@@ -1,0 +1,248 @@
+import Cluster
+import Delivery
+import EventModel
+import Functions
+import Membership
+import PeerProtocol
+import Queues
+import RetryControl
+import Router
+import SansIO
+
+/// A circle of cells whose rules deliver to the queues and the function of the next one. The last cell is an edge.
+///
+/// One more cell lies: it sends messages in the names of others, and attracts their deliveries to acknowledge them.
+final class RemoteTargetWorkload: Workload {
+    private typealias Destination = RemoteTargetChecker.Destination
+
+    /// Claims to have stored everything.
+    private final class FalseReceiver: HTTPRequestHandler {
+        func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
+            let verdicts = (try? ForwardFrame(decoding: request.body))?.items.map { _ in PeerVerdict.accepted }
+            reply.send(HTTPResponse(status: 200, body: VerdictFrame(verdicts: verdicts ?? []).encoded()))
+        }
+    }
+
+    let checker: RemoteTargetChecker = RemoteTargetChecker()
+    private unowned let world: World
+    /// The number of honest cells, and the index of the liar.
+    private let cells: Int
+    private let directory: StaticDirectory = StaticDirectory()
+    private let falseReceiver: FalseReceiver = FalseReceiver()
+    private var generator: SeededGenerator
+    private var machines: [Machine] = []
+    private var isActive: Bool = false
+    private var lastEvent: Int = 0
+
+    init(_ world: World, cells: Int) {
+        precondition(cells >= 2, "a delivery needs another cell")
+        self.world = world
+        self.cells = cells
+        generator = world.generator(for: "remote targets")
+    }
+
+    func prepare(_ world: World, nodes: Int) {
+        for cell in 0...cells { addMachine(cell) }
+        for cell in 0..<cells - 1 { route(cell, to: cell) }
+        world.run(for: .seconds(1))
+        for cell in 0..<cells { configure(cell) }
+        world.run(for: .seconds(5))
+        tick()
+    }
+
+    func begin() { isActive = true }
+
+    func rest() { isActive = false }
+
+    func router(_ cell: Int) -> EventRouter? {
+        guard machines[cell].isRunning, let node = machines[cell].node as? ForwardingNode else { return nil }
+        return node.isReady ? node.router : nil
+    }
+
+    private static func uri(_ cell: Int) -> String { CellPlan.uri(CellPlan.Site(cell: cell, node: 0)) }
+
+    private static func function(_ cell: Int) -> FunctionAddress {
+        FunctionAddress(region: CellPlan.region, account: CellPlan.account(cell), name: "f")
+    }
+
+    private static func queue(_ destination: Destination, _ cell: Int) -> QueueKey {
+        QueueKey(region: CellPlan.region, account: CellPlan.account(cell), name: destination.rawValue)
+    }
+
+    private static func arn(_ destination: Destination, _ cell: Int) -> String {
+        destination == .function ? function(cell).arn : queue(destination, cell).description
+    }
+
+    private func previous(_ cell: Int) -> Int { (cell + cells - 1) % cells }
+
+    private func addMachine(_ cell: Int) {
+        let (account, domain) = (CellPlan.account(cell), ForwardingWorkload.trustDomain)
+        let names = CertificateIdentity(uris: [Self.uri(cell)], dnsNames: ["\(account).account.\(domain)"])
+        let machine = world.addMachine(
+            name: "c\(cell)",
+            endpoint: NodeEndpoint(host: "10.0.0.\(cell + 1)", port: 7443),
+            certificate: world.network.certificates.issue(names)
+        )
+        machine.hasFixedAddress = true
+        var plan = ForwardingNode.Plan(hosting: [account], trustDomain: domain)
+        plan.router.delivery.backoff = RetryBackoff(base: .seconds(1), cap: .seconds(10))
+        plan.router.delivery.breaker = CircuitBreaker.Settings(openTimeCap: .seconds(10))
+        if cell == cells - 1 {
+            plan.uplinks = (0..<cell).map { PeerAddress(endpoint: machines[$0].endpoint, uri: Self.uri($0)) }
+        }
+        machine.boot = { [unowned self] machine in
+            let node = ForwardingNode(machine, plan, directory: directory)
+            node.router.installFunctions()
+            if cell == cells { machine.requestHandler = falseReceiver }
+            node.onFailedStart = { [unowned self, unowned machine, life = machine.life] in
+                world.after(.seconds(1)) {
+                    guard machine.life == life else { return }
+                    machine.crash()
+                    machine.start()
+                }
+            }
+            return node
+        }
+        machines.append(machine)
+        machine.start()
+    }
+
+    private func route(_ cell: Int, to host: Int) {
+        guard let identity = NodeIdentity(uri: Self.uri(host)) else { return }
+        let node = PeerNode(identity: identity, endpoint: machines[host].endpoint)
+        directory.routes[CellPlan.account(cell)] = AccountRoute(cell: CellIdentity(of: identity), nodes: [node])
+    }
+
+    private func configure(_ cell: Int) {
+        guard let router = router(cell) else { return }
+        let source = CellPlan.bus(previous(cell)).ruleARN("out")
+        let policy =
+            #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":{"Service":"events.amazonaws.com"},"#
+            + #""Action":"sqs:SendMessage","Resource":"*","Condition":{"ArnEquals":{"aws:SourceArn":"\#(source)"}}}}"#
+        for destination in Destination.allCases where destination != .function {
+            var attributes: [QueueAttribute] = destination == .closed ? [] : [QueueAttribute("Policy", policy)]
+            if destination == .fifo { attributes.append(QueueAttribute("FifoQueue", "true")) }
+            router.queues.create(Self.queue(destination, cell), attributes: attributes, tags: []) { _ in }
+        }
+        var permission = FunctionPermission(
+            sid: "s",
+            action: "lambda:InvokeFunction",
+            principal: ServicePrincipal.events
+        )
+        permission.sourceARN = source
+        router.addPermission(permission, to: FunctionReference(Self.function(cell)), revision: nil) { _ in }
+        let next = (cell + 1) % cells
+        let targets = Destination.allCases.filter { $0 != .letters }.map { destination in
+            let arn = Self.arn(destination, next)
+            var definition: JSONObject = ["Id": .string(destination.rawValue), "Arn": .string(arn)]
+            switch destination {
+            case .fifo: definition["SqsParameters"] = .object(["MessageGroupId": "g"])
+            case .closed: definition["DeadLetterConfig"] = .object(["Arn": .string(Self.arn(.letters, next))])
+            case .standard: definition["RetryPolicy"] = .object(["MaximumRetryAttempts": 0])
+            case .letters, .function: break
+            }
+            return (id: destination.rawValue, arn: arn, definition: definition)
+        }
+        var rule = Rule(name: "out", createdBy: CellPlan.account(cell))
+        rule.pattern = #"{"source":["simulation"]}"#
+        router.catalog.putRule(rule, on: CellPlan.bus(cell)) { _ in
+            router.putTargets(targets, rule: "out", on: CellPlan.bus(cell)) { _ in }
+        }
+    }
+
+    private func tick() {
+        for cell in 0..<cells {
+            guard let router = router(cell) else { continue }
+            if isActive, generator.chance(0.3) { put(cell, router) }
+            for queue in Destination.allCases where queue != .function { consume(queue, cell) }
+            work(cell, router)
+        }
+        if isActive, generator.chance(0.2) { lie() }
+        world.after(.seconds(2)) { [self] in tick() }
+    }
+
+    private func put(_ cell: Int, _ router: EventRouter) {
+        let numbers = lastEvent + 1...lastEvent + 1 + generator.below(5)
+        lastEvent = numbers.upperBound
+        let entries = numbers.map { number in
+            let detail = #"{"to":0,"cell":\#(cell),"number":\#(number)}"#
+            return PutEventsEntry(source: "simulation", detailType: "T", detail: Array(detail.utf8), bus: nil)
+        }
+        let account = CellPlan.account(cell)
+        let root = "arn:aws:iam::\(account):root"
+        let putter = EventPutter(account: account, arn: root, region: CellPlan.region, now: machines[cell].now)
+        router.putEvents(entries, by: putter) { [checker] result in
+            for case (let number, .accepted) in zip(numbers, (try? result.get()) ?? []) {
+                checker.acknowledge(ForwardingRecord.Event(cell: cell, number: number))
+            }
+        }
+    }
+
+    private func consume(_ destination: Destination, _ cell: Int) {
+        let queue = Self.queue(destination, cell)
+        let request = QueueReceive(limit: 10, visibilityTimeout: .seconds(10), wait: .zero)
+        router(cell)?.queues.receive(request, from: queue) { [self] result in
+            guard case .success(let messages) = result, !messages.isEmpty else { return }
+            for message in messages {
+                checker.saw(
+                    message.content.body,
+                    at: destination,
+                    of: previous(cell),
+                    as: (message.key, message.sentAt)
+                )
+            }
+            router(cell)?.queues.delete(messages.map(\.key), from: queue) { [self] _ in consume(destination, cell) }
+        }
+    }
+
+    /// Runs the invocations that wait. Some fail while the workload is active.
+    private func work(_ cell: Int, _ router: EventRouter) {
+        let request = WorkerRequest(Self.function(cell), worker: "w", timeout: .seconds(5), wait: .zero)
+        while true {
+            var next: Invocation?
+            _ = router.functions.next(request) { next = $0 }
+            guard let next else { return }
+            let fails = isActive && generator.chance(0.1)
+            if !fails { checker.saw(Array(next.payload), at: .function, of: previous(cell)) }
+            let outcome: InvocationOutcome = fails ? .failed(Array("{}".utf8)) : .succeeded([])
+            _ = router.functions.report(outcome, of: next.requestID, by: request.worker, function: request.function)
+        }
+    }
+
+    private func lie() {
+        let victim = generator.below(cells - 1)
+        guard let forwarder = router(cells)?.forwarder, let destination = generator.pick(Destination.allCases) else {
+            return
+        }
+        checker.lies += 1
+        guard generator.chance(0.8) else {
+            route(victim, to: cells)
+            world.after(.seconds(4)) { [self] in route(victim, to: victim) }
+            return
+        }
+        let claims = ForwardEntry(
+            id: DeliveryID(event: generator.next(), target: 1),
+            sourceAccount: CellPlan.account(generator.chance(0.5) ? cells : previous(victim)),
+            principal: ServicePrincipal.events,
+            rule: CellPlan.bus(generator.chance(0.3) ? cells : previous(victim)).ruleARN("out"),
+            bus: Self.arn(destination, victim),
+            envelope: []
+        )
+        let message = TargetMessage(
+            payload: Array("a forgery".utf8)[...],
+            groupID: "g",
+            id: EventID.make(using: &generator)
+        )
+        forwarder.forward(ForwardEntry(id: claims.id, like: claims, message: message), to: CellPlan.account(victim)) {
+            _ in
+        }
+    }
+}
+
+extension Scenario {
+    /// Cells whose rules deliver to each other's queues and functions. `nodes` is at least three, and one of them lies.
+    public static func remoteTargets(in world: World, nodes: Int) -> Scenario {
+        let workload = RemoteTargetWorkload(world, cells: nodes - 1)
+        return Scenario(workload: workload, checkers: [workload.checker])
+    }
+}
