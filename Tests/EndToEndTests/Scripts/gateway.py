@@ -7,6 +7,8 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import gateway_scene as scene  # First, because it prepares what the others read.
+
+# isort: split
 import cluster
 import failover_scene
 import harness
@@ -123,6 +125,14 @@ held = pool.submit(sqs.delete_message, QueueUrl=queue, ReceiptHandle=handles[que
 await_open(1)
 north.start()
 held.result()
+
+part("calls wait for edges that restart")
+for edge, account in ((near, NEAR), (far, FAR)):
+    edge.stop()
+    held = pool.submit(client(door, "events", keys[account], None).describe_rule, Name="in")
+    await_open(1)
+    edge.start()
+    held.result()
 
 part("a worker")
 worker = failover_scene.start_worker(scene.url(door))

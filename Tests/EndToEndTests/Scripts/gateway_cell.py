@@ -4,6 +4,8 @@ import pathlib
 import signal
 
 import gateway_scene as scene  # First, because it prepares what the others read.
+
+# isort: split
 import cell_members
 import harness
 from gateway_scene import TENANT

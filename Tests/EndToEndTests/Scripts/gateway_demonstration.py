@@ -6,6 +6,8 @@ import subprocess
 import sys
 
 import gateway_scene as scene  # First, because it prepares what the others read.
+
+# isort: split
 import cluster
 import harness
 

@@ -3,6 +3,8 @@
 import sys
 
 import gateway_scene as scene  # First, because it prepares what the others read.
+
+# isort: split
 from gateway_scene import TENANT, client, legacy_key
 from harness import A, B, fails
 

@@ -7,13 +7,15 @@ import subprocess
 import sys
 
 import by_hand  # noqa: F401 (prepares what the other modules read)
+
+# isort: split
 import boto3
 import cluster
 import harness
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 sys.path.append(str(ROOT / "deploy/lib"))
-from move_demonstration import Traffic  # noqa: E402
+from move_demonstration import Traffic
 
 TENANT = "222233334444"
 
