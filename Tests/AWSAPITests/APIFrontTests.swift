@@ -94,7 +94,7 @@ import Testing
         #expect(answer.status == 200)
         #expect(answer.text.contains("<Arn>arn:aws:iam::111122223333:root</Arn>"))
         #expect(answer.text.contains("<Account>111122223333</Account>"))
-        let unknown = scene.call(scene.plain("", "").with(query: "Action=AssumeRole", scene))
+        let unknown = scene.call(scene.plain("", "").with(query: "Action=AssumeRoot", scene))
         #expect(unknown.text.contains("<Code>InvalidAction</Code>"))
     }
 

@@ -55,7 +55,7 @@ final class APIScene {
         let queues = QueueService(driver: router.queues, access: decider, digest: WeakDigest())
         queues.isStrict = isStrict
         front.serve(queues)
-        front.serve(IdentityService())
+        front.serve(IdentityService(router: router, digest: WeakDigest()))
         front.serve(MetricService(router: router))
         router.start { _ in }
         shard.run()

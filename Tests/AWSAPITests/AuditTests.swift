@@ -166,7 +166,7 @@ import Testing
         let services: [any APIService] = [
             EventService(router: scene.router), FunctionService(router: scene.router),
             QueueService(driver: scene.router.queues, access: scene.router.decider, digest: WeakDigest()),
-            ScheduleService(router: scene.router), IdentityService(),
+            ScheduleService(router: scene.router), IdentityService(router: scene.router, digest: WeakDigest()),
         ]
         for model in services.map(\.model) {
             let missing = model.operations.keys.filter { AuditRule.declared($0, in: model.audit) == nil }

@@ -32,11 +32,10 @@ import Testing
 
     @Test func aProfileHasEverything() throws {
         let found = try settings(.init(), ["AWS_PROFILE": "a"])
-        #expect(found.accessKeyID == "AKIAFILE")
-        #expect(found.secret == "a=b")
+        #expect(found.source == .key(ClientKey(id: "AKIAFILE", secret: "a=b")))
         #expect(found.region == "us-east-1")
         #expect(found.endpoint == "http://127.0.0.1:8080")
-        #expect(found.sessionToken == nil)
+        #expect(found.stsEndpoint == found.endpoint)
     }
 
     @Test func variablesGoBeforeFilesAndOptionsBeforeVariables() throws {
@@ -45,15 +44,13 @@ import Testing
             "AWS_REGION": "r", "AWS_ENDPOINT_URL": "http://v", "AWS_CA_BUNDLE": "v.pem",
         ]
         let plain = try settings(.init(), variables)
-        #expect(plain.accessKeyID == "AKIAVARIABLE")
-        #expect(plain.sessionToken == "t")
+        #expect(plain.source == .key(ClientKey(id: "AKIAVARIABLE", secret: "s", sessionToken: "t")))
         #expect(plain.region == "r")
         #expect(plain.endpoint == "http://v")
         #expect(plain.authority == "v.pem")
         let choice = AWSSettings.Choice(profile: "a", region: "o", endpoint: "http://o", authority: "o.pem")
         let chosen = try settings(choice, variables)
-        #expect(chosen.accessKeyID == "AKIAFILE")
-        #expect(chosen.sessionToken == nil)
+        #expect(chosen.source == .key(ClientKey(id: "AKIAFILE", secret: "a=b")))
         #expect(chosen.region == "o")
         #expect(chosen.endpoint == "http://o")
         #expect(chosen.authority == "o.pem")

@@ -36,6 +36,7 @@ public struct Caller: Sendable, Equatable {
     /// The caller under the name that it has in a region: an ARN names the region's partition.
     package func named(in region: String) -> Caller {
         let partition = ARN.partition(of: region)
+        if partition != "aws", case .session(_, let session) = subject { return Caller(session, partition: partition) }
         guard partition != "aws", case .principal = subject, var name = ARN(arn) else { return self }
         name.partition = partition
         return Caller(account: account, arn: name.description, userID: userID)

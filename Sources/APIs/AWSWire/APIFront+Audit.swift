@@ -1,3 +1,4 @@
+import Authorization
 import EventModel
 import SansIO
 import SigV4
@@ -10,6 +11,8 @@ package struct AuditedCall {
     let region: String
     /// Nil for calls with events and messages, which are not kept that long.
     let input: JSONObject?
+    /// Who acts in an ``UnsignedCall``, whose ``caller`` only names the account.
+    var unsignedActor: AuditRecord.Actor?
 
     package init(_ called: NamedOperation, _ call: APICall) {
         rule = called.operation.audit
@@ -67,6 +70,31 @@ extension APIFront {
         }
     }
 
+    /// Records a change that a principal of another cell has asked of `account`, through the node `peer`.
+    package func record(
+        _ name: String,
+        of service: String,
+        _ call: APICall,
+        _ result: APIResult,
+        for account: AccountID,
+        from peer: String,
+        then: @escaping () -> Void
+    ) {
+        guard let trail, let operation = services[service]?.model.operations[name] else { return then() }
+        var record = blank(AuditedCall(NamedOperation(name: name, operation: operation), call), source: service)
+        record.actor = .remote(call.caller)
+        (record.address, record.requestID, record.recipient, record.owner) = (peer, call.requestID, account, nil)
+        switch result {
+        case .success(let output):
+            record.response = Self.shown(output, operation.audit)
+            trail.keep(record, completion: then)
+        case .failure(let error):
+            record.error = Self.text((error.kind.shape, error.message), operation.audit)
+            trail.refuse(RefusalGate.Kind(who: peer, what: name, code: error.kind.shape), isKnown: false) { record }
+            then()
+        }
+    }
+
     /// The codes of errors that refuse a caller, whatever the call is.
     private static let refusals: Set = [
         "AccessDenied", "AccessDeniedException", "NotAuthorizedForSourceException", "MissingAuthenticationToken",
@@ -103,9 +131,11 @@ extension APIFront {
 
     private func refused(_ exchange: Exchange, _ error: (code: String, message: String), _ trail: AuditTrail) {
         let call = exchange.audited
-        let who = call?.caller.arn ?? exchange.request.connection.remoteAddress
+        let signer = call?.unsignedActor == nil ? call?.caller : nil
+        // A caller chooses the names of its sessions, so they all count as their role.
+        let who = signer?.subject.roleSession?.role ?? signer?.arn ?? exchange.request.connection.remoteAddress
         let kind = RefusalGate.Kind(who: who, what: call?.operation ?? "", code: error.code)
-        trail.refuse(kind, isKnown: call != nil) {
+        trail.refuse(kind, isKnown: signer != nil) {
             var record = call.map { self.record(of: exchange, $0, nil) } ?? self.record(ofUnknown: exchange)
             record.error = Self.text(error, call?.rule)
             return record
@@ -115,8 +145,8 @@ extension APIFront {
     private func record(of exchange: Exchange, _ call: AuditedCall, _ output: JSONObject?) -> AuditRecord {
         var record = blank(call, source: exchange.route.service?.model.signingName ?? "")
         add(exchange, to: &record)
-        let key = Self.signed(exchange.request)?.accessKeyID
-        record.actor = .principal(call.caller, accessKeyID: key.flatMap { self.key($0) == nil ? nil : $0 })
+        let key = Self.signed(exchange.request).flatMap { self.key(of: $0) == nil ? nil : $0.accessKeyID }
+        record.actor = call.unsignedActor ?? .principal(call.caller, accessKeyID: key)
         record.response = Self.shown(output, call.rule)
         return record
     }
@@ -171,7 +201,7 @@ extension APIFront {
             return self.key(signed.accessKeyID) != nil || isID ? signed.accessKeyID : nil
         }
         record.actor = .unknown(accessKeyID: key)
-        record.recipient = signed.flatMap { self.key($0.accessKeyID)?.caller.account }
+        record.recipient = signed.flatMap { self.key(of: $0)?.caller.account }
         return record
     }
 
@@ -182,6 +212,9 @@ extension APIFront {
         guard let input else { return nil }
         for name in ["EventBusName", "FunctionName", "ResourceARN", "ResourceArn"] where members.contains(name) {
             if let arn = input[name]?.string.flatMap({ ARN($0) }) { return AccountID(arn.account) }
+        }
+        if members.contains("RoleSessionName"), let role = input["RoleArn"]?.string.flatMap({ ARN($0) }) {
+            return AccountID(role.account)
         }
         guard members.contains("QueueUrl") else { return nil }
         let parts = input["QueueUrl"]?.string?.split(separator: "/") ?? []

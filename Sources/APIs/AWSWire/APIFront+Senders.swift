@@ -10,7 +10,8 @@ extension APIFront: HTTPSenderDirectory {
     /// The sender of a request with these header fields.
     public func sender(of fields: [HTTPField], claim: AnyObject?) -> HTTPSender {
         guard let value = fields.first(where: { $0.name == "authorization" })?.value,
-            let id = Self.accessKeyID(in: value), let account = key(id)?.caller.account
+            let id = Self.accessKeyID(in: value),
+            let account = key(id)?.caller.account ?? sessions?.account(claimedBy: id)
         else { return .unknown }
         let isKnown = (claim as? ConnectionClaim)?.usage.account == account
         return isKnown ? .known(account: account.number) : .claimed(account: account.number)

@@ -42,6 +42,7 @@ public final class APIFront: HTTPRequestHandler {
     /// The keys that may sign.
     public var keys: AccessKeys
     package private(set) var storedKeys: (any StoredKeys)?
+    private(set) var sessions: (any SessionAuthority)?
     /// Whether the calls of an account are refused for now, because it is moving to or from another cell.
     public var isPaused: (AccountID) -> Bool = { _ in false }
     /// What each account uses, and its quotas.
@@ -99,6 +100,10 @@ public final class APIFront: HTTPRequestHandler {
     public func serve(_ service: any APIService) {
         services.add(service, warnings: ignoredFields)
         if let keys = service as? any StoredKeys { storedKeys = keys }
+        if let authority = service as? any SessionAuthority {
+            sessions = authority
+            authority.front = self
+        }
     }
 
     /// Takes one request and sees to it that `reply` is answered exactly once.
@@ -122,6 +127,9 @@ public final class APIFront: HTTPRequestHandler {
             if case .bodyTooLarge(let limit)? = request.fault {
                 throw AWSError(.requestTooLarge, "The request body is longer than the limit of \(limit) bytes.")
             }
+            if exchange.route.isUnsigned, let service = exchange.route.service {
+                return try runUnsigned(exchange, service)
+            }
             let putsEvents = target == "AWSEvents.PutEvents"
             if let service = exchange.route.service, let usage = knownSender(parsed, exchange) {
                 try count(exchange, service, usage)
@@ -143,7 +151,7 @@ public final class APIFront: HTTPRequestHandler {
     /// for its turn before that. All others are verified at once, so that nobody can use up what another one may use.
     private func knownSender(_ parsed: Result<SignedRequest, SigV4Failure>, _ exchange: Exchange) -> AccountUsage? {
         guard let usage = (exchange.reply.carrier?.claim as? ConnectionClaim)?.usage,
-            case .success(let signed) = parsed, key(signed.accessKeyID)?.caller.account == usage.account
+            case .success(let signed) = parsed, key(of: signed)?.caller.account == usage.account
         else { return nil }
         return usage
     }
@@ -255,7 +263,7 @@ public final class APIFront: HTTPRequestHandler {
         case .success(let signed):
             // A signature always leads to a service, or the route has refused it.
             guard let service = route.service else { break }
-            let key = key(signed.accessKeyID)
+            let key = key(of: signed)
             var (verifier, region) = (verifier, signed.region)
             if service.model.isGlobal, verifier.validRegions?.contains(region) == false {
                 (verifier.validRegions, region) = (nil, defaultRegion)
@@ -271,7 +279,9 @@ public final class APIFront: HTTPRequestHandler {
             switch verdict {
             case .refused(let fault): failure = fault
             case .verified:
-                storedKeys?.noteUse(of: signed.accessKeyID, service: service.model.signingName, region: region)
+                if signed.sessionToken == nil {
+                    storedKeys?.noteUse(of: signed.accessKeyID, service: service.model.signingName, region: region)
+                }
                 if let key { return (service, key.caller.named(in: region), region) }
                 failure = .unknownAccessKey
             }
@@ -367,7 +377,7 @@ public final class APIFront: HTTPRequestHandler {
         }
     }
 
-    private func refuse(_ exchange: Exchange, operation: String, _ error: AWSError) {
+    func refuse(_ exchange: Exchange, operation: String, _ error: AWSError) {
         var response = exchange.route.wire.response(error, to: exchange.request, requestID: exchange.requestID)
         // The answer to HEAD has no body (RFC 9110 §9.3.2); Amazon S3 has such calls.
         if exchange.request.method == "HEAD" { response.body = [] }

@@ -8,7 +8,11 @@ public struct AuditRecord: Sendable {
     public enum Actor: Sendable {
         /// A principal that has proven who it is. Calls of schedules have no access key.
         case principal(Caller, accessKeyID: String?)
-        /// Somebody who has not; the id is that of the access key that was named.
+        /// A principal that another cell has authenticated.
+        case remote(Caller)
+        /// The holder of a web identity token.
+        case webIdentity(WebIdentityUser)
+        /// Somebody who is not authenticated; the id is that of the access key that was named.
         case unknown(accessKeyID: String?)
         /// A caller of the admin API, or whoever can signal the process.
         case `operator`
@@ -68,7 +72,12 @@ public struct AuditRecord: Sendable {
 
     /// Whether CloudTrail has an event about it: for changes and attempts to change, not for what only reads or carries events.
     var hasEvent: Bool {
-        guard case .principal = actor else { return false }
+        switch actor {
+        case .principal: break
+        // The refused calls of strangers must not reach an account's bus.
+        case .remote, .webIdentity: if error != nil { return false }
+        case .unknown, .operator: return false
+        }
         return category == .management && !isReadOnly && recipient != nil
     }
 
@@ -102,6 +111,22 @@ public struct AuditRecord: Sendable {
     /// The source of changes by operators.
     public static let nodeSource = "busbar"
 
+    private static func sessionContext(of caller: Caller, role: String) -> JSONObject {
+        var issuer: JSONObject = [
+            "type": "Role", "arn": .string(role), "accountId": .string(caller.account.description),
+            "userName": .string(role.split(separator: "/").last.map(String.init) ?? ""),
+        ]
+        guard case .session(_, let session) = caller.subject else { return ["sessionIssuer": .object(issuer)] }
+        issuer["principalId"] = .string(session.roleID)
+        let created = CivilTime(session.issuedAt).iso8601
+        var context: JSONObject = [
+            "sessionIssuer": .object(issuer), "assumedBy": .string(session.assumedBy),
+            "attributes": .object(["creationDate": .string(created), "mfaAuthenticated": "false"]),
+        ]
+        context["sourceIdentity"] = session.sourceIdentity.map(JSONValue.string)
+        return context
+    }
+
     private var identity: JSONObject {
         switch actor {
         case .operator:
@@ -112,21 +137,26 @@ public struct AuditRecord: Sendable {
             var identity: JSONObject = ["type": "Unknown"]
             identity["accessKeyId"] = key.map(JSONValue.string)
             return identity
+        case .remote(let caller):
+            return [
+                "type": "AWSAccount", "principalId": .string(caller.userID), "arn": .string(caller.arn),
+                "accountId": .string(caller.account.description),
+            ]
+        case .webIdentity(let user):
+            return [
+                "type": "WebIdentityUser", "principalId": .string("\(user.provider):\(user.audience):\(user.subject)"),
+                "userName": .string(user.subject), "identityProvider": .string(user.provider),
+            ]
         case .principal(let caller, let key):
             var type = caller.arn.hasSuffix(":root") ? "Root" : "IAMUser"
-            if case .role = caller.subject { type = "AssumedRole" }
+            if caller.subject.roleSession != nil { type = "AssumedRole" }
             var identity: JSONObject = [
                 "type": .string(type), "principalId": .string(caller.userID), "arn": .string(caller.arn),
                 "accountId": .string(caller.account.description),
             ]
             identity["accessKeyId"] = key.map(JSONValue.string)
-            if case .role(let role, _, let account) = caller.subject {
-                identity["sessionContext"] = .object([
-                    "sessionIssuer": .object([
-                        "type": "Role", "arn": .string(role), "accountId": .string(account.description),
-                        "userName": .string(role.split(separator: "/").last.map(String.init) ?? ""),
-                    ])
-                ])
+            if let role = caller.subject.roleSession?.role {
+                identity["sessionContext"] = .object(Self.sessionContext(of: caller, role: role))
             } else if type == "IAMUser" {
                 identity["userName"] = caller.arn.split(separator: "/").last.map { .string(String($0)) }
             }

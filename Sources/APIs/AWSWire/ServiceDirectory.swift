@@ -38,6 +38,8 @@ package struct ServiceRoute {
     package var wire: WireProtocol
     /// Why nobody serves the request, although it names a service.
     var refusal: AWSError?
+    /// Whether the request is an ``UnsignedCall``.
+    var isUnsigned: Bool = false
 
     package init(service: ServedService? = nil, wire: WireProtocol, refusal: AWSError? = nil) {
         self.service = service
@@ -89,6 +91,13 @@ package struct ServiceDirectory {
         }
         let isForm = request.isForm
         if !isForm, request.method == "GET", let route = resourceRoute(request.path, signingName) { return route }
+        if isForm, signingName ?? UnsignedCall.service == UnsignedCall.service, UnsignedCall.matches(request),
+            let served = bySigningName[UnsignedCall.service], let wire = served.model.protocols.first
+        {
+            var route = ServiceRoute(service: served, wire: wire)
+            route.isUnsigned = true
+            return route
+        }
         guard let signingName else { return ServiceRoute(wire: Self.plain(isForm)) }
         // The letter case of a scope counts, but the check of the signature tells that.
         guard let served = bySigningName[signingName] ?? bySigningName[signingName.lowercased()] else {

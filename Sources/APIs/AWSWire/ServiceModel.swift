@@ -77,6 +77,8 @@ public struct ServiceOperation {
     /// Reads a JSON body without a tree of its members, and returns what runs the call; nil if the call needs its members. For an
     /// operation that is called so often that the tree would take a good part of the processor time.
     package var readBody: (([UInt8]) -> APIOperation?)?
+    /// Runs an ``UnsignedCall`` in place of ``run``.
+    package var runUnsigned: UnsignedOperation?
     /// What the audit log records; set when the operation is served.
     var audit = AuditRule.unknown
 

@@ -1,14 +1,53 @@
 import AWSWire
+import Authorization
 import EventModel
+import Router
+import Sessions
+import SigV4
 
-/// The `sts` service as far as clients need it: it says who calls (spec: control §1.5).
-public final class IdentityService: APIService {
-    /// Creates the service.
-    public init() {}
+/// The `sts` service: it issues sessions of roles, and recognizes them in later requests.
+public final class IdentityService: APIService, SessionAuthority {
+    private final class Verified {
+        let credentials: SessionCredentials
+        let key: AccessKeys.Key
+        /// An estimate of the memory.
+        var bytes: Int { 1_024 + 4 * credentials.token.utf8.count }
+
+        init(_ credentials: SessionCredentials) {
+            self.credentials = credentials
+            let session = SigV4Session(token: credentials.token, expiresAt: credentials.expiresAt)
+            let credential = SigV4Credential(secret: credentials.secret, session: session)
+            key = AccessKeys.Key(credential: credential, caller: Caller(credentials.session))
+        }
+    }
+
+    package weak var front: APIFront?
+    private let router: EventRouter
+    private let issuer: SessionIssuer
+    private let grant: SessionGrant
+    /// By access key id. Only genuine tokens enter, and one that is missing is verified again.
+    private var cache: GenerationCache<String, Verified> = GenerationCache(limit: 16 << 20)
+
+    /// Creates the service for a router in which sessions are installed.
+    public init(router: EventRouter, digest: any SigV4Digest) {
+        self.router = router
+        issuer = router.sessions
+        grant = SessionGrant(router: router, digest: digest)
+        router.calls.register(RemoteAssumeRole.method) { [weak self, grant] call, respond in
+            RemoteAssumeRole(grant: grant).receive(call, front: self?.front, respond: respond)
+        }
+    }
 
     private static let protocols: [WireProtocol] = [
         .query(QueryProtocol(namespace: "https://sts.amazonaws.com/doc/2011-06-15/"))
     ]
+    private static let audit: AuditRule = AuditRule(
+        .change,
+        """
+        RoleArn RoleSessionName DurationSeconds Policy PolicyArns Tags TransitiveTagKeys SourceIdentity -ExternalId \
+        -WebIdentityToken -Credentials.SecretAccessKey -Credentials.SessionToken
+        """
+    )
 
     /// The names and protocols of the service, without its operations.
     public static var outline: ServiceModel {
@@ -17,16 +56,66 @@ public final class IdentityService: APIService {
 
     /// The service as data.
     public var model: ServiceModel {
-        Self.outline.serving([
-            "GetCallerIdentity": ServiceOperation { call, answer in
-                answer(
-                    .success([
-                        "Arn": .string(call.caller.arn),
-                        "UserId": .string(call.caller.userID),
-                        "Account": .string(call.caller.account.description),
-                    ])
-                )
-            }
-        ])
+        var assumeRole = ServiceOperation(throwing: { [unowned self] call, respond throws(AWSError) in
+            try self.assumeRole(call, respond: respond)
+        })
+        assumeRole.input = SessionRequest.shapes
+        var webIdentity = ServiceOperation(input: SessionRequest.shapes) { _, respond in
+            respond(.failure(.invalid("AssumeRoleWithWebIdentity takes a form of at most 64 KB and 64 fields.")))
+        }
+        webIdentity.runUnsigned = WebIdentityOperation(grant: grant).run
+        let callerIdentity = ServiceOperation { call, answer in
+            answer(
+                .success([
+                    "Arn": .string(call.caller.arn),
+                    "UserId": .string(call.caller.userID),
+                    "Account": .string(call.caller.account.description),
+                ])
+            )
+        }
+        return Self.outline.serving(
+            ["AssumeRole": assumeRole, "AssumeRoleWithWebIdentity": webIdentity, "GetCallerIdentity": callerIdentity],
+            audit: ["AssumeRole": Self.audit, "AssumeRoleWithWebIdentity": Self.audit]
+        )
+    }
+
+    package func key(_ id: String, token: String) -> AccessKeys.Key? {
+        if let known = cache.find(id, cost: \.bytes), known.credentials.token == token,
+            issuer.isCurrent(known.credentials)
+        {
+            return known.key
+        }
+        guard let credentials = issuer.verify(token, digest: grant.digest), credentials.accessKeyID == id else {
+            return nil
+        }
+        let verified = Verified(credentials)
+        cache.insert(id, verified, cost: verified.bytes)
+        return verified.key
+    }
+
+    package func account(claimedBy id: String) -> AccountID? {
+        cache.find(id, cost: \.bytes)?.key.caller.account
+    }
+
+    private func assumeRole(_ call: APICall, respond: @escaping (APIResult) -> Void) throws(AWSError) {
+        let subject = call.caller.subject
+        var request = try SessionRequest(call.input, assumedBy: call.caller.arn)
+        try grant.refuseRootIfStrict(call.caller)
+        request.isChained = subject.roleSession != nil
+        if case .session(_, let session) = subject { try request.inherit(from: session) }
+        guard !router.catalog.state.paused.contains(request.account) else {
+            throw AWSError(.throttling, "Account \(request.account) is moving to another cell. Try again in a moment.")
+        }
+        if let forwarder = router.forwarder, !router.catalog.state.accounts.contains(request.account) {
+            return try RemoteAssumeRole(grant: grant).send(request, of: call, by: forwarder, respond: respond)
+        }
+        try grant.run(
+            request,
+            action: "sts:AssumeRole",
+            by: .local(subject),
+            context: call.conditionContext,
+            region: call.region,
+            respond: respond
+        )
     }
 }

@@ -11,6 +11,7 @@ import QueuesAPI
 import Router
 import SchedulerAPI
 import ServiceHosting
+import Sessions
 import SourcesAPI
 
 /// The services of a node. Tests use the same list, so they see every operation and every owner of account data.
@@ -20,7 +21,6 @@ package enum ServiceRegistry {
         [
             .init(EventService.outline, api: { EventService(router: $0.router) }),
             .init(QueueService.outline, api: queueAPI),
-            .init(IdentityService.outline, api: { _ in IdentityService() }),
             .init(install: { $0.installHTTPTargets() }),
             .init(
                 FunctionService.outline,
@@ -33,6 +33,11 @@ package enum ServiceRegistry {
             .init(install: { $0.installArchiving(archives: archives) }),
             SourceService.registration,
             .init(install: { $0.installExplain() }),
+            .init(
+                IdentityService.outline,
+                install: { $0.installSessions() },
+                api: { IdentityService(router: $0.router, digest: $0.digest) }
+            ),
         ]
     }
 

@@ -22,6 +22,8 @@ public final class RoleSession: Sendable, Equatable {
     package let sourceIdentity: String?
     /// The keys of the tags that pass on to the next session of a role chain.
     package let transitiveTagKeys: [String]
+    /// The session and who assumed it, as the history of events names it.
+    package let label: String
 
     package init(
         roleARN: String,
@@ -49,6 +51,7 @@ public final class RoleSession: Sendable, Equatable {
         self.assumedBy = assumedBy
         self.sourceIdentity = sourceIdentity
         self.transitiveTagKeys = transitiveTagKeys
+        label = Self.label(role: roleARN, name: name, assumedBy: assumedBy)
     }
 
     package var subject: AccessRequest.Subject { .session(role: roleARN, self) }

@@ -154,7 +154,7 @@ extension EventRouter {
         guard let path else {
             context.statistics.unknownBus += 1
             let (text, fingerprint) = (bytes[head.count...], HistoryKey.fingerprint(id))
-            context.history?.note(.unknownBus, text, fingerprint, bus: entry.bus ?? "", sender: putter.arn)
+            context.history?.note(.unknownBus, text, fingerprint, bus: entry.bus ?? "", sender: putter.name)
             context.notice(.unknownBus(bus: entry.bus ?? "", caller: putter.arn, eventID: id))
             return .accepted(id: id)
         }

@@ -124,7 +124,7 @@ extension EventRouter {
     ) -> PutEventsResult {
         let note = { [context] (reason: HistoryFact.Refusal.Reason) in
             let fingerprint = HistoryKey.fingerprint(id)
-            context.history?.note(reason, envelope[...], fingerprint, bus: address.arn, sender: putter.arn)
+            context.history?.note(reason, envelope[...], fingerprint, bus: address.arn, sender: putter.name)
         }
         switch result {
         case .success(.accepted), .success(.duplicate):

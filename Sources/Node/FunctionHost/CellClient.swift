@@ -12,6 +12,8 @@ final class CellClient {
     private struct Exchange {
         let request: HTTPClientRequest
         let timeout: Duration
+        /// Whether a cell names its members in the response.
+        let expectsHints: Bool
         let completion: HTTPSClient.Completion
         /// Where the request went; nil until the first member is chosen.
         var sent: (member: NodeEndpoint, token: HTTPExchangeToken)?
@@ -68,10 +70,16 @@ final class CellClient {
     func send(
         _ request: HTTPClientRequest,
         timeout: Duration,
+        expectsHints: Bool = true,
         completion: @escaping HTTPSClient.Completion
     ) -> HTTPExchangeToken {
         lastNumber += 1
-        exchanges[lastNumber] = Exchange(request: request, timeout: timeout, completion: completion)
+        exchanges[lastNumber] = Exchange(
+            request: request,
+            timeout: timeout,
+            expectsHints: expectsHints,
+            completion: completion
+        )
         if hasStarted { dispatch(lastNumber) }
         return HTTPExchangeToken(number: lastNumber)
     }
@@ -101,16 +109,16 @@ final class CellClient {
             maximumResponseBytes: settings.maximumResponseBytes
         ) { [self] result in
             exchanges[number] = nil
-            learn(from: try? result.get())
+            learn(from: try? result.get(), expectsHints: exchange.expectsHints)
             exchange.completion(result)
         }
         exchanges[number]?.sent = (member, token)
     }
 
-    private func learn(from response: HTTPResponse?) {
+    private func learn(from response: HTTPResponse?, expectsHints: Bool) {
         guard let selector else { return }
         guard let response, response.status < 500 else { return selector.search() }
-        guard response.status == 200 else { return }
+        guard response.status == 200, expectsHints else { return }
         let told = MemberHints(response.headers)
         // Lone nodes and earlier releases would count each ping as a refused call.
         selector.isMonitoring = told != nil

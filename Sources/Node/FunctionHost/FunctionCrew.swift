@@ -1,3 +1,4 @@
+import ClientCredentials
 import Foundation
 import NIOCore
 import NIOPosix
@@ -30,6 +31,7 @@ package final class FunctionCrew: Sendable {
     package static func start(
         _ job: FunctionJob,
         _ settings: AWSSettings,
+        credentials: RenewingCredentials,
         concurrency: Int,
         group: MultiThreadedEventLoopGroup
     ) async throws -> FunctionCrew {
@@ -38,7 +40,13 @@ package final class FunctionCrew: Sendable {
         // No other process has the same name, so that the node never takes two workers for one.
         let name = "\(Program.hostName.prefix(64))-\(getpid())-\(UInt32.random(in: 0...UInt32.max))"
         let (node, workers) = try await eventLoop.submit {
-            let node = try FunctionNode(settings, function: job.name, workers: concurrency, eventLoop: eventLoop)
+            let node = try FunctionNode(
+                settings,
+                credentials: credentials,
+                function: job.name,
+                workers: concurrency,
+                eventLoop: eventLoop
+            )
             let workers = promises.enumerated().map { index, promise in
                 FunctionWorker(job, node: node, name: "\(name)/\(index)", eventLoop: eventLoop) { reason in
                     promise.succeed(reason)

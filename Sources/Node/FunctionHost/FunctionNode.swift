@@ -1,8 +1,8 @@
+import ClientCredentials
 import EventModel
 import NIOCore
 import NodeSettings
 import SansIO
-import SigV4
 import TLS
 import Transport
 
@@ -20,7 +20,8 @@ final class FunctionNode {
     private let client: CellClient
     private let clock: EventLoopClock
     private let function: String
-    private var signer: SigV4Signer
+    private let credentials: RenewingCredentials
+    private var signer: ClientSigner
     /// The retries that wait, by their numbers.
     private var retries: [UInt64: () -> Void] = [:]
     private var lastRetry: UInt64 = 0
@@ -28,12 +29,19 @@ final class FunctionNode {
     private static let maximumAnswerBytes = 16 << 20
 
     /// - Parameters:
-    ///   - settings: the access key and the endpoint.
+    ///   - settings: the region and the endpoint.
+    ///   - credentials: the access key.
     ///   - function: the name of the function.
     ///   - workers: how many workers wait at the same time.
     ///   - eventLoop: the loop that everything runs on.
     /// - Throws: a `TLSError` if the authority's file cannot be used, or ``AWSSettings/Missing`` for a wrong endpoint.
-    init(_ settings: AWSSettings, function: String, workers: Int, eventLoop: any EventLoop) throws {
+    init(
+        _ settings: AWSSettings,
+        credentials: RenewingCredentials,
+        function: String,
+        workers: Int,
+        eventLoop: any EventLoop
+    ) throws {
         var limits = HTTPSClientSettings()
         limits.connectionsPerHost = workers + 2
         limits.maximumResponseBytes = Self.maximumAnswerBytes
@@ -42,21 +50,31 @@ final class FunctionNode {
         let tls = try TLSContext.forClient(of: [settings.endpoint], authority: settings.authority)
         clock = EventLoopClock(eventLoop: eventLoop)
         self.function = "\(settings.endpoint)/busbar/functions/\(function)"
-        signer = SigV4Signer(
-            accessKeyID: settings.accessKeyID,
-            secret: settings.secret,
-            sessionToken: settings.sessionToken,
-            region: settings.region,
-            service: "lambda"
-        )
+        self.credentials = credentials
+        signer = ClientSigner(region: settings.region, service: "lambda")
         guard HTTPClientRequest(method: "POST", url: self.function) != nil,
             let client = CellClient(url: settings.endpoint, tls: tls, settings: limits, eventLoop: eventLoop)
         else {
             throw AWSSettings.Missing(description: AWSSettings.wrongEndpoint)
         }
         self.client = client
+        if settings.stsEndpoint == settings.endpoint { credentials.use(Self.transport(client, on: eventLoop)) }
         client.onRecovery = { [weak self] in
             for number in self?.retries.keys.sorted() ?? [] { self?.retries.removeValue(forKey: number)?() }
+        }
+    }
+
+    /// Renews sessions through whichever member of the cell responds.
+    private static func transport(_ client: CellClient, on eventLoop: any EventLoop) -> STSTransport {
+        let client = NIOLoopBound(client, eventLoop: eventLoop)
+        return { request in
+            try eventLoop.flatSubmit {
+                let response = eventLoop.makePromise(of: HTTPResponse.self)
+                _ = client.value.send(request, timeout: .seconds(15), expectsHints: false) { result in
+                    response.completeWith(result.mapError { $0 as any Error })
+                }
+                return response.futureResult
+            }.wait()
         }
     }
 
@@ -79,16 +97,16 @@ final class FunctionNode {
         guard var request = HTTPClientRequest(method: "POST", url: "\(function)/\(operation)", body: body) else {
             preconditionFailure("the address was checked")
         }
-        var signed = HTTPRequest(
-            method: request.method,
-            target: request.target,
-            headers: [HTTPField("host", request.authority), HTTPField("content-type", "application/json")],
-            body: body,
-            connection: HTTPConnectionInfo(remoteAddress: "", isSecure: false, majorVersion: 1)
-        )
-        signer.sign(&signed, at: clock.now, digest: OpenSSLDigest())
-        request.headers = signed.headers.filter { $0.name != "host" }
-        return client.send(request, timeout: timeout) { result in
+        request.headers = [HTTPField("content-type", "application/json")]
+        switch credentials.current {
+        case .success(let key): signer.sign(&request, with: key, at: clock.now)
+        case .failure(let failure):
+            let result = Failure(description: failure.description, status: failure.isTemporary ? nil : 403)
+            _ = clock.schedule(after: .zero) { completion(.failure(result)) }
+            return nil
+        }
+        return client.send(request, timeout: timeout) { [credentials] result in
+            if case .success(let response) = result, response.status == 403 { credentials.noteRefusal() }
             completion(Self.read(result))
         }
     }
@@ -107,5 +125,8 @@ final class FunctionNode {
 
     func cancel(_ token: HTTPExchangeToken) { client.cancel(token) }
 
-    func close() -> EventLoopFuture<Void> { client.close() }
+    func close() -> EventLoopFuture<Void> {
+        credentials.use { _ in throw HTTPClientFailure(.closed, "the worker is stopping") }
+        return client.close()
+    }
 }

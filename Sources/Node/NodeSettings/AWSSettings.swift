@@ -28,11 +28,11 @@ package struct AWSSettings: Sendable {
         }
     }
 
-    package var accessKeyID: String
-    package var secret: String
-    package var sessionToken: String?
+    package var source: CredentialSource
     package var region: String
     package var endpoint: String
+    /// Where roles are assumed: the same node unless another is configured, and never AWS by default.
+    package var stsEndpoint: String
     /// PEM file of the authorities to trust; nil for the system's.
     package var authority: String?
     package var proxy: ProxySettings = ProxySettings()
@@ -65,15 +65,8 @@ package struct AWSSettings: Sendable {
         }
         let values = (sections.last ?? [:]).merging(sections.first ?? [:]) { $1 }
 
-        // A profile on the command line goes before the variables, as with the `aws` command.
-        if choice.profile == nil, let id = variable("AWS_ACCESS_KEY_ID") {
-            guard let secret = variable("AWS_SECRET_ACCESS_KEY") else { throw Self.noCredentials }
-            (accessKeyID, self.secret) = (id, secret)
-            sessionToken = variable("AWS_SECURITY_TOKEN") ?? variable("AWS_SESSION_TOKEN")
-        } else {
-            let key = try Self.key(of: name, credentials.section(name) ?? [:], config.profile(name) ?? [:])
-            (accessKeyID, secret, sessionToken) = (key.id, key.secret, key.sessionToken)
-        }
+        source = try CredentialChain(config: config, credentials: credentials, variable: variable)
+            .source(profile: name, isOnCommandLine: choice.profile != nil)
         let region = choice.region ?? variable("AWS_REGION") ?? variable("AWS_DEFAULT_REGION") ?? values["region"]
         guard let region else { throw Missing(description: "You must specify a region: name one with --region") }
         self.region = region
@@ -87,6 +80,9 @@ package struct AWSSettings: Sendable {
             throw Missing(description: "no node is known: \(way)")
         }
         self.endpoint = endpoint.hasSuffix("/") ? String(endpoint.dropLast()) : endpoint
+        let stsOfProfile = values["services"].flatMap { config.endpoint(of: "sts", inServices: $0) }
+        let sts = variable("AWS_ENDPOINT_URL_STS") ?? stsOfProfile ?? endpoint
+        stsEndpoint = sts.hasSuffix("/") ? String(sts.dropLast()) : sts
         authority = choice.authority ?? variable("AWS_CA_BUNDLE") ?? values["ca_bundle"]
     }
 
@@ -97,30 +93,6 @@ package struct AWSSettings: Sendable {
         } catch {
             throw Missing(description: "\(path) cannot be read: \(error)")
         }
-    }
-
-    private static let noCredentials: Missing = Missing(
-        description:
-            "Unable to locate credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or name a --profile"
-    )
-
-    /// The access key of a profile. All its parts come from one file.
-    private static func key(of profile: String, _ credentials: ProfileFile.Values, _ config: ProfileFile.Values) throws
-        -> ProfileFile.AccessKey
-    {
-        let id = "aws_access_key_id"
-        // With these, botocore would sign as somebody else than the profile's own key.
-        let sources = ["role_arn", "sso_role_name"] + (credentials[id] == nil ? ["credential_process"] : [])
-        if let source = sources.first(where: { credentials[$0] != nil || config[$0] != nil }) {
-            let advice = "use a profile with an access key"
-            throw Missing(description: "The profile (\(profile)) has \(source), which is not supported: \(advice)")
-        }
-        guard let values = [credentials, config].first(where: { $0[id] != nil }) else { throw noCredentials }
-        guard let key = ProfileFile.AccessKey(values) else {
-            let advice = "it needs \(id) and aws_secret_access_key in the same file, with no indented line after them"
-            throw Missing(description: "Partial credentials found in the profile (\(profile)): \(advice)")
-        }
-        return key
     }
 
     /// Replaces `$NAME`, `${NAME}` and a leading `~/`.

@@ -146,6 +146,7 @@ package enum ConfigurationFile {
         configuration.accounts = reader.list("accounts").compactMap { AccountReader.account($0, environment) }
         configuration.identities = reader.nested("identities").flatMap { AccountReader.identities($0) }
         configuration.endpoints = EndpointReader.read(reader, configuration.identities, environment)
+        configuration.issuers = IssuerReader.read(reader, checksFiles: true)
         configuration.services = reader.list("services").compactMap { ServiceReader.service($0, environment) }
         if configuration.accounts.isEmpty, configuration.identities == nil, !reader.has("gateway") {
             reader.miss("accounts", "needs at least one entry", unless: ["identities", "gateway"])

@@ -10,6 +10,7 @@ import Partners
 import Replication
 import Router
 import Scheduler
+import Sessions
 import TLS
 import Transport
 import Webhooks
@@ -123,6 +124,8 @@ package struct NodeConfiguration: Sendable {
     package var endpoints = Endpoints()
     /// The services of AWS that are elsewhere.
     package var services: [Service] = []
+    /// How the keys of OpenID Connect issuers are found.
+    package var issuers: [IssuerSettings] = []
     /// The functions that HTTP URLs run.
     package var functions: [FunctionURL] = []
     /// How to talk to remote cells; nil for a node without a cluster.

@@ -80,8 +80,8 @@ struct ProfileFile {
 
     private static func trimmed(_ text: Substring) -> String { text.trimmingCharacters(in: .whitespacesAndNewlines) }
 
-    /// Splits the name of a section as a shell does; empty if a quote is not closed.
-    private static func words(_ text: String) -> [String] {
+    /// Splits a text as a shell does; empty if a quote is not closed.
+    static func words(_ text: String) -> [String] {
         var words: [String] = []
         var word = ""
         var quote: Character?

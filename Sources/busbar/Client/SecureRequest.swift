@@ -19,6 +19,7 @@ enum SecureRequest {
     ///   - request: the request.
     ///   - authority: PEM file of the authorities to trust; nil for the system's.
     ///   - certificate: the PEM files of a client certificate.
+    ///   - proxy: chooses a proxy; nil for none.
     ///   - timeout: the limit for the whole exchange.
     /// - Returns: the answer, whatever its status.
     /// - Throws: ``TLSError`` when the file is not usable, else ``HTTPClientFailure``.
@@ -26,6 +27,7 @@ enum SecureRequest {
         _ request: HTTPClientRequest,
         authority: String?,
         certificate: (chain: String, key: String)? = nil,
+        proxy: ProxySelector? = nil,
         timeout: Duration
     ) throws -> HTTPResponse {
         let tls: TLSContext
@@ -41,6 +43,7 @@ enum SecureRequest {
         let answer = loop.makePromise(of: HTTPResponse.self)
         loop.execute {
             var settings = HTTPSClientSettings()
+            settings.proxy = proxy
             settings.maximumResponseBytes = maximumResponseBytes
             let client = HTTPSClient(eventLoop: loop, tls: tls, settings: settings, seed: 0)
             client.send(request, timeout: timeout, maximumResponseBytes: maximumResponseBytes) { result in

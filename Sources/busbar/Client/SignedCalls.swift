@@ -1,7 +1,7 @@
+import ClientCredentials
 import EventModel
 import NodeSettings
 import SansIO
-import SigV4
 
 /// Calls operations of a JSON service on a node's API listener, signed with an access key. Each call has a connection of its own.
 struct SignedCalls {
@@ -13,20 +13,16 @@ struct SignedCalls {
 
     private let settings: AWSSettings
     private let targetPrefix: String
-    private var signer: SigV4Signer
+    private let credentials: RenewingCredentials
+    private var signer: ClientSigner
     /// How long a call may take, beside the time that it waits for events.
     private static let timeout = Duration.seconds(30)
 
     init(_ settings: AWSSettings, service: String = "events", targetPrefix: String = "AWSEvents") {
         self.targetPrefix = targetPrefix
         self.settings = settings
-        signer = SigV4Signer(
-            accessKeyID: settings.accessKeyID,
-            secret: settings.secret,
-            sessionToken: settings.sessionToken,
-            region: settings.region,
-            service: service
-        )
+        credentials = RenewingCredentials(settings)
+        signer = ClientSigner(region: settings.region, service: service)
     }
 
     /// Calls an operation, and waits for its answer.
@@ -35,18 +31,12 @@ struct SignedCalls {
         guard var request = HTTPClientRequest(method: "POST", url: "\(settings.endpoint)/", body: body) else {
             throw Failure(description: AWSSettings.wrongEndpoint)
         }
-        var signed = HTTPRequest(
-            method: request.method,
-            target: request.target,
-            headers: [
-                HTTPField("host", request.authority), HTTPField("content-type", "application/x-amz-json-1.1"),
-                HTTPField("x-amz-target", "\(targetPrefix).\(operation)"),
-            ],
-            body: body,
-            connection: HTTPConnectionInfo(remoteAddress: "", isSecure: false, majorVersion: 1)
-        )
-        signer.sign(&signed, at: .system, digest: OpenSSLDigest())
-        request.headers = signed.headers.filter { $0.name != "host" }
+        request.headers = [
+            HTTPField("content-type", "application/x-amz-json-1.1"),
+            HTTPField("x-amz-target", "\(targetPrefix).\(operation)"),
+        ]
+        credentials.renewIfDue()
+        signer.sign(&request, with: try credentials.current.get(), at: .system)
         let response: HTTPResponse
         do {
             response = try SecureRequest.send(request, authority: settings.authority, timeout: Self.timeout)

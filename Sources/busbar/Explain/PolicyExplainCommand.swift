@@ -24,6 +24,9 @@ extension PolicyCommand {
         @Option(help: "An account's twelve digits, the ARN of a root, user or role session, or the name of a service.")
         var principal: String
 
+        @Option(help: "The token of the session that --principal names, so that its policies and tags count.")
+        var sessionToken: String?
+
         @Option(help: "The action, for example events:PutEvents.")
         var action: String
 
@@ -63,6 +66,9 @@ extension PolicyCommand {
             if let fault = PolicyAction(action).fault { StandardStreams.say("warning: \(fault)") }
             let pairs = try contextPairs()
             let isOffline = policy != nil || !identityPolicy.isEmpty || boundary != nil
+            if isOffline, sessionToken != nil {
+                throw ValidationError("--session-token needs a node, not policy files.")
+            }
             let answer = isOffline ? try decide(pairs) : try ask(pairs)
             if json {
                 print(JSONValue.object(answer).text)
@@ -98,7 +104,7 @@ extension PolicyCommand {
                 "/policy/explain",
                 [
                     "principal": .string(principal), "action": .string(action), "resource": .string(resource),
-                    "context": .object(context),
+                    "context": .object(context), "sessionToken": sessionToken.map(JSONValue.string) ?? .null,
                 ]
             )
         }

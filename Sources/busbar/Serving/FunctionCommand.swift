@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClientCredentials
 import Foundation
 import FunctionHost
 import NIOCore
@@ -76,6 +77,10 @@ struct FunctionCommand: AsyncParsableCommand {
             var settings = try AWSSettings(choice, environment: variables)
             if let proxy { settings.proxy = try ProxySettings(url: proxy, source: "--proxy") }
             if proxyFromEnvironment { settings.proxy = try ProxySettings(environment: variables) }
+            let credentials = RenewingCredentials(settings)
+            credentials.renewIfDue()
+            if case .failure(let failure) = credentials.current, !failure.isTemporary { throw failure }
+            credentials.renewInBackground()
             let job = FunctionJob(
                 name: name,
                 command: command,
@@ -89,7 +94,13 @@ struct FunctionCommand: AsyncParsableCommand {
             }
             let signals = await UnixSignalsSequence(trapping: Self.signals)
             let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-            let crew = try await FunctionCrew.start(job, settings, concurrency: concurrency, group: group)
+            let crew = try await FunctionCrew.start(
+                job,
+                settings,
+                credentials: credentials,
+                concurrency: concurrency,
+                group: group
+            )
             let watch = Task {
                 var count = 0
                 for await signal in signals {

@@ -106,12 +106,17 @@ public struct EventPutter {
         self.context = context
     }
 
+    /// The caller as the history names it.
+    var name: String {
+        if case .session(_, let issued)? = subject { issued.label } else { arn }
+    }
+
     package var sender: EventSender {
         EventSender(
             subject: subject
                 ?? (session.isEmpty
                     ? .principal(arn: arn, account: account) : .role(arn: arn, session: session, account: account)),
-            name: arn,
+            name: name,
             isRule: false,
             isRoot: isRoot,
             context: context

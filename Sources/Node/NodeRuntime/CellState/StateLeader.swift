@@ -7,6 +7,7 @@ import Partners
 import Replication
 import Router
 import Scheduler
+import Sessions
 import StorePorts
 import WebhookSources
 
@@ -88,6 +89,7 @@ final class StateLeader {
             core.cluster?.use(cluster?.cells ?? [])
             if let cluster { core.cluster?.tunnels.relay.settings = cluster.relay }
             if let services { core.router.services = ServiceDirectory(services) }
+            core.router.webIdentities.issuers = configuration.issuers
             core.router.sealer = configuration.endpoints.sealing.map(ConnectionSealer.init)
             core.router.webhookSources.grants.all = configuration.serviceEvents
             core.router.partners.registry = configuration.partners

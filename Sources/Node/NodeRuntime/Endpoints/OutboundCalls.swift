@@ -6,6 +6,7 @@ import NodeSettings
 import Router
 import SansIO
 import ServiceKit
+import Sessions
 import TLS
 import Transport
 
@@ -25,6 +26,9 @@ final class OutboundCalls {
             (try? SealingKey(hexadecimal: Hexadecimal.text($0))).map(ConnectionSealer.init)
         }
         router.context.secretGenerator = SystemRandomNumberGenerator()
+        let issuers = IssuerClient(configuration, shard: shard, on: eventLoop)
+        router.webIdentities.port = issuers
+        router.webIdentities.issuers = configuration.issuers
         let tls: TLSContext
         do {
             tls = try TLSContext(
@@ -57,6 +61,7 @@ final class OutboundCalls {
             plain: client(configuration.proxy.forAccounts) { guards.isAllowedNetwork($0) },
             configured: client(configuration.proxy.forConfiguredServers) { _ in true }
         )
+        issuers.guarded = router.clients?.guarded
         open = made
     }
 

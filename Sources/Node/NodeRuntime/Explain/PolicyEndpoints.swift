@@ -70,8 +70,13 @@ package final class PolicyEndpoints {
             }
             question.context.append((member.key, values))
         }
+        let notes = try question.resolveSession(token: input["sessionToken"]?.string, in: router)
         do throws(AccessQuestion.Fault) {
-            try router.explain(question, completion: completion)
+            try router.explain(question) { explanation in
+                var explanation = explanation
+                explanation.lines += notes
+                completion(explanation)
+            }
         } catch {
             throw Refusal(text: error.description)
         }

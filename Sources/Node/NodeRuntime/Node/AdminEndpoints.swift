@@ -143,7 +143,12 @@ final class AdminEndpoints: HTTPRequestHandler {
             var map = BusMap(router.catalog.state, links: links, filter: filter) { try? router.explain($0) }
             let providers = router.durableServices.all.compactMap { $0 as? any OutsideSourceProvider }
             map.addSources(of: router.catalog.state.accounts, from: providers)
-            return AdminResponse.json(["map": map.json, "lines": .array(map.lines.map(JSONValue.string))])
+            let sessions = SessionMap(router, filter: filter)
+            var json = map.json.object ?? [:]
+            json["sessions"] = sessions.json
+            return AdminResponse.json([
+                "map": .object(json), "lines": .array((map.lines + sessions.lines).map(JSONValue.string)),
+            ])
         } catch {
             return AdminResponse.json(["error": .string(error.text)], status: 400)
         }

@@ -67,7 +67,7 @@ struct LocalReload: Sendable {
     private func changesNeedingRestart(_ reading: ConfigurationFile.Reading) -> [String] {
         var live =
             Self.logSettings + [
-                "identities", "quotas", "services", "serviceEvents", "partners", "schedules", "admin.users",
+                "identities", "quotas", "services", "issuers", "serviceEvents", "partners", "schedules", "admin.users",
                 "admin.allowedHosts",
             ]
         if certificates != nil, reading.tree["peers"] != nil {

@@ -20,6 +20,7 @@ import Router
 import SansIO
 import ServiceHosting
 import ServiceRegistry
+import Sessions
 import SigV4
 import TLS
 import Transport
@@ -193,6 +194,7 @@ final class NodeCore {
         gateway?.api.legacyKeys = tables.legacyKeys
         decider.directory = tables.directory
         router.host(tables.accounts)
+        router.sessions.declaredRolesChanged()
         router.ledger.apply(tables.quotas)
         router.ledger.hasSeveralAccounts = tables.accounts.count > 1
         cluster?.accountsChanged()

@@ -11,6 +11,7 @@ import Partners
 import Router
 import SansIO
 import Scheduler
+import Sessions
 import TLS
 import Transport
 import WebhookSources
@@ -26,6 +27,7 @@ struct NodeReload: Sendable {
     private var settings: FileSettings
     private var accounts: AccountFiles
     private var quotas: [Quota: Int]
+    private var issuers: [IssuerSettings]
     private var serviceEvents: [ServiceEventGrant]
     private var services: [NodeConfiguration.Service]
 
@@ -67,6 +69,7 @@ struct NodeReload: Sendable {
         settings = node.configuration.settings
         accounts = AccountFiles(node.configuration, file: file)
         quotas = node.configuration.accountQuotas
+        issuers = node.configuration.issuers
         serviceEvents = node.configuration.serviceEvents
         services = node.configuration.services
     }
@@ -85,7 +88,8 @@ struct NodeReload: Sendable {
         var work = done
         if let plan = work.plan { await node.decide(plan, file: file, &work.report) }
         let core = node.core
-        let outcome = try? await node.eventLoop.submit { [work, serviceEvents] () -> (AccountTables, ReloadReport) in
+        let outcome = try? await node.eventLoop.submit {
+            [work, issuers, serviceEvents] () -> (AccountTables, ReloadReport) in
             var report = work.report
             core.value.cluster?.reloadKeyRing(&report)
             let former = core.value.admit(work.tables)
@@ -96,6 +100,7 @@ struct NodeReload: Sendable {
             if let missed = work.missed { core.value.router.schedules.settings.missed = missed }
             core.value.router.webhookSources.grants.all = serviceEvents
             if let partners = work.partners { core.value.router.partners.registry = partners }
+            core.value.router.webIdentities.issuers = issuers
             core.value.admin.reloads.last = report
             core.value.audit?.changes.record(report)
             return (former, report)
@@ -155,7 +160,7 @@ struct NodeReload: Sendable {
         return services
     }
 
-    /// Applies the quotas and the grants of service events, and returns the links to use from now on.
+    /// Applies the quotas, the issuers and the grants of service events, and returns the links to use from now on.
     private mutating func applySettings(of reading: ConfigurationFile.Reading, _ report: inout ReloadReport) -> Links {
         if reading.isSound("quotas") {
             quotas = reading.configuration.accountQuotas
@@ -164,6 +169,10 @@ struct NodeReload: Sendable {
         if reading.isSound("serviceEvents") {
             serviceEvents = reading.configuration.serviceEvents
             report.applied += settings.take(["serviceEvents"], from: reading.configuration.settings)
+        }
+        if reading.isSound("issuers") {
+            issuers = reading.configuration.issuers
+            report.applied += settings.take(["issuers"], from: reading.configuration.settings)
         }
         var links = Links()
         if node.certificates != nil, reading.tree["peers"] != nil {

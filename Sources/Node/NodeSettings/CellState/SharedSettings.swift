@@ -9,13 +9,13 @@ package enum SharedSettings {
         "services", "functions", "cells", "regions", "strictCompatibility", "maximumHops", "endpoints.allowedNetworks",
         "peers.retentionHours", "peers.queueEvents", "peers.queueMegabytes", "peers.whenFull",
         "peers.drainEventsPerSecond", "peers.compression", "peers.putTimeoutSeconds", "peers.accountEventsPerSecond",
-        "peers.newAccountMinutes", "relay", "serviceEvents", "partners", "peers.acceptGateways", "gateway",
+        "peers.newAccountMinutes", "issuers", "relay", "serviceEvents", "partners", "peers.acceptGateways", "gateway",
     ]
     /// Sections whose keys are shared one by one.
     private static let sections: [String] = ["quotas", "limits", "schedules", "archives"]
     /// What a leader applies while it runs.
     private static let live: [String] = [
-        "services", "serviceEvents", "partners", "cells", "relay", "quotas", "schedules",
+        "services", "serviceEvents", "partners", "cells", "relay", "quotas", "schedules", "issuers",
     ]
 
     /// Whether a place of the configuration file, such as `limits.rulesPerBus`, is shared.
@@ -68,6 +68,7 @@ package enum SharedSettings {
         let problems = ConfigurationReader.Problems(folder: FileFolder(of: "/"))
         let reader = ConfigurationReader(.mapping(root), path: "", problems: problems)
         ConfigurationFile.readDelivery(reader, into: &configuration)
+        configuration.issuers = IssuerReader.read(reader, checksFiles: false)
         configuration.services = reader.list("services").compactMap { ServiceReader.service($0) { _ in .missing } }
         let (endpoints, peers) = (reader.nested("endpoints"), reader.nested("peers"))
         configuration.endpoints.allowedNetworks = endpoints.map(EndpointReader.allowedNetworks) ?? []

@@ -75,7 +75,8 @@ struct HopFollower {
         let arrival = story.arrivals[index]
         var exits: [Exit] = []
         if arrival.isElsewhere {
-            let question = Asker(principal: arrival.sender).map {
+            let session = RoleSession.parse(label: arrival.sender)
+            let question = Asker(principal: session?.role ?? arrival.sender, session: session?.name ?? "").map {
                 HopQuestion(id: arrival.id, place: arrival.bus, sender: $0)
             }
             if question == nil {

@@ -19,6 +19,10 @@ public struct AccessQuestion: Sendable, Equatable {
     public var resource: String
     /// Condition keys with their values.
     public var context: [(key: String, values: [String])]
+    /// The session of STS that the principal names, if its token is known.
+    package var session: RoleSession?
+    /// The role of the session that the principal names, whose own ARN lacks the path.
+    package var roleARN: String?
 
     /// Creates a question.
     public init(
@@ -36,6 +40,7 @@ public struct AccessQuestion: Sendable, Equatable {
     /// Compares member by member.
     public static func == (left: AccessQuestion, right: AccessQuestion) -> Bool {
         left.principal == right.principal && left.action == right.action && left.resource == right.resource
+            && left.session == right.session && left.roleARN == right.roleARN
             && left.context.elementsEqual(right.context) { $0.key == $1.key && $0.values == $1.values }
     }
 
@@ -49,6 +54,7 @@ public struct AccessQuestion: Sendable, Equatable {
 
     /// The principal and its account. A service acts for `aws:SourceArn` and `aws:SourceAccount` of the context.
     func subject() throws(Fault) -> (subject: AccessRequest.Subject, account: AccountID) {
+        if let session { return (session.subject, session.account) }
         if let account = AccountID(principal) {
             let partition = ARN(resource)?.partition ?? "aws"
             return (.principal(arn: "arn:\(partition):iam::\(account):root", account: account), account)
@@ -69,7 +75,7 @@ public struct AccessQuestion: Sendable, Equatable {
         switch (arn.service, parts[0]) {
         case ("iam", "role"): return (.role(arn: principal, session: "explain", account: account), account)
         case ("sts", "assumed-role") where parts.count == 3:
-            let role = "arn:\(arn.partition):iam::\(account):role/\(parts[1])"
+            let role = roleARN ?? "arn:\(arn.partition):iam::\(account):role/\(parts[1])"
             return (.role(arn: role, session: String(parts[2]), account: account), account)
         default: return (.principal(arn: principal, account: account), account)
         }
@@ -86,7 +92,8 @@ public struct AccessQuestion: Sendable, Equatable {
         case .service:
             context.removeAll { ["aws:sourcearn", "aws:sourceaccount"].contains($0.key.lowercased()) }
             if first("aws:SecureTransport") == nil { context += DeliveryAuthorizer.serviceContext }
-        case .principal where action == "events:PutEvents" && first("events:eventBusInvocation") == nil:
+        case .principal, .session:
+            guard action == "events:PutEvents", first("events:eventBusInvocation") == nil else { break }
             context.append(("events:eventBusInvocation", ["false"]))
         default: break
         }
@@ -99,6 +106,7 @@ extension EventRouter {
     public func explain(_ question: AccessQuestion) throws(AccessQuestion.Fault) -> AccessExplanation {
         if let fault = AccessQuestion.fault(inResource: question.resource) { throw fault }
         let (subject, account) = try question.subject()
+        if let explanation = explainTrust(question, by: subject) { return explanation }
         guard var request = request(for: question, by: subjectAsSeenHere(subject)) else {
             let line = "allowed: the resource has no policy, and belongs to the account of the rule"
             return AccessExplanation(verdict: .allowed, lines: [line])

@@ -1,0 +1,64 @@
+import EventModel
+import SansIO
+
+/// Fetches the discovery document of an issuer, then the key set that it names (OpenID Connect Discovery §4).
+struct KeySetFetch {
+    struct Failure: Error {
+        /// For the client, who may be anyone.
+        var reason: String
+        /// For the log.
+        var detail: String = ""
+    }
+
+    let issuer: String
+    let account: AccountID
+    let settings: IssuerSettings?
+    let port: any WebIdentityPort
+
+    func run(completion: @escaping (Result<WebKeySet, Failure>) -> Void) {
+        let base = issuer.hasSuffix("/") ? issuer.dropLast() : issuer[...]
+        get("\(base)/.well-known/openid-configuration", "the discovery document") { result in
+            switch result.flatMap(keySetURL) {
+            case .failure(let failure): completion(.failure(failure))
+            case .success(let url): get(url, "the key set") { completion($0.flatMap(Self.keySet)) }
+            }
+        }
+    }
+
+    private func keySetURL(_ body: [UInt8]) -> Result<String, Failure> {
+        let document = (try? JSONValue(parsing: body, maximumDepth: 32))?.object
+        guard let url = document?["jwks_uri"]?.string, url.utf8.count <= 2_048 else {
+            return .failure(Failure(reason: "the discovery document has no valid jwks_uri"))
+        }
+        guard document?["issuer"]?.string?.utf8.elementsEqual(issuer.utf8) == true else {
+            return .failure(Failure(reason: "the discovery document names another issuer"))
+        }
+        return .success(url)
+    }
+
+    private static func keySet(_ body: [UInt8]) -> Result<WebKeySet, Failure> {
+        WebKeySet(parsing: body).map { .success($0) } ?? .failure(Failure(reason: "the key set is not valid"))
+    }
+
+    private func get(_ url: String, _ name: String, completion: @escaping (Result<[UInt8], Failure>) -> Void) {
+        let headers = [
+            HTTPField("accept", "application/json, application/jwk-set+json"), HTTPField("user-agent", "Busbar"),
+        ]
+        guard var request = HTTPClientRequest(method: "GET", url: url, headers: headers), request.scheme == .https
+        else {
+            return completion(.failure(Failure(reason: "\(name) has no https URL")))
+        }
+        // Targets count their callers from 1.
+        request.caller = HTTPCaller(account: account.number, number: .max)
+        port.fetch(request, settings: settings) { result in
+            switch result {
+            case .success(let response) where response.status == 200: completion(.success(response.body))
+            case .success(let response):
+                completion(.failure(Failure(reason: "the request for \(name) got status \(response.status)")))
+            case .failure(let failure):
+                let reason = "the request for \(name) failed (\(failure.kind.rawValue))"
+                completion(.failure(Failure(reason: reason, detail: failure.message)))
+            }
+        }
+    }
+}

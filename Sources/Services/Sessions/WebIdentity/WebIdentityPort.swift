@@ -1,0 +1,28 @@
+import SansIO
+
+/// What the operator has configured for an OpenID Connect issuer. It grants nothing: each account registers its own providers.
+package struct IssuerSettings: Equatable, Sendable {
+    package var url: String
+    /// The keys, which are then never fetched.
+    package var keys: WebKeySet?
+    /// The PEM file of the authorities that verify the issuer's servers.
+    package var authorities: String?
+    /// The file with a bearer token for those servers.
+    package var tokenFile: String?
+
+    package init(url: String) { self.url = url }
+}
+
+/// The network and the cryptography that web identities need. It belongs to the shard.
+package protocol WebIdentityPort: AnyObject {
+    /// Fetches a document of an issuer, and completes on a later turn. Without `settings`, an account has chosen the issuer, and
+    /// the address guards apply.
+    func fetch(
+        _ request: HTTPClientRequest,
+        settings: IssuerSettings?,
+        completion: @escaping (Result<HTTPResponse, HTTPClientFailure>) -> Void
+    )
+
+    /// Whether a token was signed with a key.
+    func isSigned(_ token: WebToken, with key: WebKey) -> Bool
+}

@@ -1,0 +1,126 @@
+import Authorization
+import EventModel
+import Router
+import SansIO
+
+/// Verifies web identity tokens against the providers of an account.
+///
+/// Anyone can send a token, so this work counts for no account's quotas. It has limits of its own, and verifies one token in
+/// each turn of the shard.
+package final class WebIdentityVerifier {
+    package typealias Completion = (Result<WebIdentity, WebIdentityFailure>) -> Void
+
+    /// Nil if the node cannot verify tokens.
+    package var port: (any WebIdentityPort)?
+    /// The issuers that the operator has configured. A change discards all fetched keys.
+    package var issuers: [IssuerSettings] = [] {
+        didSet { if issuers != oldValue { cache = makeCache() } }
+    }
+
+    private unowned let router: EventRouter
+    private lazy var cache: KeySetCache = makeCache()
+    /// The client addresses of the open calls.
+    private var open: [AccountID: [String]] = [:]
+    private var openCount: Int = 0
+    private var turns: [() -> Void] = []
+
+    private static let maximumPerAddress: Int = 64
+    private static let maximumPerAccount: Int = 256
+    private static let maximumOpen: Int = 1_024
+    /// What each account may have open even beyond ``maximumOpen``.
+    private static let reservedPerAccount: Int = 4
+
+    init(_ router: EventRouter) { self.router = router }
+
+    package func verify(_ text: String, for account: AccountID, from address: String, completion: @escaping Completion)
+    {
+        let token: WebToken
+        do throws(WebIdentityFailure) {
+            token = try WebToken(parsing: text)
+            _ = try provider(of: token, in: account)
+        } catch {
+            return completion(.failure(error))
+        }
+        guard let port else { return completion(.failure(.unreachable("This node cannot verify tokens."))) }
+        guard begin(account, address) else { return completion(.failure(.throttled)) }
+        let check: KeySetCache.Completion = { [weak self] keys in
+            self?.takeTurn { [weak self] in
+                guard let self else { return }
+                end(account, address)
+                completion(Result { () throws(WebIdentityFailure) in try identity(of: token, in: account, keys, port) })
+            }
+        }
+        let settings = issuers.first { $0.url == token.issuer }
+        if let keys = settings?.keys { return check(.success(keys)) }
+        let fetch = KeySetFetch(issuer: token.issuer, account: account, settings: settings, port: port)
+        cache.keys(for: token, using: fetch, completion: check)
+    }
+
+    private func provider(of token: WebToken, in account: AccountID) throws(WebIdentityFailure) -> IdentityProvider {
+        guard let provider = router.decider.identityProvider(issuer: token.issuer, of: account) else {
+            throw .invalid("No OpenIDConnect provider found in your account for \(token.issuer)")
+        }
+        return provider
+    }
+
+    private func identity(
+        of token: WebToken,
+        in account: AccountID,
+        _ keys: Result<WebKeySet, KeySetFetch.Failure>,
+        _ port: any WebIdentityPort
+    ) throws(WebIdentityFailure) -> WebIdentity {
+        let missing = "Couldn't retrieve verification key from your identity provider"
+        let set = try keys.mapError { WebIdentityFailure.unreachable("\(missing): \($0.reason)") }.get()
+        let candidates = set.candidates(for: token)
+        guard !candidates.isEmpty else { throw .invalid("\(missing): no key matches the token's kid and algorithm") }
+        guard candidates.contains(where: { port.isSigned(token, with: $0) }) else {
+            throw .invalid("The token's signature is not valid.")
+        }
+        // The provider may have changed while the keys were fetched.
+        return try WebIdentity(token.claims, provider: try provider(of: token, in: account), now: router.now)
+    }
+
+    private func begin(_ account: AccountID, _ address: String) -> Bool {
+        let addresses = open[account] ?? []
+        let limit = openCount < Self.maximumOpen ? Self.maximumPerAccount : Self.reservedPerAccount
+        guard addresses.count < limit, addresses.count(where: { $0 == address }) < Self.maximumPerAddress else {
+            return false
+        }
+        open[account] = addresses + [address]
+        openCount += 1
+        return true
+    }
+
+    private func end(_ account: AccountID, _ address: String) {
+        if let index = open[account]?.firstIndex(of: address) { open[account]?.remove(at: index) }
+        if open[account]?.isEmpty == true { open[account] = nil }
+        openCount -= 1
+    }
+
+    private func takeTurn(_ work: @escaping () -> Void) {
+        turns.append(work)
+        if turns.count == 1 { scheduleTurn() }
+    }
+
+    private func scheduleTurn() {
+        router.clock.yield { [weak self] in
+            guard let self, !turns.isEmpty else { return }
+            let work = turns.removeFirst()
+            if !turns.isEmpty { scheduleTurn() }
+            work()
+        }
+    }
+
+    private func makeCache() -> KeySetCache {
+        let cache = KeySetCache(clock: router.clock)
+        cache.onFailure = { [weak self] fetch, failure in
+            let fields = [
+                "account": "\(fetch.account)", "issuer": fetch.issuer, "reason": failure.reason,
+                "detail": failure.detail,
+            ]
+            let message = "the keys of an identity provider cannot be fetched"
+            self?.router.notice(.service(ServiceNotice(kind: "key set", .warning, message, fields: fields)))
+        }
+        return cache
+    }
+}
