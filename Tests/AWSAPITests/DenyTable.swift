@@ -26,8 +26,8 @@ struct DenyTable {
     private let none = Resource(arn: "*")
     private let tags = "'Tags':[{'Key':'k','Value':'v'}]"
 
-    /// No policy can deny these, as on AWS.
-    static let unauthorized = ["sts:GetCallerIdentity"]
+    /// No policy can deny these, as on AWS. A web identity has no policies; web_identity.py tests a Deny in its trust policy.
+    static let unauthorized = ["sts:GetCallerIdentity", "sts:AssumeRoleWithWebIdentity"]
 
     init(_ scene: DenyScene) {
         self.scene = scene
@@ -35,6 +35,7 @@ struct DenyTable {
         addBus("default")
         addOtherEvents()
         addEventSources()
+        addSessions()
         addQueues()
         addSchedules()
         addFunctions()
@@ -59,6 +60,14 @@ struct DenyTable {
 
     private var replay: String { "'ReplayName':'p','EventStartTime':1,'EventEndTime':2" }
     private var role: Resource { byARN(scene.role, anyPartition: true) }
+
+    private mutating func addSessions() {
+        service = "sts"
+        let fields = "'RoleArn':'@','RoleSessionName':'job'"
+        add("AssumeRole", role, fields)
+        add("AssumeRole", role, "\(fields),\(tags)", action: "sts:TagSession")
+        add("AssumeRole", role, "\(fields),'SourceIdentity':'me'", action: "sts:SetSourceIdentity")
+    }
 
     private mutating func addBus(_ name: String) {
         let arn = byARN(scene.arn("events", "event-bus/\(name)"), isTagged: true)

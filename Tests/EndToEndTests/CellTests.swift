@@ -47,6 +47,10 @@ extension LightNodeTests {
             try await runWithCell("cell_moves.py", accounts: "*", within: 240)
         }
 
+        @Test func sessionsCrossCellsAndSurviveAMoveAndAFailover() async throws {
+            try await runWithCell("cell_sessions.py", accounts: "*", within: 240)
+        }
+
         @Test func aPurgeDeletesATenantOnAllMembers() async throws {
             try await runWithCell("tenant_purge.py", accounts: "*", within: 240)
         }

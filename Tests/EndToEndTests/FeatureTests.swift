@@ -19,6 +19,10 @@ import Testing
         expectSuccess(try await runWithOwnNodes("audit.py", [try Tools.aws().path]))
     }
 
+    @Test(arguments: ["sessions.py", "web_identity.py"]) func clientsAssumeRoles(script: String) async throws {
+        expectSuccess(try await runWithOwnNodes(script, within: 240))
+    }
+
     @Test func anEventsWayIsATreeOfSpans() async throws {
         expectSuccess(try await runWithOwnNodes("traces.py"))
     }

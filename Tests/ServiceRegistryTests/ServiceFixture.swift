@@ -21,7 +21,7 @@ struct ServiceFixture: Sendable {
         "partner-registration": eventSources, "event-source": eventSources, "partner-source": eventSources,
         "catalog": catalog, "queues": queues, "schedules": schedules, "deliveries": deliveries, "metrics": metrics,
         "duplicate-window": window, "connection": connections, "api-destination": destinations, "functions": functions,
-        "archives": archives, "replays": replays, "note": notes,
+        "archives": archives, "replays": replays, "note": notes, "session-key": sessionKeys,
         "webhook-source": webhookSources, "webhook-receipts": webhookSources,
         "service-event-grants": serviceEventGrants, "signed-webhooks": signingConnections,
     ]

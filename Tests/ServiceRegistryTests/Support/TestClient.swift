@@ -22,7 +22,7 @@ struct TestClient {
 
     func arn(_ service: String, _ resource: String) -> String { "arn:aws:\(service):us-east-1:\(account):\(resource)" }
 
-    /// Calls an operation, given by its name or as `METHOD /path`. In `fields` and in the response, `'` stands for `"`.
+    /// Calls an operation, given by its name, as a form, or as `METHOD /path`. In `fields` and in the response, `'` stands for `"`.
     func send(_ service: String, _ operation: String, _ fields: String = "") throws -> (status: Int, body: String) {
         var request = HTTPRequest(
             method: "POST",
@@ -36,6 +36,9 @@ struct TestClient {
                 HTTPField("x-amz-target", "\(prefix).\(operation)"),
                 HTTPField("content-type", "application/x-amz-json-1.1"),
             ]
+        } else if operation.hasPrefix("Action=") {
+            request.headers.append(HTTPField("content-type", "application/x-www-form-urlencoded"))
+            request.body = Array(operation.utf8)
         } else {
             let parts = operation.split(separator: " ").map(String.init)
             (request.method, request.target) = (parts[0], parts[1])
