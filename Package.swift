@@ -132,6 +132,7 @@ let modules: [Target] = [
     library(.services, "Explain", ["Router"]),
     library(.services, "Functions", ["Router"]),
     library(.services, "HTTPTargets", ["Router", "Webhooks", "XMLReader"]),
+    library(.services, "IAM", ["Router"]),
     library(.services, "Partners", ["Router"]),
     library(.services, "Sessions", ["Router", "SigV4"]),
     library(.services, "WebhookSources", ["Router", "Webhooks"]),
@@ -139,6 +140,7 @@ let modules: [Target] = [
     library(.apis, "CloudWatchAPI", ["AWSWire", "Router"]),
     library(.apis, "EventsAPI", ["AWSWire", "Archiving", "HTTPTargets", "Partners"]),
     library(.apis, "FunctionsAPI", ["AWSWire", "Functions"]),
+    library(.apis, "IAMAPI", ["AWSWire", "IAM"]),
     library(.apis, "IdentityAPI", ["ServiceHosting", "Sessions"]),
     library(.apis, "QueuesAPI", ["AWSWire"]),
     library(.apis, "SchedulerAPI", ["AWSWire", "Router"]),
@@ -147,8 +149,8 @@ let modules: [Target] = [
         .apis,
         "ServiceRegistry",
         [
-            "CloudWatchAPI", "EventsAPI", "Explain", "FunctionsAPI", "IdentityAPI", "QueuesAPI", "SchedulerAPI",
-            "SourcesAPI",
+            "CloudWatchAPI", "EventsAPI", "Explain", "FunctionsAPI", "IAMAPI", "IdentityAPI", "QueuesAPI",
+            "SchedulerAPI", "SourcesAPI",
         ]
     ),
     library(.apis, "SourcesAPI", ["ServiceHosting", "WebhookSources"]),

@@ -12,7 +12,7 @@ struct BusbarCommand: AsyncParsableCommand {
             ServeCommand.self, DevCommand.self, ConfigCommand.self, PatternCommand.self, PolicyCommand.self,
             CellCommand.self, ClusterCommand.self, MapCommand.self, ExplainCommand.self, AccountCommand.self,
             PrincipalCommand.self,
-            KeyCommand.self,
+            KeyCommand.self, IAMCommand.self,
             VersionCommand.self, SimulateCommand.self, BenchCommand.self, BackupCommand.self, RestoreCommand.self,
             StoreCommand.self,
             DrainCommand.self, DoctorCommand.self, JoinCommand.self, EdgeCommand.self,

@@ -5,6 +5,8 @@ import Explain
 import Functions
 import FunctionsAPI
 import HTTPTargets
+import IAM
+import IAMAPI
 import IdentityAPI
 import Partners
 import QueuesAPI
@@ -21,6 +23,7 @@ package enum ServiceRegistry {
         [
             .init(EventService.outline, api: { EventService(router: $0.router) }),
             .init(QueueService.outline, api: queueAPI),
+            .init(IAMService.outline, install: { $0.installIAM() }, api: { IAMService(router: $0.router) }),
             .init(install: { $0.installHTTPTargets() }),
             .init(
                 FunctionService.outline,

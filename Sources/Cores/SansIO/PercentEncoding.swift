@@ -1,5 +1,18 @@
 /// Percent-encoded bytes (RFC 3986 §2.1).
 public enum PercentEncoding {
+    /// Escapes everything except the unreserved characters (RFC 3986 §2.3).
+    public static func encode(_ text: String) -> String {
+        let digits = Array("0123456789ABCDEF".utf8)
+        var encoded: [UInt8] = []
+        for byte in text.utf8 {
+            switch byte {
+            case 0x30...0x39, 0x41...0x5A, 0x61...0x7A, 0x2D, 0x2E, 0x5F, 0x7E: encoded.append(byte)
+            default: encoded += [UInt8(ascii: "%"), digits[Int(byte >> 4)], digits[Int(byte & 15)]]
+            }
+        }
+        return String(decoding: encoded, as: UTF8.self)
+    }
+
     /// Resolves `%XX`. Invalid escapes stay as they are.
     ///
     /// - Parameters:

@@ -7,6 +7,8 @@ public struct StoreMark: Equatable, Sendable {
     /// The newest format of changes that this version of the program reads. A new ``ChangeKind`` or kind of rows comes with a
     /// higher one.
     public static let newestFormat: UInt8 = 5
+    /// The format that all members must read before IAM stores a row.
+    public static let formatWithIAM: UInt8 = 5
     /// From this format on, changes refer to earlier ones, back to the latest mark. So whoever repeats the log begins at a mark.
     public static let formatWithReferences: UInt8 = 5
 

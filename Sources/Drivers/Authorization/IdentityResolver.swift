@@ -10,7 +10,10 @@ final class IdentityResolver {
     typealias Role = IdentityDirectory.Role
 
     var directory: IdentityDirectory {
-        didSet { cache.removeAll() }
+        didSet {
+            cache.removeAll()
+            store?.directoryChanged()
+        }
     }
     weak var store: (any PrincipalStore)?
 

@@ -11,6 +11,10 @@ package protocol PrincipalStore: AnyObject {
     func identityProvider(issuer: String, of account: AccountID) -> IdentityProvider?
     /// Whether services may use a role ARN, given in the partition `aws`, with all rights of the account.
     func acceptsPlaceholder(_ arn: String, in account: AccountID) -> Bool
+    /// The tags of a user, role, policy or provider.
+    func tags(ofEntity arn: ARN) -> [Tag]
+    /// Called after the configuration's identities were replaced.
+    func directoryChanged()
 }
 
 /// A user or role with the texts of all policies that apply to it, including those of its groups.

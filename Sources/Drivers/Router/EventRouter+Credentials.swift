@@ -18,9 +18,17 @@ extension EventRouter {
     /// Visits the role ARNs in an account's rules and schedules, and in all targets for which deliveries may wait.
     package func visitRoles(
         of account: AccountID,
+        waitingAtMost polls: Int = 100,
         _ visit: @escaping (String) -> Void,
         completion: @escaping StoreCompletion<Void>
     ) {
+        // A schedule that was just accepted may not be stored yet. A busy account is never at rest, so the wait is limited.
+        guard polls == 0 || schedules.isAtRest(account) else {
+            _ = clock.schedule(after: .milliseconds(20)) { [self] in
+                visitRoles(of: account, waitingAtMost: polls - 1, visit, completion: completion)
+            }
+            return
+        }
         // Schedules come first, because one that runs meanwhile may delete itself and leave a target revision.
         schedules.visit(account) { schedule in
             schedule.members["Target"]?.object?["RoleArn"]?.string.map(visit)

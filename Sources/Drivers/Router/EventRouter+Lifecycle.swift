@@ -31,7 +31,10 @@ extension EventRouter {
                 report.recoveredRecords = recovered.count
                 context.marks.load { [self] result in
                     if case .failure(let error) = result { return completion(.failure(error)) }
-                    load(recovered, report, completion: completion)
+                    credentialSealer.load(candidate: secureRandom(32)) { [self] result in
+                        if case .failure(let error) = result { return completion(.failure(error)) }
+                        load(recovered, report, completion: completion)
+                    }
                 }
             }
         }

@@ -203,6 +203,7 @@ public final class EventRouter {
         let former = catalog.state.accounts
         let added = catalog.host(accounts)
         let changed = former.symmetricDifference(catalog.state.accounts)
+        for account in changed { decider.invalidate(account) }
         targets.hostingChanged(of: changed)
         if isServing { for account in changed.sorted() { accountChanged(account) } }
         if isServing, !added.isEmpty { retryForwards(to: added.sorted()) }

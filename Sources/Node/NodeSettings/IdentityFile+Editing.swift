@@ -164,7 +164,9 @@ extension IdentityFile {
                 if Self.change(&accounts[account].principals[principal].keys, id, change) { return }
             }
         }
-        throw Failure(description: "there is no key \(id)")
+        throw Failure(
+            description: "there is no key \(id) in this file; for a key that a tenant has created, use `busbar iam key`"
+        )
     }
 
     package mutating func changeKey(_ id: String, isActive: Bool) throws {

@@ -83,7 +83,7 @@ public struct ResourceResolver {
         resource.aliases = context.partitions.union(["aws", partition, given.partition]).sorted().map {
             "arn:\($0):\(role.service)::\(account):\(role.resource)"
         }
-        resource.tags = context.decider.role(role.description)?.tags ?? []
+        resource.tags = context.decider.store?.tags(ofEntity: role) ?? []
         resource.attributes = resource.tags.map { ("iam:ResourceTag/\($0.key)", [$0.value]) }
         return Resolved(address: role, resource: resource)
     }

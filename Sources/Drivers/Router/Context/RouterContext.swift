@@ -26,7 +26,7 @@ package final class RouterContext {
     let marks: ClockMarks
     package let settings: RouterSettings
     /// The partitions of the configured regions.
-    private(set) lazy var partitions: Set<String> = Set((settings.regions ?? []).map(ARN.partition))
+    package private(set) lazy var partitions: Set<String> = Set((settings.regions ?? []).map(ARN.partition))
     /// The duplicate window: the deliveries that buses of this cell took in lately.
     let duplicates: DurableWindow
     package var generator: SeededGenerator

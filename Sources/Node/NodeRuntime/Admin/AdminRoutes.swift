@@ -8,6 +8,7 @@ enum AdminRoutes {
     private static let roles: [String: AdminRole] = [
         "GET /metrics": .viewer, "GET /map": .viewer, "POST /overview": .viewer,
         "GET /accounts": .viewer, "GET /accounts/": .viewer,
+        "GET /iam/": .viewer,
         "POST /policy/explain": .viewer, "POST /policy/simulate": .viewer,
         "GET /cluster": .viewer, "GET /cluster/events": .viewer, "GET /cluster/accounts/": .viewer,
         "GET /cell": .viewer, "GET /cell/members": .viewer, "GET /store": .viewer, "GET /cell/state": .viewer,
@@ -18,6 +19,7 @@ enum AdminRoutes {
         "GET /explain/": .operator, "POST /tail": .operator, "POST /archives/export": .operator,
         "POST /dead-letters": .operator,
         // These change something.
+        "POST /iam/keys": .operator,
         "POST /cluster/leave": .operator, "POST /cluster/keys": .operator,
         "POST /cell/members": .operator, "POST /cell/hand-over": .operator,
         "POST /drain": .operator, "POST /backup": .operator, "POST /moves": .operator, "POST /replays": .operator,

@@ -30,6 +30,7 @@ struct OperatorChanges {
         "/moves": ["account", "to", "cancel"],
         "/edges/invitations": ["name", "accounts", "organization", "seeds", "seconds"],
         "/edges/revocations": ["name"],
+        "/iam/keys": ["id", "action"],
         "/purges": ["account"],
         "/backup": ["directory"],
         "/replays": ["archive", "from", "before", "bus", "rules", "pattern", "rate", "name", "dryRun"],

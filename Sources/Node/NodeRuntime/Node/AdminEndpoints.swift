@@ -96,6 +96,7 @@ final class AdminEndpoints: HTTPRequestHandler {
         if reloads.answer(request, reply) { return true }
         if ExplainEndpoint(router: router).answer(request, reply) { return true }
         if MoveEndpoint(router: router).answer(request, reply) { return true }
+        if IAMEndpoints(router: router).answer(request, reply) { return true }
         if PurgeEndpoint(router: router).answer(request, reply) { return true }
         if ReplayEndpoint(router: router).answer(request, reply) { return true }
         if ArchiveEndpoints(router: router).answer(request, reply) { return true }

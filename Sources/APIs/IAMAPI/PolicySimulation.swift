@@ -1,0 +1,143 @@
+import AWSWire
+import AccessPolicy
+import Authorization
+import EventModel
+import IAM
+import Router
+import SansIO
+
+/// SimulatePrincipalPolicy: one result for each pair of action and resource. Stored resource policies take no part, as on AWS.
+struct PolicySimulation {
+    private let request: IAMRequest
+    private let subject: AccessRequest.Subject
+    private var standIn: Principal?
+    private var assumed: SimulatedPolicies = SimulatedPolicies()
+    private var context: ConditionValues = []
+    private var owner: AccountID?
+
+    static var all: [String: IAMOperation] {
+        let operation = IAMOperation(audit: IAMOperation.reading) { request, respond in
+            do throws(IAMError) { try PolicySimulation(request).run { respond(.success($0)) } } catch {
+                respond(.failure(error))
+            }
+        }
+        return ["SimulatePrincipalPolicy": operation]
+    }
+
+    private init(_ request: IAMRequest) throws(IAMError) {
+        self.request = request
+        let (arn, account) = (request.named(try request.arn("PolicySourceArn"), in: "aws"), request.account)
+        let parts = ARN(arn)?.resource.split(separator: "/").map(String.init) ?? []
+        guard parts.count > 1, let kind = IAMIdentity.Kind(rawValue: parts[0]) else {
+            throw IAMError(.invalidInput, "PolicySourceArn must name a user, group or role.")
+        }
+        let source = try request.identity(kind, named: parts.last)
+        guard source.arn(in: account) == arn else { throw .missing(kind.rawValue, arn) }
+        switch kind {
+        case .user: subject = .principal(arn: arn, account: account)
+        case .role:
+            subject =
+                RoleSession(
+                    roleARN: arn,
+                    roleID: source.id,
+                    name: "simulation",
+                    account: account,
+                    issuedAt: request.call.now
+                ).subject
+        case .group:
+            subject = Caller.root(of: account).subject
+            standIn = .user(source.name, of: account)
+            for (name, text) in request.store.policyTexts(of: source, in: account) {
+                assumed.identity.append((name, try Self.compile(text ?? "")))
+            }
+        }
+        try readAssumptions()
+        try readContext()
+    }
+
+    private mutating func readAssumptions() throws(IAMError) {
+        if let field = ["ResourceHandlingOption", "PolicyExclusionList"].first(where: request.has) {
+            throw IAMError(.invalidInput, "Busbar does not support \(field).")
+        }
+        let policies = try request.read { $0.strings("PolicyInputList", length: 0...10, element: 1...32_768) } ?? []
+        for (index, text) in policies.enumerated() {
+            assumed.identity.append(("PolicyInputList.\(index + 1)", try Self.compile(text)))
+        }
+        if let text = try request.read({ $0.strings("PermissionsBoundaryPolicyInputList", length: 0...1) })?.first {
+            assumed.boundary = try Self.compile(text)
+        }
+        if request.has("ResourcePolicy") {
+            assumed.resource = try Self.compile(request.text("ResourcePolicy"), as: .resource)
+        }
+        if request.has("ResourceOwner") {
+            owner = ARN(try request.arn("ResourceOwner")).flatMap { AccountID($0.account) }
+            if owner == nil { throw IAMError(.invalidInput, "ResourceOwner must name an account.") }
+        }
+        if request.has("CallerArn"), try request.arn("CallerArn") != request.arn("PolicySourceArn") {
+            standIn = Principal(arn: try request.arn("CallerArn"))
+            if standIn?.kind != .user { throw IAMError(.invalidInput, "CallerArn must name a user.") }
+        }
+    }
+
+    private mutating func readContext() throws(IAMError) {
+        context = try request.read { checker in
+            var keys: ConditionValues = []
+            let entries = checker.list("ContextEntries", length: 0...50) ?? []
+            checker.objects(entries[...], of: "ContextEntries") { entry in
+                let name = entry.string("ContextKeyName", required: true, length: 5...256) ?? ""
+                keys.append((name, entry.strings("ContextKeyValues", length: 0...20, element: 0...2_048) ?? []))
+            }
+            return keys
+        }
+    }
+
+    private static func compile(_ text: String, as attachment: PolicyDocument.Attachment = .identity) throws(IAMError)
+        -> CompiledPolicy
+    {
+        do { return CompiledPolicy(try PolicyText.parse(text, as: attachment)) } catch {
+            throw IAMError(.invalidInput, error.message)
+        }
+    }
+
+    private func run(completion: @escaping (JSONObject) -> Void) throws(IAMError) {
+        let actions =
+            try request.read { $0.strings("ActionNames", required: true, length: 1...1_000, element: 3...128) } ?? []
+        let given = try request.read { $0.strings("ResourceArns", length: 0...1_000, element: 1...2_048) } ?? []
+        let (resources, page) = (given.isEmpty ? ["*"] : given, try request.page())
+        let total = actions.count * resources.count
+        guard let start = page.after.isEmpty ? 0 : Int(page.after), (0..<total).contains(start) else {
+            throw IAMError(.invalidInput, "Invalid Marker.")
+        }
+        let end = min(total, start + page.limit)
+        var results: [JSONValue] = []
+        request.router.clock.inPieces(ArraySlice(start..<end), of: 1) { index in
+            results.append(evaluate(actions[index / resources.count], on: resources[index % resources.count]))
+        } then: {
+            var response = MarkerPage.response(continuingAfter: end < total ? String(end) : nil)
+            response["EvaluationResults"] = .array(results)
+            completion(response)
+        }
+    }
+
+    private func evaluate(_ action: String, on arn: String) -> JSONValue {
+        let account = assumed.resource == nil ? nil : ARN(arn).flatMap { AccountID($0.account) } ?? owner
+        let resource = PolicyResource(arn: arn, account: account ?? request.account, region: nil)
+        let access = AccessRequest(subject: subject, action: action, resource: resource, context: context)
+        let result = request.router.decider.simulate(access, with: assumed, as: standIn)
+        let decision: JSONValue =
+            switch result.decision {
+            case .allow: "allowed"
+            case .deny(.explicit): "explicitDeny"
+            case .deny(.implicit): "implicitDeny"
+            }
+        var object: JSONObject = [
+            "EvalActionName": .string(action), "EvalResourceName": .string(arn), "EvalDecision": decision,
+        ]
+        object["MatchedStatements"] = .array(result.policyName.map { [.object(["SourcePolicyId": .string($0)])] } ?? [])
+        object["MissingContextValues"] = JSONValue(texts: result.missingKeys)
+        object["PermissionsBoundaryDecisionDetail"] = result.isAllowedByBoundary.map {
+            .object(["AllowedByPermissionsBoundary": .bool($0)])
+        }
+        return .object(object)
+    }
+}

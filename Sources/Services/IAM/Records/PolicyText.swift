@@ -1,0 +1,33 @@
+import AccessPolicy
+import EventModel
+
+/// Validates the policy documents of requests.
+package enum PolicyText {
+    /// White space counts for no quota, so a longer document is stored without it.
+    private static let verbatimBytes: Int = 16 << 10
+
+    package static func parse(_ text: String, as attachment: PolicyDocument.Attachment) throws(IAMError)
+        -> PolicyDocument
+    {
+        do {
+            return try PolicyDocument(parsing: text, attachment: attachment)
+        } catch {
+            switch error.reason {
+            case .notJSON: throw IAMError(.malformedPolicy, "This policy contains invalid Json: \(error)")
+            case .elementNotAllowed(let field): throw IAMError(.malformedPolicy, "Has prohibited field \(field)")
+            default: throw IAMError(.malformedPolicy, "Syntax errors in policy: \(error)")
+            }
+        }
+    }
+
+    /// The text to store for an identity policy.
+    package static func validated(_ text: String) throws(IAMError) -> String {
+        let text = try parse(text, as: .identity).text
+        return text.utf8.count > verbatimBytes ? compact(text) : text
+    }
+
+    /// The characters that count for quotas.
+    static func size(_ text: String) -> Int { compact(text).unicodeScalars.count }
+
+    private static func compact(_ text: String) -> String { (try? JSONValue(parsing: text))?.text ?? text }
+}

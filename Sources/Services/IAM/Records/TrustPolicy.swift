@@ -1,0 +1,64 @@
+import AccessPolicy
+import EventModel
+
+/// A trust policy whose users and roles are bound to their ids, so that a new entity of the same name does not match.
+package struct TrustPolicy {
+    let text: String
+    /// By the ARN in the text.
+    let principalIDs: [String: String]
+
+    /// The text with each bound principal replaced.
+    func text(replacing principal: (_ arn: String, _ id: String) -> String) -> String {
+        principalIDs.isEmpty ? text : Self.rewrite(text) { arn in principalIDs[arn].map { principal(arn, $0) } ?? arn }
+    }
+
+    /// Replaces the values of `Principal.AWS`.
+    private static func rewrite(_ text: String, _ replace: (String) -> String) -> String {
+        func visit(_ value: JSONValue, _ path: ArraySlice<String>) -> JSONValue {
+            if let elements = value.array { return .array(elements.map { visit($0, path) }) }
+            guard let field = path.first else { return value.string.map { .string(replace($0)) } ?? value }
+            guard var object = value.object, let inner = object[field] else { return value }
+            object[field] = visit(inner, path.dropFirst())
+            return .object(object)
+        }
+        return (try? JSONValue(parsing: text)).map { visit($0, ["Statement", "Principal", "AWS"]).text } ?? text
+    }
+}
+
+extension TrustPolicy {
+    private static let github: String = "token.actions.githubusercontent.com"
+
+    /// Validates a document. `bind` returns the id of a principal, or nil if it is matched by name.
+    init(validating text: String, partition: String, bind: (String) throws(IAMError) -> String?) throws(IAMError) {
+        let document = try PolicyText.parse(text, as: .trust)
+        try IAMError.check(PolicyText.size(document.text), atMost: 2_048, "ACLSizePerRole")
+        let statements = (try? JSONValue(parsing: document.text))?.object?["Statement"].map { $0.array ?? [$0] } ?? []
+        if statements.contains(where: { $0.object?["Principal"]?.string != nil }) {
+            throw IAMError(.malformedPolicy, #"AssumeRolepolicy contained an invalid principal: "STAR":"*"."#)
+        }
+        var ids: [String: String] = [:]
+        for statement in document.statements {
+            try Self.check(statement)
+            for case .aws(let name) in statement.principals?.names ?? [] where AccountID(name) == nil {
+                ids[name] = try bind(name)
+            }
+        }
+        let normalized = Self.rewrite(document.text) { AccountID($0) == nil ? $0 : "arn:\(partition):iam::\($0):root" }
+        self.init(text: normalized, principalIDs: ids)
+    }
+
+    private static func check(_ statement: PolicyStatement) throws(IAMError) {
+        guard let principals = statement.principals, !principals.isNegated else {
+            throw IAMError(.malformedPolicy, "Has prohibited field NotPrincipal")
+        }
+        guard statement.effect == .allow,
+            principals.names.contains(where: { $0.text.hasSuffix("oidc-provider/\(github)") })
+        else { return }
+        let isRestricted = statement.conditions.contains { condition in
+            condition.key.lowercased() == "\(github):sub" && !condition.comparison.isNegated
+                && !condition.values.contains { $0.allSatisfy { "*?".contains($0) } || $0 == "false" }
+        }
+        guard !isRestricted else { return }
+        throw IAMError(.malformedPolicy, "All of GitHub shares this issuer. Restrict \(github):sub with a condition.")
+    }
+}

@@ -1,0 +1,121 @@
+import Authorization
+import EventModel
+import Router
+import SansIO
+import ServiceKit
+
+extension IAMStore: PrincipalStore {
+    package func principal(_ kind: PrincipalDeclaration.Kind, named name: String, in account: AccountID)
+        -> StoredPrincipal?
+    {
+        guard isHosted(account), let identity = identity(.init(kind), named: name, in: account),
+            identity.declaration == nil
+        else { return nil }
+        let groups = identity.groups.sorted().compactMap { self.identity(id: $0, in: account) }
+        let policies = ([identity] + groups).flatMap { policyTexts(of: $0, in: account) }
+        var declaration = PrincipalDeclaration(kind: kind, name: identity.name, path: identity.path)
+        declaration.tags = identity.tags
+        declaration.policies = policies.compactMap(\.text)
+        declaration.permissionsBoundary = identity.boundary.flatMap { managedPolicy($0, in: account) }
+        declaration.trustPolicy = identity.trust?.text
+        var principal = StoredPrincipal(declaration, id: identity.id)
+        principal.maximumSessionSeconds = identity.maximumSessionSeconds
+        principal.policyNames = policies.map(\.name)
+        principal.isIncomplete =
+            groups.count < identity.groups.count || declaration.policies.count < policies.count
+            || (identity.boundary != nil && declaration.permissionsBoundary == nil)
+        return principal
+    }
+
+    /// The inline and attached policies of one identity. The text of a missing policy is nil.
+    package func policyTexts(of identity: IAMIdentity, in account: AccountID) -> [(name: String, text: String?)] {
+        let prefix = "\(identity.kind.rawValue)_\(identity.name)_"
+        return identity.inlinePolicies.keys.sorted().map { (prefix + $0, identity.inlinePolicies[$0]) }
+            + identity.attachedPolicies.sorted().map { (ManagedPolicy.name(in: $0), managedPolicy($0, in: account)) }
+    }
+
+    package func trustPolicy(ofRole name: String, in account: AccountID, remote: (arn: String, id: String)?) -> String?
+    {
+        identity(.role, named: name, in: account).flatMap { trustPolicy(of: $0, remote: remote) }
+    }
+
+    /// A trust policy with the current ARNs of its principals, and the ids of those that were deleted.
+    package func trustPolicy(of role: IAMIdentity, remote: (arn: String, id: String)? = nil) -> String? {
+        role.trust?.text { text, id in
+            guard var arn = ARN(text), let owner = AccountID(arn.account), let named = Self.trusted(arn) else {
+                return id
+            }
+            guard isHosted(owner) else {
+                // One of the two accounts has moved, so only the caller's cell knows the current id.
+                guard let remote, let caller = PrincipalName(remote.arn), caller.account == owner else { return text }
+                if remote.id == id { return arn.service == "iam" ? remote.arn : text }
+                return caller.name == named.name && named.kind.declared == caller.kind ? id : text
+            }
+            let current = identity(id: id, in: owner) ?? identity(named.kind, named: named.name, in: owner)
+            guard let current, current.id == id, !isHidden(current, in: owner) else { return id }
+            if arn.service == "iam" { arn.resource = current.kind.rawValue + current.path + current.name }
+            return arn.description
+        }
+    }
+
+    /// Validates a trust policy, and binds the users and roles of this cell that it names.
+    package func trustPolicy(validating text: String, partition: String) throws(IAMError) -> TrustPolicy {
+        try TrustPolicy(validating: text, partition: partition) { text throws(IAMError) in
+            let invalid = IAMError(.malformedPolicy, #"Invalid principal in policy: "AWS":"\#(text)""#)
+            guard let arn = ARN(text), let owner = AccountID(arn.account), !text.contains("*") else { throw invalid }
+            guard isHosted(owner), let named = Self.trusted(arn) else { return nil }
+            guard let identity = identity(named.kind, named: named.name, in: owner), identity.name == named.name,
+                arn.service == "sts" || identity.path == PrincipalName(text)?.path
+            else { throw invalid }
+            return identity.id
+        }
+    }
+
+    /// The user or role behind the ARN of a principal.
+    private static func trusted(_ arn: ARN) -> (kind: IAMIdentity.Kind, name: String)? {
+        if let name = PrincipalName(arn.description) { return (.init(name.kind), name.name) }
+        let parts = arn.resource.split(separator: "/")
+        return parts.count == 3 && parts[0] == "assumed-role" ? (.role, String(parts[1])) : nil
+    }
+
+    package func managedPolicy(_ arn: String, in account: AccountID) -> String? { policy(arn, in: account)?.text }
+
+    package func identityProvider(issuer: String, of account: AccountID) -> IdentityProvider? {
+        guard isHosted(account),
+            let provider = OIDCProvider.location(ofIssuer: issuer).flatMap({ provider(at: $0, in: account) })
+        else { return nil }
+        return IdentityProvider(
+            arn: provider.arn(in: account),
+            issuer: issuer,
+            clientIDs: provider.clientIDs,
+            thumbprints: provider.thumbprints
+        )
+    }
+
+    package func acceptsPlaceholder(_ arn: String, in account: AccountID) -> Bool {
+        placeholders.accepts(arn, in: account, hasRoles: indexes[account]?.names[.role]?.isEmpty == false)
+    }
+
+    package func tags(ofEntity arn: ARN) -> [Tag] {
+        guard arn.service == "iam", let account = AccountID(arn.account) else { return [] }
+        if let name = PrincipalName(arn.description) {
+            return identity(.init(name.kind), named: name.name, in: account).flatMap {
+                $0.arn(in: account) == name.arn ? $0.tags : nil
+            } ?? []
+        }
+        let prefix = "oidc-provider/"
+        guard arn.resource.hasPrefix(prefix) else { return policy(arn.description, in: account)?.tags ?? [] }
+        return provider(at: String(arn.resource.dropFirst(prefix.count)), in: account)?.tags ?? []
+    }
+
+    package func directoryChanged() {
+        keyGeneration += 1
+        let affected = indexes.keys.filter { account in
+            PrincipalDeclaration.Kind.allCases.contains { !directory.principals($0, of: account).isEmpty }
+        }
+        router.clock.inPieces(affected.sorted()[...], of: 1) { [weak self] account in
+            self?.identities.accountChanged(account)
+        } then: {
+        }
+    }
+}

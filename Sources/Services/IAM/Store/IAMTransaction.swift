@@ -1,0 +1,213 @@
+import Authorization
+import EventModel
+import Router
+import SansIO
+import ServiceKit
+
+/// One atomic change of an account's IAM entities. It enforces unique names, quotas and references.
+package final class IAMTransaction {
+    private let store: IAMStore
+    private let account: AccountID
+    fileprivate var writes: [PreparedWrite] = []
+    /// Whether the change creates the account's first role, and must be repeated after a survey of its placeholders.
+    fileprivate var needsSurvey: Bool = false
+
+    fileprivate init(_ store: IAMStore, _ account: AccountID) { (self.store, self.account) = (store, account) }
+
+    package func newIdentity(_ kind: IAMIdentity.Kind, name: String, path: String) -> IAMIdentity {
+        IAMIdentity(kind: kind, id: newID(kind.traits.idPrefix), name: name, path: path, created: store.now)
+    }
+
+    package func save(_ identity: IAMIdentity) throws(IAMError) {
+        try requireStored(identity)
+        let (kind, limits) = (identity.kind, identity.kind.traits)
+        if let other = store.identity(kind, named: identity.name, in: account), other.id != identity.id {
+            let place = other.declaration == nil ? "" : " The operator has declared it in the configuration."
+            throw IAMError(.alreadyExists, "\(kind.title) with name \(identity.name) already exists.\(place)")
+        }
+        if store.identity(id: identity.id, in: account) == nil {
+            let count = store.indexes[account]?.names[kind]?.count ?? 0
+            try IAMError.check(count + 1, atMost: limits.perAccount, "\(kind.title)sPerAccount")
+        }
+        try IAMError.check(identity.attachedPolicies.count, atMost: limits.attachedPolicies, "PoliciesPer\(kind.title)")
+        try IAMError.check(identity.groups.count, atMost: 10, "GroupsPerUser")
+        guard identity.inlinePolicies.values.map(PolicyText.size).reduce(0, +) <= limits.inlineCharacters else {
+            throw IAMError(
+                .limitExceeded,
+                "Maximum policy size of \(limits.inlineCharacters) bytes exceeded for \(kind.rawValue) \(identity.name)"
+            )
+        }
+        try write(identity, named: identity.id, to: store.identities)
+        try updatePlaceholders(
+            for: identity,
+            replacesPlaceholder: !identity.inlinePolicies.isEmpty || !identity.attachedPolicies.isEmpty
+        )
+    }
+
+    package func delete(_ identity: IAMIdentity) throws(IAMError) {
+        try requireStored(identity)
+        let conditions: [(isMet: Bool, remedy: String)] = [
+            (identity.attachedPolicies.isEmpty, "detach all policies"),
+            (identity.inlinePolicies.isEmpty, "delete policies"),
+            (store.keys(of: identity, in: account).isEmpty, "delete access keys"),
+            (identity.groups.allSatisfy { store.identity(id: $0, in: account) == nil }, "remove users from group"),
+            (store.referrers(.membership(groupID: identity.id), in: account).isEmpty, "remove users from group"),
+        ]
+        if let unmet = conditions.first(where: { !$0.isMet }) {
+            throw IAMError(.deleteConflict, "Cannot delete entity, must \(unmet.remedy) first.")
+        }
+        try write(nil, named: identity.id, to: store.identities)
+        try updatePlaceholders(for: identity, replacesPlaceholder: true)
+    }
+
+    private func updatePlaceholders(for role: IAMIdentity, replacesPlaceholder: Bool) throws(IAMError) {
+        guard role.kind == .role else { return }
+        let (table, key) = (store.placeholders.table, store.placeholders.key(account))
+        guard var arns = table[key]?.arns ?? store.placeholders.remaining(in: account) else {
+            needsSurvey = true
+            return
+        }
+        if replacesPlaceholder { arns.remove(role.arn(in: account)) }
+        if arns.count != table[key]?.arns.count { try write(PlaceholderList(arns: arns), named: key.name, to: table) }
+    }
+
+    package func newPolicy(name: String, path: String) -> ManagedPolicy {
+        ManagedPolicy(arn: "arn:aws:iam::\(account):policy\(path)\(name)", id: newID("ANPA"), created: store.now)
+    }
+
+    package func save(_ policy: ManagedPolicy) throws(IAMError) {
+        try requireStored(policy)
+        let name = policy.name.lowercased()
+        let existing = store.policies[store.policies.key(name, of: account)]
+        if existing == nil {
+            try IAMError.check(store.policies.names(of: account).count + 1, atMost: 1_500, "PoliciesPerAccount")
+        } else if existing?.id != policy.id {
+            throw IAMError(
+                .alreadyExists,
+                "A policy called \(policy.name) already exists. Duplicate names are not allowed."
+            )
+        }
+        guard policy.versions.count <= 5 else {
+            throw IAMError(
+                .limitExceeded,
+                "A managed policy can have up to 5 versions. Delete one before you create another."
+            )
+        }
+        try IAMError.check(PolicyText.size(policy.versions.last?.text ?? ""), atMost: 6_144, "PolicySize")
+        try write(policy, named: name, to: store.policies)
+    }
+
+    package func delete(_ policy: ManagedPolicy) throws(IAMError) {
+        try requireStored(policy)
+        guard store.referrers(.attachment(policyARN: policy.arn), in: account).isEmpty,
+            store.referrers(.boundary(policyARN: policy.arn), in: account).isEmpty
+        else { throw IAMError(.deleteConflict, "Cannot delete a policy attached to entities.") }
+        guard policy.versions.count == 1 else {
+            throw IAMError(
+                .deleteConflict,
+                "This policy has more than one version. Delete all but the default version first."
+            )
+        }
+        try write(nil, named: policy.name.lowercased(), to: store.policies)
+    }
+
+    package func createKey(for user: IAMIdentity) throws(IAMError) -> (key: IAMAccessKey, secret: String) {
+        try requireStored(user)
+        try IAMError.check(store.keys(of: user, in: account).count + 1, atMost: 2, "AccessKeysPerUser")
+        var id: String
+        repeat {
+            id = AccessKeyID.make(.longTerm, account: account, using: &store.router.context.secretGenerator)
+        } while store.key(id, in: account) != nil
+        let secret = Base64.encode(store.router.secureRandom(30))
+        let sealed: String
+        do { sealed = try store.keys.seal(secret, for: store.keys.key(id, of: account)) } catch {
+            throw IAMError(error)
+        }
+        let key = IAMAccessKey(id: id, userID: user.id, created: store.now, sealedSecret: sealed)
+        try save(key)
+        return (key, secret)
+    }
+
+    package func save(_ key: IAMAccessKey) throws(IAMError) { try write(key, named: key.id, to: store.keys) }
+
+    package func delete(_ key: IAMAccessKey) throws(IAMError) { try write(nil, named: key.id, to: store.keys) }
+
+    package func create(_ provider: OIDCProvider) throws(IAMError) {
+        guard store.provider(at: provider.location, in: account) == nil else {
+            throw IAMError(.alreadyExists, "Provider with url https://\(provider.location) already exists.")
+        }
+        try IAMError.check(
+            store.providers.names(of: account).count + 1,
+            atMost: 100,
+            "OpenIdConnectProvidersPerAccount"
+        )
+        try save(provider)
+    }
+
+    package func save(_ provider: OIDCProvider) throws(IAMError) {
+        try IAMError.check(provider.clientIDs.count, atMost: 100, "ClientIdsPerOpenIdConnectProvider")
+        try write(provider, named: provider.location, to: store.providers)
+    }
+
+    package func delete(_ provider: OIDCProvider) throws(IAMError) {
+        try write(nil, named: provider.location, to: store.providers)
+    }
+
+    /// Refuses an identity of the configuration.
+    package func requireStored(_ identity: IAMIdentity) throws(IAMError) {
+        guard identity.declaration != nil else { return }
+        throw IAMError(
+            .unmodifiable,
+            "The \(identity.kind.rawValue) \(identity.name) is declared in the configuration. Only the operator can change it."
+        )
+    }
+
+    private func requireStored(_ policy: ManagedPolicy) throws(IAMError) {
+        if policy.owner == .aws { throw IAMError(.accessDenied, "Cannot change a policy that is managed by AWS.") }
+        guard policy.path.hasPrefix(ManagedPolicy.configurationPath) else { return }
+        throw IAMError(
+            .unmodifiable,
+            "The path \(ManagedPolicy.configurationPath) is reserved for the boundaries of the configuration."
+        )
+    }
+
+    private func newID(_ prefix: String) -> String {
+        UniqueID.make(prefix: prefix, from: store.router.secureRandom(UniqueID.randomBytes))
+    }
+
+    private func write<Record>(_ record: Record?, named name: String, to table: ResourceTable<Record>) throws(IAMError)
+    {
+        do { writes.append(try table.prepare(record, at: table.key(name, of: account))) } catch {
+            throw IAMError(error)
+        }
+    }
+}
+
+extension IAMStore {
+    /// Runs `body` after the account's earlier changes, and completes when its writes are durable and in force.
+    ///
+    /// No entity changes between `body` and the write, so `body` is the place to authorize the caller. It may run twice.
+    package func change<Output>(
+        _ account: AccountID,
+        _ body: @escaping (IAMTransaction) throws(IAMError) -> Output,
+        completion: @escaping (Result<Output, IAMError>) -> Void
+    ) {
+        router.credentialStorage.changes.run(for: account.number) { [self, router] end in
+            let transaction = IAMTransaction(self, account)
+            let output: Output
+            do throws(IAMError) { output = try body(transaction) } catch { return end { completion(.failure(error)) } }
+            guard !transaction.writes.isEmpty else { return end { completion(.success(output)) } }
+            guard transaction.needsSurvey else {
+                return router.credentialStorage.commit(transaction.writes, of: account) { result in
+                    end { completion(result.map { output }.mapError(IAMError.init)) }
+                }
+            }
+            end {
+                placeholders.survey(account) { [self] result in
+                    if case .failure(let error) = result { return completion(.failure(IAMError(.store(error)))) }
+                    change(account, body, completion: completion)
+                }
+            }
+        }
+    }
+}
