@@ -31,7 +31,7 @@ struct IdentityOperations {
         }
         all["UpdateAssumeRolePolicy"] = .change { request, change throws(IAMError) in
             var role = try request.identity(.role)
-            role.trust = try request.store.trustPolicy(
+            role.trust = try change.trustPolicy(
                 validating: request.text("PolicyDocument"),
                 partition: request.partition
             )
@@ -49,7 +49,7 @@ struct IdentityOperations {
         if let boundary { identity.boundary = try request.attachable(boundary) }
         if kind != .group { identity.tags = try request.initialTags(of: identity.arn(in: request.account)) }
         if kind == .role {
-            identity.trust = try request.store.trustPolicy(
+            identity.trust = try change.trustPolicy(
                 validating: request.text("AssumeRolePolicyDocument"),
                 partition: request.partition
             )

@@ -34,50 +34,6 @@ extension IAMStore: PrincipalStore {
             + identity.attachedPolicies.sorted().map { (ManagedPolicy.name(in: $0), managedPolicy($0, in: account)) }
     }
 
-    package func trustPolicy(ofRole name: String, in account: AccountID, remote: (arn: String, id: String)?) -> String?
-    {
-        identity(.role, named: name, in: account).flatMap { trustPolicy(of: $0, remote: remote) }
-    }
-
-    /// A trust policy with the current ARNs of its principals, and the ids of those that were deleted.
-    package func trustPolicy(of role: IAMIdentity, remote: (arn: String, id: String)? = nil) -> String? {
-        role.trust?.text { text, id in
-            guard var arn = ARN(text), let owner = AccountID(arn.account), let named = Self.trusted(arn) else {
-                return id
-            }
-            guard isHosted(owner) else {
-                // One of the two accounts has moved, so only the caller's cell knows the current id.
-                guard let remote, let caller = PrincipalName(remote.arn), caller.account == owner else { return text }
-                if remote.id == id { return arn.service == "iam" ? remote.arn : text }
-                return caller.name == named.name && named.kind.declared == caller.kind ? id : text
-            }
-            let current = identity(id: id, in: owner) ?? identity(named.kind, named: named.name, in: owner)
-            guard let current, current.id == id, !isHidden(current, in: owner) else { return id }
-            if arn.service == "iam" { arn.resource = current.kind.rawValue + current.path + current.name }
-            return arn.description
-        }
-    }
-
-    /// Validates a trust policy, and binds the users and roles of this cell that it names.
-    package func trustPolicy(validating text: String, partition: String) throws(IAMError) -> TrustPolicy {
-        try TrustPolicy(validating: text, partition: partition) { text throws(IAMError) in
-            let invalid = IAMError(.malformedPolicy, #"Invalid principal in policy: "AWS":"\#(text)""#)
-            guard let arn = ARN(text), let owner = AccountID(arn.account), !text.contains("*") else { throw invalid }
-            guard isHosted(owner), let named = Self.trusted(arn) else { return nil }
-            guard let identity = identity(named.kind, named: named.name, in: owner), identity.name == named.name,
-                arn.service == "sts" || identity.path == PrincipalName(text)?.path
-            else { throw invalid }
-            return identity.id
-        }
-    }
-
-    /// The user or role behind the ARN of a principal.
-    private static func trusted(_ arn: ARN) -> (kind: IAMIdentity.Kind, name: String)? {
-        if let name = PrincipalName(arn.description) { return (.init(name.kind), name.name) }
-        let parts = arn.resource.split(separator: "/")
-        return parts.count == 3 && parts[0] == "assumed-role" ? (.role, String(parts[1])) : nil
-    }
-
     package func managedPolicy(_ arn: String, in account: AccountID) -> String? { policy(arn, in: account)?.text }
 
     package func identityProvider(issuer: String, of account: AccountID) -> IdentityProvider? {

@@ -1,5 +1,6 @@
 import Authorization
 import EventModel
+import PeerProtocol
 import Router
 import SansIO
 import ServiceKit
@@ -136,6 +137,10 @@ extension EventRouter {
             store.placeholders.table, store.policies, store.identities, store.keys, store.providers,
         ]
         for table in tables { durableServices.add(table) }
+        calls.register(IAMStore.lookupMethod) { [unowned store] call, respond in
+            let id = store.principalID(String(decoding: call.body, as: UTF8.self), in: call.account)
+            respond(.success(Array((id ?? "").utf8)))
+        }
         credentialSealer.onGeneratedKeyUse = { [weak self] in
             self?.warn("a credential is sealed with a key that backups contain; set endpoints.sealingKeyFile", [:])
         }

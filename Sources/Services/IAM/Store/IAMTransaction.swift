@@ -11,11 +11,23 @@ package final class IAMTransaction {
     fileprivate var writes: [PreparedWrite] = []
     /// Whether the change creates the account's first role, and must be repeated after a survey of its placeholders.
     fileprivate var needsSurvey: Bool = false
+    fileprivate var remoteIDs: RemoteIDs = [:]
+    /// A principal of another cell. The change is repeated when its id is known.
+    fileprivate var unresolved: (arn: String, owner: AccountID)?
 
     fileprivate init(_ store: IAMStore, _ account: AccountID) { (self.store, self.account) = (store, account) }
 
     package func newIdentity(_ kind: IAMIdentity.Kind, name: String, path: String) -> IAMIdentity {
         IAMIdentity(kind: kind, id: newID(kind.traits.idPrefix), name: name, path: path, created: store.now)
+    }
+
+    /// Validates a trust policy, and binds the users and roles that it names.
+    package func trustPolicy(validating text: String, partition: String) throws(IAMError) -> TrustPolicy {
+        try store.trustPolicy(validating: text, partition: partition) { arn, owner in
+            if let id = remoteIDs[arn] { return id }
+            unresolved = (arn, owner)
+            return nil
+        }
     }
 
     package func save(_ identity: IAMIdentity) throws(IAMError) {
@@ -186,17 +198,35 @@ package final class IAMTransaction {
 extension IAMStore {
     /// Runs `body` after the account's earlier changes, and completes when its writes are durable and in force.
     ///
-    /// No entity changes between `body` and the write, so `body` is the place to authorize the caller. It may run twice.
+    /// No entity changes between `body` and the write, so `body` is the place to authorize the caller. It may run repeatedly.
     package func change<Output>(
         _ account: AccountID,
+        remoteIDs: RemoteIDs = [:],
         _ body: @escaping (IAMTransaction) throws(IAMError) -> Output,
         completion: @escaping (Result<Output, IAMError>) -> Void
     ) {
         router.credentialStorage.changes.run(for: account.number) { [self, router] end in
             let transaction = IAMTransaction(self, account)
+            transaction.remoteIDs = remoteIDs
             let output: Output
             do throws(IAMError) { output = try body(transaction) } catch { return end { completion(.failure(error)) } }
             guard !transaction.writes.isEmpty else { return end { completion(.success(output)) } }
+            if let (arn, owner) = transaction.unresolved {
+                return end {
+                    lookUp(arn, of: owner, for: account) { [weak router] result in
+                        switch result {
+                        case .failure(let error): completion(.failure(error))
+                        case .success(let id):
+                            router?.iam.change(
+                                account,
+                                remoteIDs: remoteIDs.merging([arn: id]) { $1 },
+                                body,
+                                completion: completion
+                            )
+                        }
+                    }
+                }
+            }
             guard transaction.needsSurvey else {
                 return router.credentialStorage.commit(transaction.writes, of: account) { result in
                     end { completion(result.map { output }.mapError(IAMError.init)) }
@@ -205,7 +235,7 @@ extension IAMStore {
             end {
                 placeholders.survey(account) { [self] result in
                     if case .failure(let error) = result { return completion(.failure(IAMError(.store(error)))) }
-                    change(account, body, completion: completion)
+                    change(account, remoteIDs: remoteIDs, body, completion: completion)
                 }
             }
         }
