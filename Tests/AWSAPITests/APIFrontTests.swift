@@ -101,9 +101,9 @@ import Testing
     @Test func aMissingServiceIsRefusedInTheCallersProtocol() {
         let scene = APIScene()
         let text = "Busbar does not have the service"
-        let iam = scene.form("Action=ListUsers&Version=2010-05-08", service: "iam")
-        #expect(iam.status == 400)
-        #expect(iam.text.contains("<Code>InvalidAction</Code><Message>\(text) iam.</Message>"))
+        let rds = scene.form("Action=DescribeDBInstances&Version=2014-10-31", service: "rds")
+        #expect(rds.status == 400)
+        #expect(rds.text.contains("<Code>InvalidAction</Code><Message>\(text) rds.</Message>"))
         let topics = scene.form("Action=ListTopics&Version=2010-03-31", service: "sns", method: "GET")
         #expect(topics.text.hasPrefix("<ErrorResponse><Error><Type>Sender</Type>"))
         var request = scene.plain("", "")

@@ -41,6 +41,7 @@ struct DenyTable {
         addFunctions()
         addWebhookSources()
         addMetrics()
+        rows += Self.iamRows(scene)
     }
 
     private mutating func add(

@@ -23,6 +23,10 @@ import Testing
         expectSuccess(try await runWithOwnNodes(script, within: 240))
     }
 
+    @Test func tenantsManageTheirIdentities() async throws {
+        expectSuccess(try await runWithOwnNodes("iam.py", within: 240))
+    }
+
     @Test func anEventsWayIsATreeOfSpans() async throws {
         expectSuccess(try await runWithOwnNodes("traces.py"))
     }

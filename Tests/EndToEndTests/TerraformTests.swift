@@ -17,6 +17,22 @@ import Testing
     func appliesPlansAndDestroys() async throws {
         try await withNode { node in try TerraformStory(node).run() }
     }
+
+    @Test(
+        .long,
+        .enabled(
+            if: Tools.onPath("terraform") != nil && Tools.terraformMirror != nil,
+            "terraform, or a local mirror of its AWS provider, is not on this machine"
+        ),
+        .disabled(
+            if: ProcessInfo.processInfo.environment["BUSBAR_CLOCK_AHEAD_DAYS"] != nil,
+            "terraform bypasses the C library's clock, and so BUSBAR_CLOCK_AHEAD_DAYS"
+        )
+    )
+    func eventsFlowUnderTheRolesOfTheExample() async throws {
+        let arguments = [try #require(Tools.onPath("terraform")), try #require(Tools.terraformMirror).path]
+        expectSuccess(try await runWithOwnNodes("iam_terraform.py", arguments, within: 900))
+    }
 }
 
 private struct TerraformStory {

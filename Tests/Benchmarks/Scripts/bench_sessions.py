@@ -32,11 +32,12 @@ def entries(count: int, size: int) -> bytes:
 class Node:
     """A node without an audit log and a history, which would grow with every call."""
 
-    def __init__(self, program: str, folder: pathlib.Path) -> None:
+    def __init__(self, program: str, folder: pathlib.Path, others: dict[str, Credentials] | None = None) -> None:
+        roots = {ACCOUNT: ROOT, **(others or {})}
         self.folder = folder
         configuration = {
             "cell": "bench", "node": "bench-1", "data": str(folder / "data"), "listeners": [{"host": "127.0.0.1", "port": 0}],
-            "accounts": [{"id": ACCOUNT, "keys": [{"id": ROOT.access_key, "secret": ROOT.secret_key}]}],
+            "accounts": [{"id": account, "keys": [{"id": key.access_key, "secret": key.secret_key}]} for account, key in roots.items()],
             "log": {"format": "json"}, "audit": {"enabled": False}, "store": {"historyMegabytes": 0},
         }
         (folder / "busbar.yaml").write_text(json.dumps(configuration))

@@ -11,7 +11,7 @@ busbar, aws = sys.argv[1:]
 
 part("boto3 shows the text, whatever protocol a service speaks")
 calls = {
-    "iam": "list_users", "sns": "list_topics", "cloudformation": "list_stacks", "ec2": "describe_vpcs",
+    "rds": "describe_db_instances", "sns": "list_topics", "cloudformation": "list_stacks", "ec2": "describe_vpcs",
     "s3": "list_buckets", "route53": "list_hosted_zones", "apigateway": "get_rest_apis", "dynamodb": "list_tables",
     "kms": "list_keys", "logs": "describe_log_groups",
 }
@@ -33,7 +33,7 @@ def run(*arguments):
     return result.returncode, result.stdout + result.stderr
 
 
-for words in (["iam", "list-users"], ["sns", "list-topics"], ["s3", "ls"], ["ec2", "describe-vpcs"]):
+for words in (["rds", "describe-db-instances"], ["sns", "list-topics"], ["s3", "ls"], ["ec2", "describe-vpcs"]):
     status, text = run(aws, "--profile", "a", "--endpoint-url", harness.ENDPOINT, *words)
     check(status != 0 and f"Busbar does not have the service {words[0]}." in text, words, status, text)
 

@@ -173,9 +173,9 @@ def raw_requests(url):
     equal([body.text for body in root.iter(f"{space}Body")], ["by path + so"])
     check(root.find(f"{space}ResponseMetadata/{space}RequestId").text, "a request id")
     part("services that Busbar does not have")
-    status, root = exchange("POST", "/", {"Action": "ListUsers", "Version": "2010-05-08"}, service="iam")
-    equal((status, root.findtext("Error/Message")), (400, "Busbar does not have the service iam."))
-    for service, call in [("iam", "list_users"), ("sns", "list_topics"), ("s3", "list_buckets"), ("apigateway", "get_rest_apis")]:
+    status, root = exchange("POST", "/", {"Action": "DescribeDBInstances", "Version": "2014-10-31"}, service="rds")
+    equal((status, root.findtext("Error/Message")), (400, "Busbar does not have the service rds."))
+    for service, call in [("rds", "describe_db_instances"), ("sns", "list_topics"), ("s3", "list_buckets"), ("apigateway", "get_rest_apis")]:
         client = harness.client(service, "a")
         text = f"Busbar does not have the service {service}."
         fails("UnknownOperationException" if service == "apigateway" else "InvalidAction", text, getattr(client, call))
