@@ -9,20 +9,11 @@ import SansIO
 extension APIFront: HTTPSenderDirectory {
     /// The sender of a request with these header fields.
     public func sender(of fields: [HTTPField], claim: AnyObject?) -> HTTPSender {
-        guard let value = fields.first(where: { $0.name == "authorization" })?.value,
-            let id = Self.accessKeyID(in: value),
+        guard let id = ClaimedKey.id(in: fields),
             let account = key(id)?.caller.account ?? sessions?.account(claimedBy: id)
         else { return .unknown }
         let isKnown = (claim as? ConnectionClaim)?.usage.account == account
         return isKnown ? .known(account: account.number) : .claimed(account: account.number)
-    }
-
-    /// The access key id in `AWS4-HMAC-SHA256 Credential=ID/DATE/...` or in a ``BearerToken``; nil when there is none.
-    private static func accessKeyID(in value: String) -> String? {
-        guard let end = value.utf8.firstIndex(of: UInt8(ascii: "/")),
-            let sign = value.utf8[..<end].lastIndex(of: UInt8(ascii: "="))
-        else { return bearer(value).flatMap(BearerToken.parse)?.accessKeyID }
-        return String(value[value.utf8.index(after: sign)..<end])
     }
 
     /// The token in `Bearer TOKEN`; nil for other credentials.
