@@ -123,18 +123,13 @@ final class NodeCore {
         router.operations = front
         router.replays.callsWait = { [weak front] in front?.hasWaitingCalls ?? false }
         admin = AdminEndpoints(router: router, store: store, side: SideWork(eventLoop: eventLoop))
-        admin.questions = PolicyEndpoints(router: router)
-        admin.maintenance = MaintenanceEndpoints(
-            drain: DrainEndpoint(router: router, links: cluster?.links, log: log),
-            backup: BackupEndpoint(store: store, configuration: configuration, clock: clock, log: log)
-        )
         gateway = try NodeGateway(configuration, cluster: cluster, front: front, eventLoop: eventLoop)
-        admin.join(cluster)
         movingIdentities = file.map { [admin] in
             MovingIdentities(file: $0, eventLoop: eventLoop, reloads: admin.reloads)
         }
         router.moves.join(cluster, keeper: movingIdentities, log: log)
         front.isPaused = { [router] in router.catalog.state.paused.contains($0) }
+        connectAdmin()
         connectObservers(board)
         _ = admit(AccountTables(configuration.accounts, quotas: configuration.accountQuotas))
     }
@@ -142,9 +137,18 @@ final class NodeCore {
     /// The handler of the API listeners.
     var api: any HTTPRequestHandler { gateway?.entrance ?? front }
 
+    private func connectAdmin() {
+        admin.questions = PolicyEndpoints(router: router)
+        admin.maintenance = MaintenanceEndpoints(
+            drain: DrainEndpoint(router: router, links: cluster?.links, log: log),
+            backup: BackupEndpoint(store: store, configuration: configuration, clock: clock, log: log)
+        )
+        admin.gateway = gateway
+        admin.join(cluster)
+    }
+
     /// Counts API calls in the metrics and writes the router's notices to the log. Tells the router of the member's fitness.
     private func connectObservers(_ board: CellBoard?) {
-        admin.gateway = gateway
         router.context.unfitCause = { board?.deliveryProblem?.rawValue }
         decider.onUnreadablePolicy = { [log] fault in
             log.error("a stored policy cannot be read; it denies everything", metadata: ["fault": "\(fault)"])
