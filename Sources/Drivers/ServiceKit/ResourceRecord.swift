@@ -10,6 +10,8 @@ package protocol ResourceRecord {
     static var format: UInt8 { get }
     /// See ``ConfigurationChange/minimumFormat``.
     static var minimumLogFormat: UInt8 { get }
+    /// The same for one record, where only some need more than their kind.
+    var minimumLogFormat: UInt8 { get }
     /// The fields of ``object`` that hold the result of ``ResourceTable/seal(_:for:)``. A move seals them again with the
     /// key of the receiving cell.
     static var sealedFields: [String] { get }
@@ -23,6 +25,7 @@ package protocol ResourceRecord {
 extension ResourceRecord {
     package static var format: UInt8 { 1 }
     package static var minimumLogFormat: UInt8 { 0 }
+    package var minimumLogFormat: UInt8 { Self.minimumLogFormat }
     package static var sealedFields: [String] { [] }
 }
 

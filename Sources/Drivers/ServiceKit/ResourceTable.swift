@@ -125,7 +125,7 @@ package final class ResourceTable<Record: ResourceRecord> {
 
     func write(_ row: ResourceRow<Record>?, _ bytes: [UInt8]?, at key: ResourceKey) -> PreparedWrite {
         var change = ConfigurationChange(key: key.text, value: bytes)
-        change.minimumFormat = Record.minimumLogFormat
+        change.minimumFormat = row?.record.minimumLogFormat ?? Record.minimumLogFormat
         return PreparedWrite(change: change) { self.apply(row, at: key) }
     }
 

@@ -1,6 +1,7 @@
 import EventModel
 import SansIO
 import ServiceKit
+import StorePorts
 
 /// How API destinations authorize themselves (spec: control §4.8, §11).
 public struct Connection: Sendable, Equatable {
@@ -57,12 +58,17 @@ public struct Connection: Sendable, Equatable {
     var sealed: String?
     /// The UUID in `SecretArn`. Connections of earlier releases have none, and use ``uuid``.
     package var secretUUID: String?
+    /// Whether ``sealed`` has a secret for ``WebhookSigning``.
+    var isSigning: Bool = false
 }
 
 extension Connection: ResourceRecord {
     package static let kind: ResourceKey.Kind = .connection
     package static let pluralName: String = "connections"
     package static let sealedFields: [String] = ["secret"]
+
+    /// An earlier leader would use up the retries of deliveries that it cannot sign.
+    package var minimumLogFormat: UInt8 { isSigning ? StoreMark.formatWithIAM : 0 }
 
     /// The ARN of the connection of this name.
     public func arn(_ key: ResourceKey) -> String { key.arn(uuid: uuid) }
@@ -80,6 +86,7 @@ extension Connection: ResourceRecord {
         object["kmsKeyIdentifier"] = keyIdentifier.map(JSONValue.string)
         object["secret"] = sealed.map(JSONValue.string)
         object["secretUuid"] = secretUUID.map(JSONValue.string)
+        if isSigning { object["signing"] = true }
         return object
     }
 
@@ -102,7 +109,8 @@ extension Connection: ResourceRecord {
             keyIdentifier: object["kmsKeyIdentifier"]?.string,
             shown: shown,
             sealed: object["secret"]?.string,
-            secretUUID: object["secretUuid"]?.string
+            secretUUID: object["secretUuid"]?.string,
+            isSigning: object["signing"]?.bool ?? false
         )
     }
 }

@@ -8,7 +8,7 @@ import Webhooks
 /// with it instead.
 enum WebhookSigning {
     /// Wraps the sealed parameters of a signing connection. A release that cannot sign finds them incomplete, so its deliveries
-    /// wait instead of carrying the secret.
+    /// fail instead of carrying the secret.
     private static let wrapper: String = "SigningParameters"
 
     /// The secrets in complete `AuthParameters`, and whether DescribeConnection hides each.

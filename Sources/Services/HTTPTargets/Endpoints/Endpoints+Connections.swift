@@ -69,6 +69,7 @@ extension Endpoints {
             connection.stateReason = "DeauthorizeConnection was called."
             connection.modified = now
             connection.sealed = nil
+            connection.isSigning = false
             connection.shown = JSONObject()
             return connection
         }
@@ -150,6 +151,7 @@ extension Endpoints {
             throw .invalid("Parameter AuthParameters is not valid. Reason: \(fault)")
         }
         connection.sealed = try seal(complete, key)
+        connection.isSigning = !WebhookSigning.secrets(in: complete).isEmpty
         connection.shown = ConnectionParameters.shown(complete)
         connection.stateReason = nil
         if authorization == .oauth {

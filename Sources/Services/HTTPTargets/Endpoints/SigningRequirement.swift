@@ -11,10 +11,7 @@ final class SigningRequirement: DurableService {
     init(_ endpoints: Endpoints) { self.endpoints = endpoints }
 
     func addRequirements(of account: AccountID, to offer: inout MoveOffer) {
-        let signs = endpoints.connections.keys(of: account).contains { key in
-            let parameters = endpoints.connection(key).flatMap { endpoints.open($0, key) }
-            return !WebhookSigning.secrets(in: parameters ?? [:]).isEmpty
-        }
+        let signs = endpoints.connections.keys(of: account).contains { endpoints.connection($0)?.isSigning == true }
         if signs { offer.services[name] = format }
     }
 

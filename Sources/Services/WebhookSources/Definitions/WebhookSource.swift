@@ -2,6 +2,7 @@ import EventModel
 import Router
 import SansIO
 import ServiceKit
+import StorePorts
 import Webhooks
 
 /// A URL at which an outside sender delivers events to a bus of the same account and region.
@@ -23,6 +24,8 @@ package struct WebhookSource: Sendable {
 extension WebhookSource: ResourceRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("webhook-source")
     package static let pluralName: String = "webhook sources"
+    /// An earlier leader would refuse webhooks, and move the account without its sources.
+    package static let minimumLogFormat: UInt8 = StoreMark.formatWithIAM
     package static let sealedFields: [String] = ["secret", "previousSecret"]
 
     package init?(_ object: JSONObject) {
