@@ -22,6 +22,7 @@ struct ServiceFixture: Sendable {
         "catalog": catalog, "queues": queues, "schedules": schedules, "deliveries": deliveries, "metrics": metrics,
         "duplicate-window": window, "connection": connections, "api-destination": destinations, "functions": functions,
         "archives": archives, "replays": replays, "note": notes, "session-key": sessionKeys,
+        "remote-targets": remoteTargets,
         "webhook-source": webhookSources, "webhook-receipts": webhookSources,
         "service-event-grants": serviceEventGrants, "signed-webhooks": signingConnections,
     ]
@@ -34,6 +35,12 @@ struct ServiceFixture: Sendable {
     } read: {
         try $0.send("events", "ListTargetsByRule", "'Rule':'r'").body
             + $0.send("events", "DescribeEventBus", "'Name':'b'").body
+    }
+
+    static let remoteTargets = Self(evidence: "999999999999") {
+        try $0.putRule(target: "arn:aws:sqs:us-east-1:999999999999:q")
+    } read: {
+        try $0.send("events", "ListTargetsByRule", "'Rule':'r'").body
     }
 
     static let queues = Self(evidence: "'ApproximateNumberOfMessages':'1'") {
