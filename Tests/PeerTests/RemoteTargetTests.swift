@@ -211,7 +211,9 @@ import Testing
         scene.run(.seconds(600))
         scene.restart(1)
         scene.run(.seconds(90))
-        #expect(scene.numbers(b, on: 1, queue: "dlq") == ["1"])
+        let found = scene.drain(b, on: 1, queue: "dlq").map(\.content)
+        #expect(found.map { [$0.text("ERROR_CODE"), $0.text("EXHAUSTED_RETRY_CONDITION")] } == [["NO_RESOURCE", nil]])
+        #expect(scene.book(a, on: 0).failedAttempts == 1)
         #expect(scene.book(a, on: 0).deadLettered == 1 && scene.machines[0].store.statistics.parkedDeliveries == 0)
     }
 

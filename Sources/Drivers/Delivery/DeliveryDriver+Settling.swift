@@ -165,9 +165,10 @@ extension DeliveryDriver {
         until due: Timestamp,
         attempts: UInt32,
         _ failure: DeliveryFailure,
+        state: [UInt8]? = nil,
         _ aftermath: inout Aftermath
     ) {
-        let state = Array("\(failure.code) \(failure.message)".utf8.prefix(256))
+        let state = state ?? Array("\(failure.code) \(failure.message)".utf8.prefix(256))
         switch attempt.source {
         case .intake:
             aftermath.parked.append(
@@ -296,7 +297,16 @@ extension DeliveryDriver {
                     // Fresh events that fail must not keep the backlog from being read.
                     if !isFresh { queue.backlog.rest(until: clock.now + settings.heldBackDelay) }
                     let attempts = letter.attempt.attempts
-                    postpone(letter.attempt, on: queue, until: due, attempts: attempts, letter.failure, &aftermath)
+                    let state = isLocal || isOverflow ? nil : letter.parkedState
+                    postpone(
+                        letter.attempt,
+                        on: queue,
+                        until: due,
+                        attempts: attempts,
+                        letter.failure,
+                        state: state,
+                        &aftermath
+                    )
                 }
             }
             if settled > 0 { dispatcher.record(.deadLettered(count: settled), target: queue.target) }

@@ -128,10 +128,11 @@ extension DeliveryDriver {
         }
     }
 
-    /// Ends those of a batch that grew too old while they waited, as when the process was not running; returns the others.
+    /// Ends those of a batch that were given up, or grew too old, as when the process was not running; returns the others.
     func buryOld(_ batch: [ParkedDelivery], on queue: TargetQueue) -> [ParkedDelivery] {
         let now = clock.now
         let isTimely = batch.map { delivery in
+            guard DeadLetter(parked: delivery) == nil else { return false }
             let policy = dispatcher.retryPolicy(of: queue.target, acceptedAt: delivery.acceptedAt)
             return policy.map { now <= $0.deadline(acceptedAt: delivery.acceptedAt) } ?? true
         }
@@ -141,22 +142,12 @@ extension DeliveryDriver {
     }
 
     private static func expired(_ delivery: ParkedDelivery) -> DeadLetter {
-        DeadLetter(
+        if let letter = DeadLetter(parked: delivery) { return letter }
+        return DeadLetter(
             attempt: DeliveryAttempt(parked: delivery),
-            failure: failure(of: delivery),
+            failure: DeliveryFailure(note: delivery.state[...]),
             exhausted: .age,
             retries: max(1, delivery.attempts) - 1
-        )
-    }
-
-    /// The last failure, as it was noted when the delivery was parked.
-    private static func failure(of delivery: ParkedDelivery) -> DeliveryFailure {
-        let note = String(decoding: delivery.state, as: UTF8.self)
-        let parts = note.split(separator: " ", maxSplits: 1)
-        return DeliveryFailure(
-            code: parts.first.map(String.init) ?? "INTERNAL_ERROR",
-            message: parts.count > 1 ? String(parts[1]) : "The target was not attempted in time.",
-            isRetryable: true
         )
     }
 }

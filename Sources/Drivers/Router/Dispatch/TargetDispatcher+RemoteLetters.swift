@@ -71,6 +71,9 @@ extension TargetDispatcher {
         guard failure.isRetryable else { return .refused(failure.message) }
         let expiry = (retryPolicy(of: key, acceptedAt: acceptedAt) ?? RetryPolicy()).deadline(acceptedAt: acceptedAt)
         guard context.clock.now > expiry + (context.settings.peers?.retention ?? .zero) else {
+            let fields = ["queue": target(key)?.target.deadLetterQueue ?? "", "reason": failure.message]
+            let text = "dead letters wait for another cell"
+            context.notice(.service(ServiceNotice(kind: "remote dead letters", .warning, text, fields: fields)))
             return .retryLater(failure.message)
         }
         return .refused("the dead-letter queue has not taken it in time: \(failure.message)")
