@@ -62,6 +62,8 @@ struct BusMap {
         /// The number of the statement that decided, from 1, with its Sid.
         var statement: String?
         var link: AccountLink
+        /// The queue or function of another account, if the route leads there from ``bus``.
+        var target: String?
     }
 
     struct Place: Equatable {
@@ -70,6 +72,8 @@ struct BusMap {
         var isHosted = true
         var from: [Route] = []
         var to: [Route] = []
+        /// The routes to queues, dead-letter queues and functions of other accounts.
+        var targets: [Route] = []
         var sources: [OutsideSource] = []
     }
 
@@ -116,8 +120,9 @@ struct BusMap {
                 place.from.append(route)
             }
             place.to = routes(state, from: address, links, explain)
+            place.targets = targetRoutes(state, from: address, links, explain)
             let isClosed = bus.policy != nil && filter.matches(address)
-            guard !place.from.isEmpty || !place.to.isEmpty || isClosed else { continue }
+            guard !place.from.isEmpty || !place.to.isEmpty || !place.targets.isEmpty || isClosed else { continue }
             places.append(place)
             if isCutOff { return }
         }
@@ -205,6 +210,47 @@ struct BusMap {
         let misses = explanation.lines.filter { $0.hasPrefix("  ") }.map { $0.drop { $0 == " " } }
         let isConditional = !misses.isEmpty && misses.allSatisfy { $0.hasPrefix("condition ") }
         return isConditional ? .conditional(misses.map(String.init)) : .denied
+    }
+
+    private mutating func targetRoutes(
+        _ state: CatalogState,
+        from bus: BusAddress,
+        _ links: any AccountLinks,
+        _ explain: (AccessQuestion) -> AccessExplanation?
+    ) -> [Route] {
+        var found: [Route] = []
+        for name in state.ruleNames(on: bus) {
+            guard let rule = try? state.existingRule(name, on: bus), rule.state != .disabled else { continue }
+            let uses = rule.targets.flatMap { target -> [(arn: String?, role: String?)] in
+                let letters = target.definition["DeadLetterConfig"]?.object?["Arn"]?.string
+                return [(target.arn, target.definition["RoleArn"]?.string), (letters, nil)]
+            }
+            for case (let arn?, let role) in uses {
+                guard let owner = RuleTarget.owner(ofQueueOrFunction: arn), owner != bus.account else { continue }
+                let link = links.link(to: owner)
+                guard filter.matches(bus, and: owner), isWanted(link, links) else { continue }
+                guard routeCount < Self.maximumRoutes else {
+                    isCutOff = true
+                    return found
+                }
+                let question = AccessQuestion(
+                    principal: role ?? ServicePrincipal.events,
+                    action: ARN(arn)?.service == "sqs" ? "sqs:SendMessage" : "lambda:InvokeFunction",
+                    resource: arn,
+                    context: [("aws:SourceArn", [bus.ruleARN(name)]), ("aws:SourceAccount", ["\(bus.account)"])]
+                        + DeliveryAuthorizer.serviceContext
+                )
+                // A resource that neither this cell nor another decides about is at an external service.
+                guard let answer = explain(question), link != .unknown || answer.isOpen else { continue }
+                var verdict: Verdict = answer.verdict.isAllowed ? .allowed : .denied
+                if answer.isOpen { verdict = link == .unknown ? .unreachable : .decidedByRemoteCell }
+                routeCount += 1
+                found.append(
+                    Route(account: bus.account, rule: name, bus: bus, verdict: verdict, link: link, target: arn)
+                )
+            }
+        }
+        return found
     }
 
     private mutating func routes(

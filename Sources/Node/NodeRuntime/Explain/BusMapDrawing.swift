@@ -62,8 +62,11 @@ extension BusMap {
         }
         let routes =
             groups(of: place.from)
-            + place.to.map { route in
-                (title: "to   \(route.bus.arn)" + (route.rule.map { " by rule \($0)" } ?? ""), route: route)
+            + (place.to + place.targets).map { route in
+                (
+                    title: "to   \(route.target ?? route.bus.arn)" + (route.rule.map { " by rule \($0)" } ?? ""),
+                    route: route
+                )
             }
         var rows = place.sources.map { (title: "from \($0.kind) \($0.arn)", isOpen: $0.isOpen, details: $0.details) }
         for (title, route) in routes {
@@ -107,7 +110,7 @@ extension BusMap {
                         "bus": .string(place.bus.arn), "account": .string(place.bus.account.description),
                         "isHosted": .bool(place.isHosted),
                         "from": .array(place.from.map(\.json)), "to": .array(place.to.map(\.json)),
-                        "sources": .array(place.sources.map(\.json)),
+                        "targets": .array(place.targets.map(\.json)), "sources": .array(place.sources.map(\.json)),
                     ])
                 }
             ),
@@ -133,7 +136,7 @@ extension BusMap.Route {
             case .allowed: ["allowed\(by)"]
             case .conditional(let conditions): ["allowed\(by), if:"] + conditions.map { "  " + $0 }
             case .denied: ["refused\(statement.map { "; closest is \($0)" } ?? "")"]
-            case .decidedByRemoteCell: ["the policy of that bus decides, in its cell"]
+            case .decidedByRemoteCell: ["the policy of that \(target == nil ? "bus" : "target") decides, in its cell"]
             case .unreachable: ["events wait"]
             }
         details.append(link.text)
@@ -142,6 +145,7 @@ extension BusMap.Route {
 
     fileprivate var json: JSONValue {
         var object: JSONObject = ["account": .string(account.description), "bus": .string(bus.arn)]
+        if let target { object["target"] = .string(target) }
         if let rule { object["rule"] = .string(rule) }
         switch verdict {
         case .allowed: object["verdict"] = .string("allowed")
