@@ -5,7 +5,11 @@ extension ClientTests {
     /// The story of docs/guides/policies.md: its commands run as they stand, and must print what the page says.
     @Suite struct PolicyStoryTests {
         @Test func theDocumentedCommandsPrintWhatTheySay() async throws {
-            try await withNode { node in try PolicyStory(node).run() }
+            try await withNode { node in try PolicyStory(node).run("policies", steps: 5) }
+        }
+
+        @Test func aRuleDeliversToAnotherAccountAsDocumented() async throws {
+            try await withNode { node in try PolicyStory(node).run("cross-account-targets", steps: 2) }
         }
 
         @Test func badQuestionsAreAnsweredInWords() async throws {
@@ -38,8 +42,8 @@ private struct PolicyStory {
     }
 
     /// The page's `sh` blocks, each with the `text` block behind it.
-    private func steps() throws -> [Step] {
-        let page = try String(contentsOf: Tools.root.appendingPathComponent("docs/guides/policies.md"), encoding: .utf8)
+    private func steps(of guide: String) throws -> [Step] {
+        let page = try String(contentsOf: Tools.root.appendingPathComponent("docs/guides/\(guide).md"), encoding: .utf8)
         var steps: [Step] = []
         var kind: String?
         for line in page.components(separatedBy: "\n") {
@@ -104,9 +108,9 @@ private struct PolicyStory {
         #expect(check.contains("status 1"))
     }
 
-    func run() throws {
-        let steps = try steps()
-        #expect(steps.count == 5)
+    func run(_ guide: String, steps count: Int) throws {
+        let steps = try steps(of: guide)
+        #expect(steps.count == count)
         for step in steps {
             let said = try say(step.script)
             for line in step.expected { #expect(said.contains(line), "\(step.script)\nprinted:\n\(said)") }

@@ -1,0 +1,85 @@
+"""A cell of the program in the argument, which takes only events for buses, beside one of `BUSBAR_BINARY`."""
+
+import json
+import os
+import subprocess
+import sys
+
+import boto3
+import cluster
+import harness
+from harness import (
+    A,
+    B,
+    bus_arn,
+    check,
+    entry,
+    equal,
+    fails,
+    part,
+    put,
+    queue_arn,
+    receive,
+    until,
+)
+
+TENANT = "222233334444"
+
+
+def start(cell, account, program, seeds):
+    node = cluster.Node(cell, f"{cell}-1", [account], gossip={"seeds": seeds})
+    node.program = program
+    os.makedirs(os.path.join(node.directory, "data"))
+    files = {"file": "data/identities.json", "sealingKeyFile": "sealing"}
+    node.extra = {"identities": {key: os.path.join(node.directory, name) for key, name in files.items()}}
+    command = [program, "tenant", "add", TENANT if seeds else "555566667777", "--json", "--endpoint", "http://127.0.0.1"]
+    key = json.loads(subprocess.check_output([*command, "--config", node._write_configuration()], timeout=60))
+    return node.start(), boto3.Session(key["accessKeyId"], key["secretAccessKey"], region_name=harness.REGION)
+
+
+former, _ = start("east", B, sys.argv[1], [])
+current, tenant = start("west", A, cluster.BUSBAR, [former.peer_address])
+until("the cells know each other", lambda: former.states().get("west-1") == current.states().get("east-1") == "alive")
+events, their_sqs = current.client("events", A), former.client("sqs", B)
+direct = harness.make_queue(their_sqs, B, "direct")
+cluster.route(events, A, "default", "direct", queue_arn(B, "direct"), json.dumps({"source": [A]}))
+
+part("events pass in both directions, also in a batch with messages")
+sent = {}
+for sender, source, receiver, owner in ((current, A, former, B), (former, B, current, A)):
+    pattern, sqs = json.dumps({"source": [source]}), receiver.client("sqs", owner)
+    url = harness.make_queue(sqs, owner, "in")
+    cluster.route(receiver.client("events", owner), owner, "default", "in", queue_arn(owner, "in"), pattern)
+    receiver.client("events", owner).put_permission(Action="events:PutEvents", Principal=source, StatementId="s")
+    cluster.route(sender.client("events", source), source, "default", "out", bus_arn(owner, "default"), pattern)
+    (sent[source],) = put(sender.client("events", source), entry(1, source=source))
+    equal(json.loads(receive(sqs, url)["Body"])["id"], sent[source])
+
+part("a delivery and a call name the release as the reason")
+until("the explanation", lambda: "Upgrade that cell" in current.run("explain", sent[A]), 5)
+fails("UnsupportedOperationException", "Upgrade that cell", current.client("sqs", A).send_message, QueueUrl=direct, MessageBody="m")
+
+part("an account with such a target does not move there")
+scheduler, rules = (tenant.client(name, endpoint_url=events.meta.endpoint_url) for name in ("scheduler", "events"))
+
+
+def move_is_refused():
+    command = [cluster.BUSBAR, "account", "move", TENANT, "--to", "east", "--admin", current.admin_url]
+    result = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+    check(result.returncode != 0 and "remote-targets" in result.stdout + result.stderr, result)
+
+
+scheduler.create_schedule(
+    Name="s", ScheduleExpression="rate(1 day)", State="DISABLED", FlexibleTimeWindow={"Mode": "OFF"},
+    Target={"Arn": queue_arn(A, "in"), "RoleArn": f"arn:aws:iam::{TENANT}:role/r"},
+)
+move_is_refused()
+scheduler.delete_schedule(Name="s")
+cluster.route(rules, TENANT, "default", "r", queue_arn(A, "in"))
+move_is_refused()
+
+part("the delivery arrives after the upgrade")
+former.stop()
+former.program = cluster.BUSBAR
+former.start()
+equal(json.loads(receive(former.client("sqs", B), direct, wait=20)["Body"])["id"], sent[A])
