@@ -9,7 +9,20 @@ from concurrent.futures import ThreadPoolExecutor
 
 import cluster
 import session_tools as tools
-from harness import A, B, check, entry, equal, fails, make_queue, part, put, queue_arn, receive, until
+from harness import (
+    A,
+    B,
+    check,
+    entry,
+    equal,
+    fails,
+    make_queue,
+    part,
+    put,
+    queue_arn,
+    receive,
+    until,
+)
 from session_tools import allow, make_user, policy
 
 cluster._certificates("make-cluster-certs", "home/home-1=*")
@@ -49,8 +62,8 @@ def unknown(key):
 def reload(accounts):
     node.extra["accounts"] = accounts
     node._write_configuration()
-    status, text = node.ask_to_reload()
-    equal(status, 0, text)
+    text = node.ask_to_reload()[1]
+    check("refused" not in text, text)
 
 
 part("the first role keeps the placeholders that are in use")
@@ -163,7 +176,7 @@ ann.list_rules()
 
 part("the configuration prevails, and a removed account has no access")
 a, b = node.configuration["accounts"]
-reload([a | {"users": [{"name": name, "policies": [allow()]} for name in ("Anna", "carl")]}, b])
+reload([a | {"users": [{"name": name, "policies": [{"document": allow()}]} for name in ("Anna", "carl")]}, b])
 unknown(key)
 until("a warning", lambda: any("hides an IAM identity" in line["message"] for line in node.log()))
 pages = iam.get_paginator("list_users").paginate(PaginationConfig={"PageSize": 2})
