@@ -13,8 +13,8 @@ import Testing
     private static func example(_ name: String) throws -> ConfigurationSample {
         let folder = TestNodeFiles.shared.path("cluster")
         let isPage = name.hasSuffix(".md")
-        let folder = isPage ? "docs/reference" : "deploy/examples"
-        let file = TestNodeFiles.root.appendingPathComponent("\(folder)/\(name)")
+        let place = isPage ? "docs/reference" : "deploy/examples"
+        let file = TestNodeFiles.root.appendingPathComponent("\(place)/\(name)")
         var text = try String(contentsOf: file, encoding: .utf8)
         if isPage {
             let lines = text.components(separatedBy: "\n")
