@@ -48,7 +48,13 @@ final class CellAdvertiser {
         certificates[setup.member.own.id] = setup.certificates.ownChain.first?.identity
         return setup.board.status.members.map(\.member).map {
             let endpoint = advertised[$0.id]?.endpoint ?? $0.endpoint
-            return AdvertisedMember(id: $0.id, name: $0.name, endpoint: endpoint, certificate: certificates[$0.id])
+            return AdvertisedMember(
+                id: $0.id,
+                name: $0.name,
+                endpoint: endpoint,
+                certificate: certificates[$0.id],
+                isOutdated: certificates[$0.id] != nil && advertised[$0.id] == nil
+            )
         }
     }
 

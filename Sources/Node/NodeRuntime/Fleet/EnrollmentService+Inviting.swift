@@ -70,6 +70,9 @@ extension EnrollmentService {
     private func makeToken(for edge: EdgeInvitation, members: [AdvertisedMember], lifetime: Duration) throws
         -> JoinToken
     {
+        if let member = members.first(where: \.isOutdated) {
+            throw JoinFailure("upgrade \(member.name) first: as the leader, it would not enforce revocations of edges")
+        }
         let signer = try signer.get()
         try checkRoom(for: edge, key: nil, signer)
         // A trial with a key that is thrown away, so that the operator learns of a problem before the token travels.

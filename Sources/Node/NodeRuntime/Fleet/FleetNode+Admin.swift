@@ -64,6 +64,9 @@ extension FleetNode {
                 var warnings = spreader.lagging.map {
                     "cell \($0.cell.cell) has not confirmed the revocation: \($0.problem)"
                 }
+                warnings += members().filter(\.isOutdated).map {
+                    "\($0.name) runs an earlier release, and would accept the edge as leader; see `busbar edge crl`"
+                }
                 if (try? enrollment.signer.get())?.canRevokeAll(of: record, now: enrollment.now) == false {
                     warnings.append(
                         "\(name) has a valid certificate of an earlier edge CA: revoke that CA with its root"

@@ -8,4 +8,6 @@ struct AdvertisedMember {
     var endpoint: NodeEndpoint
     /// The names in its certificate; nil until it has responded.
     var certificate: CertificateIdentity?
+    /// Whether it responds without a roster, as only an earlier release does.
+    var isOutdated: Bool = false
 }
