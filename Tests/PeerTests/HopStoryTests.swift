@@ -104,6 +104,47 @@ import Testing
         #expect(try story(put()).cause.text.contains("queue missing does not exist"))
     }
 
+    private func sharedQueue(readers: [AccountID]) -> String {
+        let (key, arn) = (QueueKey(region: "us-east-1", account: c, name: "q"), "arn:aws:sqs:us-east-1:\(c):q")
+        let text = policy("sqs:SendMessage", "sqs:GetQueueAttributes", on: arn, to: readers)
+        scene.cell(cell(c)).router.queues.create(key, attributes: [QueueAttribute("Policy", text)], tags: []) { _ in }
+        return arn
+    }
+
+    @Test(arguments: [false, true], [false, true])
+    func aQueueOfAThirdAccountShowsItsConsumersByItsPolicy(sharesCell: Bool, isAllowed: Bool) throws {
+        let cells: [Set<AccountID>] = sharesCell ? [[a], [b, c]] : [[a], [b], [c]]
+        for accounts in cells { scene.addCell(accounts) }
+        link(scene.bus(a), scene.bus(b), readers: [a])
+        let queue = sharedQueue(readers: isAllowed ? [a, b] : [b])
+        scene.putRule("out", on: scene.bus(b), of: 1, to: queue, ["InputPath": "$.detail"])
+        let id = put()
+        #expect(try story(id, at: b).cause.text.contains("is in queue q, and nobody"))
+        #expect(scene.drain(c, on: cell(c)).count == 1)
+        let story = try story(id)
+        #expect(story.hops.last?.status == (isAllowed ? .explained : .hidden))
+        #expect(story.lines.joined().contains("consumer received") == isAllowed)
+    }
+
+    @Test func aDeadLetterIsFollowedToAnotherCell() throws {
+        for account in [a, c] { scene.addCell([account]) }
+        let letters: JSONObject = ["DeadLetterConfig": .object(["Arn": .string(sharedQueue(readers: [a]))])]
+        scene.putRule("out", on: scene.bus(a), of: 0, to: "arn:aws:sqs:us-east-1:\(a):missing", letters)
+        let id = put()
+        #expect(try story(id).cause.text.hasSuffix("The event is in the dead-letter queue q."))
+        #expect(try story(id).hops.map(\.cause) == [.inQueue])
+        #expect(try story(id, at: c).cause.kind == .inQueue)
+    }
+
+    @Test func aFunctionOfAnotherCellIsExplainedByItsAttempts() throws {
+        for account in [a, c] { scene.addCell([account]) }
+        scene.putRule("out", on: scene.bus(a), of: 0, to: "arn:aws:lambda:us-east-1:\(c):function:f")
+        scene.crash(1)
+        let id = put()
+        scene.run(.seconds(60))
+        #expect(try story(id).cause.kind == .cellAway)
+    }
+
     @Test func fanOutStaysWithinTheBudget() throws {
         for account in [a, b, c] { scene.addCell([account]) }
         for number in 0..<17 {

@@ -14,8 +14,10 @@ extension JSONObject {
 
     func natural(_ key: String) -> Int? { self[key]?.integer.flatMap { (0..<1 << 52).contains($0) ? $0 : nil } }
 
+    /// A time within the years 0 to 9999, as the API requires.
     func time(_ key: String) -> Timestamp? {
-        self[key]?.integer.flatMap { $0.magnitude < 1 << 52 ? Timestamp(milliseconds: Int64($0)) : nil }
+        guard let time = self[key]?.integer, time >= -62_167_219_200_000, time < 253_402_300_800_000 else { return nil }
+        return Timestamp(milliseconds: Int64(time))
     }
 
     /// Decodes an array; nil if any element is malformed.

@@ -19,12 +19,13 @@ final class RecordReviews {
 
     init(_ router: EventRouter) { self.router = router }
 
-    /// Replaces the time of a record's next review.
+    /// Schedules a review, unless one is due earlier: frequent calls must not postpone it for ever.
     func schedule(_ key: ResourceKey, after delay: Duration) {
-        cancel(key)
         let now = router.clock.now
         let step: Int64 = delay > .seconds(600) ? 60 : 1
         let second = ((now + max(delay, .zero)).seconds / step + 1) * step
+        guard second < due[key] ?? .max else { return }
+        cancel(key)
         if buckets[second] == nil {
             _ = router.clock.schedule(after: Timestamp(milliseconds: second * 1_000) - now) { [weak self] in
                 self?.release(second)

@@ -1,7 +1,6 @@
 import Delivery
 import EventModel
 import EventPattern
-import PeerProtocol
 import Queues
 import SansIO
 import StorePorts
@@ -371,18 +370,23 @@ extension EventHistory {
     }
 
     /// Notes that a queue has taken the delivery of another cell, under the id of the delivery and that of its event.
-    func note(_ entry: ForwardEntry, origin: UInt64, as message: MessageKey, in queue: String) {
-        let delivery = HistoryKey.fingerprint(HistoryKey.id(of: entry.id, origin: origin))
-        for case let fingerprint? in [delivery, HistoryKey.fingerprint(ofBody: entry.content)] {
+    func note(
+        delivery id: String,
+        body: ArraySlice<UInt8>,
+        from account: AccountID,
+        as message: DeliveryRef,
+        in queue: String
+    ) {
+        for case let fingerprint? in [HistoryKey.fingerprint(id), HistoryKey.fingerprint(ofBody: body)] {
             room(in: events, for: .events)
-            let (place, sender) = (events.number(of: queue), events.number(of: HistoryKey.sender(entry.sourceAccount)))
+            let (place, sender) = (events.number(of: queue), events.number(of: HistoryKey.sender(account)))
             events.begin(.enqueued)
             events.put(fixed: fingerprint)
             events.put(clock.now)
             events.put(UInt64(place))
             events.put(UInt64(sender))
-            events.put(message.major)
-            events.put(message.minor)
+            events.put(message.event)
+            events.put(message.target)
             events.end()
         }
     }

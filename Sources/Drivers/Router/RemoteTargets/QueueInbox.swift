@@ -63,7 +63,9 @@ struct QueueInbox: TargetInbox {
             defer { context.writes.end(number) }
             let verdict: PeerVerdict
             switch result {
-            case .success: verdict = .accepted
+            case .success:
+                verdict = .accepted
+                record(items, in: arn)
             case .failure(.noSuchQueue): verdict = missing(arn)
             case .failure(.overQuota(let excess)): verdict = .target(.overQuota, excess.description)
             case .failure(.store(let error)):
@@ -73,6 +75,21 @@ struct QueueInbox: TargetInbox {
                 return write(items.compactMap { refs.contains($0.message.ref) ? fit($0, limit) : $0 }, to: arn)
             }
             for item in items { item.incoming.finish(verdict) }
+        }
+    }
+
+    private func record(_ items: [Item], in arn: ARN) {
+        guard let history = context.history else { return }
+        let queue = arn.canonical.description
+        for (incoming, message) in items {
+            let id = HistoryKey.id(of: incoming.id, origin: incoming.sender.origin)
+            history.note(
+                delivery: id,
+                body: incoming.payload,
+                from: incoming.principal.account,
+                as: message.ref,
+                in: queue
+            )
         }
     }
 

@@ -122,7 +122,9 @@ public struct EventStory: Sendable, Equatable {
         var report: HopReport?
         /// The ARN of the target or the dead-letter queue that has taken the event.
         var destination: String? {
-            if outcome == .deadLettered { return deadLetterQueue ?? placed?.queue }
+            if outcome == .deadLettered {
+                return (deadLetterQueue ?? placed?.queue).flatMap { ARN($0)?.canonical.description }
+            }
             return outcome == .delivered ? ARN(arn)?.canonical.description : nil
         }
         /// The ARN of the queue that got the dead letter.

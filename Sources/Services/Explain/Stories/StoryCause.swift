@@ -207,7 +207,7 @@ extension StoryCause {
             var cause = failure(of: target, rule, arrival)
             if let letter = target.placed {
                 let name = ARN(letter.queue)?.resource ?? letter.queue
-                if letter.isGone {
+                if letter.isGone || [.consumed, .gone].contains(target.report?.finding.cause.kind) {
                     let end = letter.end ?? "it is not there any more"
                     cause.text += " The event was in the dead-letter queue \(name), but \(end)."
                     cause.advice = "\(sentence(cause.advice)) Then put the event again."
