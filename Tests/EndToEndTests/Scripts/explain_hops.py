@@ -56,3 +56,32 @@ explains(east, event, "The pattern of rule next does not match")
 if is_mixed:
     create = west.client("events", A).create_partner_event_source
     fails("OperationDisabledException", "without partner event sources", create, Name="aws.partner/p/s", Account=B)
+
+part("a queue of another cell shows its consumers if its policy allows every asker")
+sqs, events, arn = west.client("sqs", A), depot.client("events", DEPOT), queue_arn(A, "shared")
+url = sqs.create_queue(QueueName="shared")["QueueUrl"]
+
+
+def share(*readers):
+    grants = (("*", "sqs:SendMessage"), ({"AWS": readers}, "sqs:GetQueueAttributes"))
+    statements = [{"Effect": "Allow", "Principal": who, "Action": action, "Resource": arn} for who, action in grants]
+    sqs.set_queue_attributes(QueueUrl=url, Attributes={"Policy": json.dumps({"Version": "2012-10-17", "Statement": statements})})
+
+
+share(DEPOT)
+events.put_targets(Rule="next", Targets=[{"Id": "t", "Arn": arn, "InputPath": "$.detail"}])
+[event] = put(shop.client("events", SHOP), entry(3))
+harness.receive(sqs, url)
+explains(depot, event, "A consumer took the event from queue shared")
+explains(shop, event, "would have to allow sqs:GetQueueAttributes")
+check("consumer" not in shop.run("explain", event))
+share(DEPOT, SHOP)
+explains(shop, event, "A consumer took the event from queue shared")
+
+part("so does a dead-letter queue")
+events.put_targets(Rule="next", Targets=[{"Id": "t", "Arn": queue_arn(DEPOT, "none"), "DeadLetterConfig": {"Arn": arn}}])
+[event] = put(shop.client("events", SHOP), entry(4))
+explains(shop, event, "is in the dead-letter queue shared")
+explains(west, event, "The event is in queue shared")
+harness.receive(sqs, url)
+explains(shop, event, "was in the dead-letter queue shared")
