@@ -72,7 +72,7 @@ register(east)
 part("the recipe")
 harness.make_queue(client(east, B, "sqs"), B, "q")
 recipe = {"partner": partner, "customer": customer, "queue": queue_arn(B, "q")}
-exec(BLOCKS["python"], recipe)
+exec(BLOCKS["python"], recipe)  # noqa: S102 - running the recipe of the guide is the test
 name = recipe["name"]
 event = next_event(east)
 equal((event["source"], event["account"], event["detail"]), (name, B, {"order": 1}))
