@@ -53,7 +53,7 @@ role = make_role(east_iam, "partner", trust, issuer.register(east_iam), Tags=tea
 fails("AccessDenied", "identity-based", lambda: assume(alice, role, ExternalId="x-1"))
 iam.put_user_policy(UserName="alice", PolicyName="own", PolicyDocument=allow("sts:*"))
 fails("AccessDenied", "not authorized", lambda: assume(alice, role))
-fails("AccessDenied", "not authorized", lambda: assume(alice, role.replace(B, "999999999999")))
+fails("AccessDenied", "not authorized", lambda: assume(client("sts", east_url, root), role.replace(B, "999999999999")))
 session = assume(alice, role, ExternalId="x-1", Tags=[{"Key": "job", "Value": "7"}], TransitiveTagKeys=["job"])
 limited = assume(alice, role, ExternalId="x-1", Policy=allow("sqs:*"))
 for node in (east, leader):
