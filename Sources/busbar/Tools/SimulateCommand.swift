@@ -24,6 +24,8 @@ struct SimulateCommand: AsyncParsableCommand {
         case forwarding
         /// Like `forwarding`, but gossip tells the cells which accounts the others host.
         case cells
+        /// Like `cells`, with two edges that dial different relays.
+        case tunnels
         /// The nodes are the three members of one cell, which replicate its log.
         case cell
         /// Two gateways relay calls to cells of two members, and one more cell lies.
@@ -34,7 +36,8 @@ struct SimulateCommand: AsyncParsableCommand {
 
     @Option(
         help: """
-            What the nodes do: membership, forwarding (at least 3 cells send events to each other), cells (both) or cell (3 \
+            What the nodes do: membership, forwarding (at least 3 cells send events to each other), cells (both), tunnels \
+            (cells with edges behind relays) or cell (3 \
             members replicate the log of one cell). With gateways, calls are relayed to cells, one of which lies. \
             With targets, rules deliver to queues and functions of other cells.
             """
@@ -82,16 +85,20 @@ struct SimulateCommand: AsyncParsableCommand {
         case .failure(let error): throw ValidationError("\(error).")
         case .success(let kinds):
             guard workload != .membership, faults != "all",
-                let kind = kinds.first(where: FaultKind.ofMembership.contains)
+                let kind = kinds.first(where: { !supports($0) })
             else { return }
             let reason = "it may rightly lose events"
             throw ValidationError("--workload \(workload.rawValue) takes no \(kind.rawValue): \(reason).")
         }
     }
 
+    private func supports(_ kind: FaultKind) -> Bool {
+        workload == .membership || !FaultKind.ofMembership.contains(kind) || (workload == .tunnels && kind == .lie)
+    }
+
     func run() async throws {
         guard case .success(let all) = FaultKind.list(faults) else { return }
-        let kinds = workload == .membership ? all : all.filter { !FaultKind.ofMembership.contains($0) }
+        let kinds = all.filter(supports)
         let duration = Duration.milliseconds(Int64(hours * 3_600_000))
         let seed = seed ?? .random(in: 1...UInt64(UInt32.max))
         var options = SimulationOptions(seed: seed, nodes: nodes, duration: duration, faults: kinds)
@@ -130,6 +137,7 @@ struct SimulateCommand: AsyncParsableCommand {
             case .cells: Scenario.forwarding(in: world, cells: options.nodes, isGossiping: true)
             case .gateways: Scenario.gateways(in: world)
             case .targets: Scenario.remoteTargets(in: world, nodes: options.nodes)
+            case .tunnels: Scenario.forwarding(in: world, cells: options.nodes, isGossiping: true, hasTunnels: true)
             case .cell: Scenario.cell(faults: options.faults)
             }
         }.run()
