@@ -4,10 +4,12 @@ import Testing
 @testable import EmbeddedStore
 
 @Suite struct StoreLayoutTests {
-    /// Never edit a row. A new layout gets a new format number and a fixture (docs/operations/upgrades.md).
+    /// Never edit a row. A new layout gets a new format number and a fixture (docs/internals/store-formats.md).
     private static let layouts = [
         1: "journal 1, log 5, changes 1 [1, 2, 3, 4, 5], "
-            + "tables default due parked payload line visible age message content configuration archive"
+            + "tables default due parked payload line visible age message content configuration archive",
+        2: "journal 1, log 6, changes 1 [1, 2, 3, 4, 5], "
+            + "tables default due parked payload line visible age message content configuration archive",
     ]
 
     @Test func aFormatNumberNamesOneLayout() {

@@ -199,7 +199,7 @@ extension EmbeddedStore {
             .whenSynchronised,
             at: .configuration,
             bytes: changes.reduce(0) { $0 + ($1.value?.count ?? 0) },
-            { engine throws(StoreError) in try engine.configure(changes) },
+            { [path = directory.path] engine throws(StoreError) in try engine.configure(changes, in: path) },
             completion: completion
         )
     }

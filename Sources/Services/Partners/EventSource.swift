@@ -2,6 +2,7 @@ import EventModel
 import Router
 import SansIO
 import ServiceKit
+import StorePorts
 
 /// The state of a source, as the API shows it (spec: control §4.11).
 package enum SourceState: Equatable, Sendable {
@@ -51,6 +52,7 @@ struct EventSource: Equatable {
 
 extension EventSource: ResourceRecord {
     static let kind: ResourceKey.Kind = ResourceKey.Kind("event-source")
+    static let minimumLogFormat: UInt8 = StoreMark.formatWithIAM
     static let pluralName: String = "event sources"
 
     init?(_ object: JSONObject) {

@@ -1,6 +1,7 @@
 import EventModel
 import SansIO
 import ServiceKit
+import StorePorts
 
 /// What a partner wants one customer to have under the name of a source.
 struct Offer: Equatable {
@@ -76,6 +77,7 @@ struct PartnerSource {
 
 extension PartnerSource: ResourceRecord {
     static let kind: ResourceKey.Kind = ResourceKey.Kind("partner-source")
+    static let minimumLogFormat: UInt8 = StoreMark.formatWithIAM
     static let pluralName: String = "partner event sources"
 
     init?(_ object: JSONObject) {

@@ -39,7 +39,7 @@ struct VersionCommand: ParsableCommand {
         guard let directory, let store else { return rows }
         rows.append(["store", directory])
         rows.append(["format", store.format.map { "\($0)" } ?? "unknown"])
-        rows.append(["last opened by", store.writer ?? "a version that did not note itself"])
+        rows.append(["last opened by", store.writer ?? "unknown (not recorded)"])
         rows.append(["this version", store.canBeOpened ? "can open it" : "cannot open it"])
         if !store.unknownTables.isEmpty {
             rows.append(["unknown tables", store.unknownTables.joined(separator: ", ")])

@@ -54,7 +54,7 @@ node.stop()
 
 part("a store of a later version, and a directory without a store")
 with open(os.path.join(store, "format"), "w") as file:
-    file.write("busbar embedded store, format 2\n")
+    file.write("busbar embedded store, format 99\n")
 status, text = ask(store)
 check(status == 1 and "cannot open it" in text, status, text)
 status, text = ask(harness.WORK)

@@ -133,6 +133,7 @@ public final class StandbyStore {
             if let obstacle = StoreMark.obstacle(to: mark.format, reading: newestFormat) {
                 throw StoreError(.corrupt, obstacle)
             }
+            try StoreFormat.raise(in: directory.path, for: mark.format)
         }
     }
 

@@ -31,9 +31,11 @@ extension RocksEngine {
     }
 
     /// Applies all changes, or none if an expected revision does not match.
-    func configure(_ changes: [ConfigurationChange]) throws(StoreError) {
+    func configure(_ changes: [ConfigurationChange], in directory: String) throws(StoreError) {
         if changes.contains(where: { $0.value != nil }) { try requireSpace() }
-        try requireFormat(changes.lazy.map(\.minimumFormat).max() ?? 0, "upgrade all members of the cell first")
+        let format = changes.lazy.map(\.minimumFormat).max() ?? 0
+        try requireFormat(format, "upgrade all members of the cell first")
+        try StoreFormat.raise(in: directory, for: format)
         try flush(before: .configuration)
         var revisions: [[UInt8]: UInt64] = [:]
         var writes: [(key: [UInt8], row: [UInt8]?)] = []

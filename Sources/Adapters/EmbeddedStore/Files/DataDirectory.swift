@@ -64,7 +64,7 @@ final class DataDirectory {
         let file = Glibc.open(name, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard file >= 0 else { throw fileError(errno, "cannot open \(name)") }
         defer { Glibc.close(file) }
-        let format = StoreFormat.text
+        let format = StoreFormat.initialText
         let found = DirectoryLock.text(of: file) ?? ""
         if found.isEmpty {
             let count = format.utf8.count
@@ -72,7 +72,7 @@ final class DataDirectory {
             guard written == count, fsync(file) == 0 else { throw fileError(errno, "cannot write \(name)") }
             let code = files.synchroniseName(of: name)
             guard code == 0 else { throw fileError(code, "cannot keep \(name)") }
-        } else if Array(found.utf8) != Array(format.utf8) {
+        } else if !StoreFormat.isReadable(found) {
             let shown = found.prefix(80).filter { !$0.isNewline }
             let text = "\(path) holds \"\(shown)\", which this version cannot read"
             guard StoreFormat.number(in: found) ?? 0 > StoreFormat.current else { throw StoreError(.corrupt, text) }

@@ -1,13 +1,26 @@
+import StorePorts
+
 /// The number of the store's layout, as the file `format` states it.
 ///
 /// Any change that an earlier release cannot read raises the number, so that this release refuses the store instead of reporting
-/// corruption (docs/operations/upgrades.md).
+/// corruption (docs/internals/store-formats.md).
 enum StoreFormat {
-    /// The format that this version writes.
-    static let current: Int = 1
-    /// The contents of the file.
+    /// The newest format that this version writes.
+    static let current: Int = 2
+    /// The contents of the file for that format.
     static let text: String = "\(prefix)\(current)\n"
+    /// The contents for a new store. During a rolling upgrade, members of the earlier release must be able to install its checkpoints.
+    static let initialText: String = "\(prefix)1\n"
     private static let prefix: String = "busbar embedded store, format "
+
+    static func isReadable(_ contents: String) -> Bool { contents == text || contents == initialText }
+
+    /// Durably raises the format of a store, if changes of `logFormat` need that. Call it before writing them.
+    static func raise(in directory: String, for logFormat: UInt8) throws(StoreError) {
+        guard logFormat >= StoreMark.formatWithIAM else { return }
+        let path = directory + "/format"
+        if SmallFile.text(at: path) != text { try SmallFile.write(Array(text.utf8), to: path) }
+    }
 
     /// The number in the contents of a file; nil for any other text.
     static func number(in text: String) -> Int? {

@@ -54,7 +54,8 @@ public final class StoreRepair {
         if !earlier.isEmpty {
             report.findings.append(Corruption(file: "journal", detail: "the node found corruption at an earlier start"))
         }
-        if SmallFile.text(at: directory.path + "/format") != StoreFormat.text { noteUnreadable("format") }
+        let format = SmallFile.text(at: directory.path + "/format").flatMap { StoreFormat.isReadable($0) ? $0 : nil }
+        if format == nil { noteUnreadable("format") }
         if SequenceFile.read(directory.floor) == nil { noteUnreadable("changes") }
         let sequence = SequenceFile.read(directory.sequences)?.value
         if sequence == nil { noteUnreadable("sequence") }
@@ -82,7 +83,7 @@ public final class StoreRepair {
             to: staging,
             files
         )
-        try SmallFile.write(Array(StoreFormat.text.utf8), to: staging + "/format")
+        try SmallFile.write(Array((format ?? StoreFormat.text).utf8), to: staging + "/format")
     }
 
     private func noteUnreadable(_ name: String) {

@@ -31,7 +31,7 @@ public struct StoreDescription: Sendable, Equatable {
     public let unknownTables: [String]
 
     /// Whether this version can open the store.
-    public var canBeOpened: Bool { formatText == StoreFormat.text && unknownTables.isEmpty }
+    public var canBeOpened: Bool { StoreFormat.isReadable(formatText) && unknownTables.isEmpty }
 
     /// Whether a later version wrote the store. Any other store that cannot be opened is corrupt.
     public var isFromLaterVersion: Bool { format ?? 0 > StoreFormat.current || !unknownTables.isEmpty }

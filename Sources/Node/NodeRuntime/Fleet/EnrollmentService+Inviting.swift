@@ -46,7 +46,10 @@ extension EnrollmentService {
                     issuers: members.map(\.id),
                     invitedBy: user
                 )
-                store.configure(try invitations.add(invitation, id: token.id, now: now)) { result in
+                var changes = try invitations.add(invitation, id: token.id, now: now)
+                // An earlier release would accept revoked edges.
+                for index in changes.indices { changes[index].minimumFormat = StoreMark.formatWithIAM }
+                store.configure(changes) { result in
                     if case .failure(let error) = result {
                         return MaintenanceEndpoints.refuse(
                             "the invitation cannot be stored: \(error)",
