@@ -64,6 +64,8 @@ public final class IdentityService: APIService, SessionAuthority {
             respond(.failure(.invalid("AssumeRoleWithWebIdentity takes a form of at most 64 KB and 64 fields.")))
         }
         webIdentity.runUnsigned = WebIdentityOperation(grant: grant).run
+        assumeRole.output = ["Credentials", "AssumedRoleUser"].map { WireMember($0, .structure([])) }
+        webIdentity.output = assumeRole.output
         let callerIdentity = ServiceOperation { call, answer in
             answer(
                 .success([
