@@ -25,16 +25,8 @@ struct IAMRequest {
 
     /// Refuses unless the caller may perform the operation. `policies` are the condition keys whose values are policy ARNs.
     func authorize(on arn: String = "*", tags: [Tag] = [], policies: [String: String?] = [:]) throws(IAMError) {
-        // An entity is the same in all partitions, so a Deny holds in whichever it names.
         let others = router.context.partitions.union(["aws"]).subtracting([partition]).sorted()
-        let resource = PolicyResource(
-            arn: named(arn),
-            account: account,
-            region: call.region,
-            tags: tags,
-            aliases: others.map { named(arn, in: $0) },
-            attributes: tags.map { ("iam:ResourceTag/\($0.key)", [$0.value]) }
-        )
+        let resource = PolicyResource.entity(arn, of: account, tags: tags, region: call.region, otherPartitions: others)
         let keys = policies.compactMapValues { $0 }.sorted { $0.key < $1.key }
         let context: ConditionValues = try tagContext(on: tags) + keys.map { ($0.key, [named($0.value)]) }
         var request = AccessRequest(

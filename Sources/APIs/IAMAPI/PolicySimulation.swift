@@ -121,7 +121,7 @@ struct PolicySimulation {
 
     private func evaluate(_ action: String, on arn: String) -> JSONValue {
         let account = assumed.resource == nil ? nil : ARN(arn).flatMap { AccountID($0.account) } ?? owner
-        let resource = PolicyResource(arn: arn, account: account ?? request.account, region: nil)
+        let resource = PolicyResource.simulated(arn, of: account ?? request.account)
         let access = AccessRequest(subject: subject, action: action, resource: resource, context: context)
         let result = request.router.decider.simulate(access, with: assumed, as: standIn)
         let decision: JSONValue =

@@ -71,14 +71,11 @@ package final class SourceService: APIService {
         try input.finish()
         guard name != ".", name != ".." else { throw .validation("The name \(name) cannot be part of a URL.") }
         let key = sources.table.key(name, of: call.caller.account, region: call.region)
-        return Resolved(
-            address: key,
-            resource: PolicyResource(arn: key.sourceARN, account: key.account, region: key.region)
-        )
+        return Resolved(source: key)
     }
 
     private func all(_ call: APICall) -> Resolved<AccountID> {
-        Resolved(address: call.caller.account, resource: call.anyResource)
+        Resolved(sourcesOf: call.caller.account, in: call.region)
     }
 
     private func create(_ key: ResourceKey, _ call: APICall, respond: @escaping Respond) throws(AWSError) {

@@ -1,0 +1,17 @@
+import Authorization
+import EventModel
+import ServiceKit
+
+extension Resolved where Address == ResourceKey {
+    /// Resolves a source that may not exist.
+    package init(source key: ResourceKey) {
+        self.init(address: key, resource: PolicyResource(arn: key.sourceARN, account: key.account, region: key.region))
+    }
+}
+
+extension Resolved where Address == AccountID {
+    /// Resolves the list of an account's sources.
+    package init(sourcesOf account: AccountID, in region: String) {
+        self.init(address: account, resource: .all(of: account, in: region))
+    }
+}
