@@ -10,7 +10,8 @@ struct IAMCommand: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "List an account's IAM identities, access keys and placeholder roles."
+            abstract: "List an account's IAM identities, access keys and placeholder roles.",
+            discussion: CommandScope.cell.help()
         )
 
         @Argument(help: "The account's twelve digits.")
@@ -46,8 +47,9 @@ struct IAMCommand: AsyncParsableCommand {
 
         static let configuration: CommandConfiguration = CommandConfiguration(
             abstract: "Deactivate, activate or delete an access key that a tenant has created.",
-            discussion:
+            discussion: CommandScope.cell.help(
                 "The change applies to the next request. The tenant cannot activate a key that you have deactivated."
+            )
         )
 
         @Argument(help: "What to do.")
