@@ -140,18 +140,19 @@ struct JournalRecoveryTests {
     @Test func aSlowConsumerNeverPinsTheJournal() throws {
         let test = try StoreUnderTest(change: { $0.journalLimitBytes = 8 << 18 })
         var slow: [UInt64] = []
-        var accepted = 0
-        for number in 0..<300 {
+        // The journal is full whenever the thread that spills is behind, but never for good.
+        let deadline = monotonicNanoseconds() + 60_000_000_000
+        while slow.count < 300, monotonicNanoseconds() < deadline {
             do {
-                let sequence = try test.append([.sample(number, targets: [1, 2], byteCount: 20_000)])[0]
-                accepted += 1
+                let sequence = try test.append([.sample(slow.count, targets: [1, 2], byteCount: 20_000)])[0]
                 test.store.resolve([DeliveryRef(event: sequence, target: 1)])
                 slow.append(sequence)
             } catch let error as StoreError {
                 #expect(error.code == .full)
+                _ = try test.backlogs()
             }
         }
-        #expect(accepted > 200)
+        #expect(slow.count == 300)
         #expect((test.embedded?.spilledCount ?? 0) > 0)
         #expect(test.store.statistics.journalBytes <= 8 << 18)
         let crashed = try test.crash()
@@ -161,6 +162,9 @@ struct JournalRecoveryTests {
         #expect(try crashed.due(2, now: .max, limit: 1000).isEmpty)
         // What spilled is resolved in the ordinary way.
         test.store.resolve(slow.map { DeliveryRef(event: $0, target: 2) })
+        while test.store.statistics.unresolvedDeliveries > 0, monotonicNanoseconds() < deadline {
+            _ = try test.backlogs()
+        }
         #expect(try test.backlogs().isEmpty)
         #expect(test.store.statistics.unresolvedDeliveries == 0)
     }
