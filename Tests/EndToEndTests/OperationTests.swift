@@ -36,3 +36,22 @@ extension NodeTests {
 }
 
 private let members = (1...3).map { "west/west-\($0)=*" }
+
+/// The manual's commands, as they are written.
+@Suite struct ManualTests {
+    @Test(arguments: ["platform", "forwarding", "edges"])
+    func aTutorialPrintsWhatItSays(name: String) async throws {
+        expectSuccess(
+            try await runWithCluster(
+                "tutorial.py",
+                ["west/west-1=*"],
+                with: ["docs/tutorials/\(name).md", try Tools.aws().path],
+                within: 220
+            )
+        )
+    }
+
+    @Test func theCommandReferenceIsCurrent() async throws {
+        expectSuccess(try await runWithOwnNodes("command_reference.py"))
+    }
+}

@@ -1,0 +1,62 @@
+"""Types the `sh` blocks of a page into one shell: `tutorial.py PAGE AWS_COMMAND`.
+
+Every command must succeed. The output of a block must contain each line of the `text` block after it, where `…` matches anything.
+Only the ports 8200 to 8299 are replaced, by free ones.
+"""
+
+import collections
+import contextlib
+import os
+import re
+import shlex
+import signal
+import subprocess
+import sys
+
+import by_hand  # noqa: F401
+from harness import check
+from runbook import ROOT, WORK, unused_ports
+
+END = "--- end of block ---"
+page, aws = sys.argv[1:]
+programs = WORK / "bin"
+programs.mkdir()
+(programs / "busbar").symlink_to(os.environ["BUSBAR_BINARY"])
+(programs / "aws").write_text(f"""#!/bin/sh
+case "$1 $2" in "--endpoint-url http://127.0.0.1:"*) exec {shlex.quote(aws)} "$@" ;; esac
+echo "This command does not name the node, and could call AWS: aws $*" >&2
+exit 1
+""")
+(programs / "aws").chmod(0o700)
+checkout = WORK / "checkout"
+checkout.mkdir()
+(checkout / "certs").symlink_to(ROOT / "certs")
+
+ports = collections.defaultdict(unused_ports().__next__)
+text = re.sub(r"\b82\d\d\b", lambda port: str(ports[port[0]]), (ROOT / page).read_text())
+steps = re.findall(r"^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```)?", text, re.MULTILINE | re.DOTALL)
+check(sum(bool(expected) for _, expected in steps) == text.count("```text") > 0, "each text block must follow an sh block")
+script = WORK / "typed.sh"
+script.write_text("".join(f"{commands}echo '{END}'\n" for commands, _ in steps))
+
+# A process that a test starts has most signals blocked, and so would the nodes that `kill` is to end.
+signal.pthread_sigmask(signal.SIG_SETMASK, ())
+environment = {**os.environ, "PATH": f"{programs}:{os.environ['PATH']}", "no_proxy": "*"}
+environment.update(TMPDIR=str(WORK), HOME=str(WORK))
+with (WORK / "printed").open("w") as printed:
+    shell = subprocess.Popen(
+        ["timeout", "200", "bash", "-e", script], cwd=checkout, env=environment,
+        stdin=subprocess.DEVNULL, stdout=printed, stderr=printed, start_new_session=True,
+    )
+    try:
+        status = shell.wait()
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(shell.pid, signal.SIGKILL)
+
+outputs = (WORK / "printed").read_text().split(END)
+logs = "".join(f"\n{log.name}:\n{log.read_text()[-2000:]}" for log in WORK.glob("*/*.log"))
+for (commands, expected), output in zip(steps, outputs[:-1], strict=False):
+    for line in expected.splitlines():
+        check(re.search(".*".join(map(re.escape, line.split("…"))), output), f"{commands}\ndid not print\n{line}\nbut{output}{logs}")
+check(status == 0, f"block {len(outputs)} ended with status {status}:{outputs[-1]}{logs}")
