@@ -64,7 +64,7 @@ private struct PolicyStory {
         let environment = node.environment.merging(["BUSBAR_ADMIN": node.endpoint, "PATH": path]) { $1 }
         let shell = try ChildProcess(
             URL(fileURLWithPath: "/bin/sh"),
-            ["-c", script],
+            ["-c", #"aws() { command aws --endpoint-url "$BUSBAR_ADMIN" "$@"; }; "# + script],
             environment: environment,
             directory: workspace
         )

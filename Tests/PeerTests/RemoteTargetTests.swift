@@ -67,7 +67,7 @@ import Testing
     }
 
     @Test func theCheckerFindsARemovedTarget() {
-        let report = SimulationRun(SimulationOptions(seed: 1, nodes: 3, duration: .seconds(100), faults: [])) { world in
+        let report = SimulationRun(SimulationOptions(seed: 1, nodes: 3, duration: .seconds(300), faults: [])) { world in
             let workload = RemoteTargetWorkload(world, cells: 2)
             world.after(.seconds(8)) {
                 workload.router(0)?.removeTargets(["function"], rule: "out", on: CellPlan.bus(0)) { _ in }

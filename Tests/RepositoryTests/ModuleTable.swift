@@ -53,6 +53,7 @@ enum ModuleTable {
         "EmbeddedStore": system.union(["CStore", "CRocksDB", "CZstd"]),
         "Compression": ["CZlib"],
         "NodeSettings": process.union(["Yams"]),
+        "ClientCredentials": process,
         "FunctionHost": process,
         "NodeRuntime": process.union(["ServiceLifecycle", "UnixSignals"]),
         "busbar": process.union(["ArgumentParser", "ServiceLifecycle", "UnixSignals", "Yams"]),

@@ -63,6 +63,7 @@ import Testing
         let page = Repository.root.appending(path: "docs/operations/monitoring.md")
         let lines = try String(contentsOf: page, encoding: .utf8).split(separator: "\n").map(String.init)
         let rows = lines.filter { $0.hasPrefix("| `Busbar") }
-        #expect(rows == AlertDeclaration.declared.map(\.row))
+        // Alerts name their pages relative to docs.
+        #expect(rows == AlertDeclaration.declared.map { $0.row.replacing("](", with: "](../") })
     }
 }

@@ -1,6 +1,7 @@
 import AccountMigration
 import Authorization
 import EventModel
+import Partners
 import PeerProtocol
 import Router
 import ServiceKit
@@ -74,6 +75,8 @@ import Testing
         try withClient { client in
             let west = try TestNode("west", hosting: [], in: client.node.cluster, services: ServiceRegistry.all())
             west.moveVersion = version
+            // Test nodes register every account as a partner, which an earlier release could not take either.
+            client.node.router.partners.registry.owners = [:]
             for fixture in [ServiceFixture.notes, .destinations] { try fixture.fill(client) }
             let status = try client.node.move(client.account, to: west)
             #expect(!status.isMoved && status.text.contains(refusal), "\(status.text)")

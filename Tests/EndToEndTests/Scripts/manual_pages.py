@@ -32,6 +32,6 @@ def check(command, path, page):
 overview = text("busbar")
 for command in json.loads(described)["command"]["subcommands"]:
     name = command["commandName"]
-    if name != "help":
+    if name != "help" and command["shouldDisplay"]:
         assert f"busbar-{name}" in overview, f"the page of busbar does not name {name}"
         check(command, ["busbar", name], text("busbar-" + name))

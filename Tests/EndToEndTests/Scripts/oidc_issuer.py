@@ -34,7 +34,7 @@ class Issuer:
         self.authority, key = str(self.folder / "tls.pem"), str(self.folder / "tls.key")
         openssl(
             "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={self.folder.name}",
-            "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", self.authority,
+            "-addext", "subjectAltName=IP:127.0.0.1", "-addext", "extendedKeyUsage=serverAuth", "-keyout", key, "-out", self.authority,
         )
         issuer = self
 

@@ -97,6 +97,7 @@ def start_worker(variables):
 
 def expect_echo(functions):
     harness.until("the worker has registered", lambda: functions.list_functions()["Functions"], 60)
+    harness.until("the worker polls", lambda: functions.get_function(FunctionName="echo")["Configuration"]["State"] == "Active", 60)
     harness.equal(functions.invoke(FunctionName="echo", Payload=b"7")["Payload"].read(), b"7")
 
 

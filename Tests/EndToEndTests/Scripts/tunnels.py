@@ -10,6 +10,7 @@ import cell_members  # First, because it prepares what the others read.
 import cluster
 import harness
 from harness import bus_arn, check, entry, equal, part, put, queue_arn, receive, until
+from operator_commands import busbar
 
 west = cell_members.Cell()
 seeds = [member.peer_address for member in west.members]
@@ -45,9 +46,9 @@ def arrive(node, ids):
     equal(sorted(json.loads(receive(sqs, url, wait=20)["Body"])["id"] for _ in ids), sorted(ids))
 
 
-def explain(source, target):
+def explain(source, target, status=0):
     question = ["--principal", source.accounts[0], "--action", "events:PutEvents", "--resource", inbox(target)]
-    return " ".join(source.run("policy", "explain", *question).split())
+    return " ".join(busbar(source, "policy", "explain", *question, status=status).split())
 
 
 def configure(node, **relay):
@@ -78,7 +79,8 @@ cluster.route(client(mill), mill.accounts[0], "default", "out", inbox(shop))
 part("no cell relays unless it is configured to, and events wait meanwhile")
 waiting = put(client(shop), entry(1))
 until("the error names the first relay", lambda: "Cell west does not relay" in attempt(shop, mill))
-check("relay.enabled" in explain(shop, mill), explain(shop, mill))
+undecided = explain(shop, mill, status=2)
+check("relay.enabled" in undecided, undecided)
 status, report = configure(leader, enabled=True, tunnelsPerCell=0)
 check(status and "relay.tunnelsPerCell" in report, report)
 equal(configure(leader, enabled=True)[0], 0)
