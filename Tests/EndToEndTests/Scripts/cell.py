@@ -32,13 +32,13 @@ def kill_the_active_member():
 
 def kill_a_standby():
     """Nobody waits for it, and no call fails."""
-    failures = dict(load.failures)
+    failures = load.settled_failures()
     standby = cell.others(cell.await_active())[0]
     gap = load.gap_after(standby.kill)
     load.await_more()
     standby.start()
     cell.await_whole()
-    equal(dict(load.failures), failures, "failed calls while a standby was away")
+    equal(load.settled_failures(), failures, "failed calls while a standby was away")
     return gap
 
 
@@ -54,7 +54,7 @@ def kill_all():
 
 def hand_over():
     """By command, to a member of choice; no call fails. The process of the former active member goes on as a standby."""
-    failures = dict(load.failures)
+    failures = load.settled_failures()
     former = cell.await_active()
     heir = cell.others(former)[0]
     number = former.process.pid
@@ -64,7 +64,7 @@ def hand_over():
     cell.await_whole()
     equal((former.process.poll(), former.process.pid), (None, number), "the former active member's process")
     expect_clean(former)
-    equal(dict(load.failures), failures, "failed calls during a hand-over")
+    equal(load.settled_failures(), failures, "failed calls during a hand-over")
     return gap
 
 
@@ -161,14 +161,14 @@ def damage_a_standby():
 
 def restart_all():
     """One after the other, as for an upgrade; no call fails."""
-    failures = dict(load.failures)
+    failures = load.settled_failures()
     for member in cell.members:
         load.await_more()
         member.stop()
         load.await_more()
         member.start()
         cell.await_whole()
-    equal(dict(load.failures), failures, "failed calls during a rolling restart")
+    equal(load.settled_failures(), failures, "failed calls during a rolling restart")
 
 
 part("three members, and clients at each address")

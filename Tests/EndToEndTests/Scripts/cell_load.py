@@ -33,6 +33,7 @@ class Load:
         # Failed calls of clients with boto3's retries, and failed tries of the one without.
         self.failures, self.failed_tries = collections.Counter(), collections.Counter()
         self.moves = 0
+        self._completed_calls = collections.Counter()
         self.stopped = self.emptied = False
         self._since = self._gap = None
         self._prepare()
@@ -83,6 +84,9 @@ class Load:
                 self._fail(self.failed_tries if config else self.failures, writer, began, failure)
             else:
                 self._acknowledge(good, began)
+            with self.changed:
+                self._completed_calls[writer] += 1
+                self.changed.notify_all()
             pause.wait(0.01 if harness.LONG else 0.04)
 
     def _send(self, client, service, keys):
@@ -137,6 +141,16 @@ class Load:
             goal = len(self.acknowledged) + count
             done = self.changed.wait_for(lambda: len(self.acknowledged) >= goal, timeout=seconds)
             check(done, f"{goal - len(self.acknowledged)} of {count} acknowledgements are missing after {seconds} s")
+
+    def settled_failures(self, seconds=90):
+        """The failed calls, once those in flight have completed. A call that is still retrying belongs to the previous fault."""
+        with self.changed:
+            before = [self._completed_calls[writer] for writer in range(len(self.writers))]
+            done = self.changed.wait_for(
+                lambda: all(self._completed_calls[writer] > count for writer, count in enumerate(before)), timeout=seconds
+            )
+            check(done, f"a call is still in flight after {seconds} s")
+            return dict(self.failures)
 
     def gap_after(self, action, seconds=60):
         """Does something, and returns how long it took from then until a new call was acknowledged."""
