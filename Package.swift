@@ -2,7 +2,7 @@
 import Foundation
 import PackageDescription
 
-let strict: [SwiftSetting] = [
+let language: [SwiftSetting] = [
     .treatAllWarnings(as: .error),
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
@@ -13,6 +13,13 @@ let strict: [SwiftSetting] = [
         .when(configuration: .release)
     ),
 ]
+
+let wholeModule: [String] = ["-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode"]
+
+/// Compiling whole modules takes up to a quarter less CPU time, but is not incremental. That suits the cold builds of CI.
+let strict: [SwiftSetting] =
+    Context.environment["CI"] == "true"
+    ? language + [.unsafeFlags(wholeModule, .when(configuration: .debug))] : language
 
 /// The folders of `Sources`. A repository test checks which layer may import which (architecture §3).
 enum Layer: String {
@@ -25,15 +32,12 @@ enum Layer: String {
     case node = "Node"
 }
 
-/// Tests run the cores for weeks of simulated time, so debug builds optimize them too, but keep their assertions. Whole modules
-/// at a time take a quarter less processor time than single files.
-let optimised = [
-    "-O", "-assert-config", "Debug", "-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode",
-]
+/// Tests run the cores for weeks of simulated time, so debug builds optimize them too, but keep their assertions.
+let optimised: [String] = ["-O", "-assert-config", "Debug"] + wholeModule
 /// `BUSBAR_UNOPTIMIZED=1` trades the speed of those tests for incremental builds.
 let fast =
     Context.environment["BUSBAR_UNOPTIMIZED"] == "1"
-    ? strict : strict + [.unsafeFlags(optimised, .when(configuration: .debug))]
+    ? strict : language + [.unsafeFlags(optimised, .when(configuration: .debug))]
 
 /// Where `deploy/setup` installs RocksDB if the system has another version. Without this folder, the system's is used.
 let rocksDB: String = Context.packageDirectory + "/.build-tools/rocksdb"

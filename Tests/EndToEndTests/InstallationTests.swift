@@ -9,7 +9,7 @@ extension ClientTests {
         }
 
         /// Builds a small package, which takes half a minute.
-        @Test func anotherPackageUsesTheEventPatterns() async throws {
+        @Test(.long) func anotherPackageUsesTheEventPatterns() async throws {
             expectSuccess(try await runWithOwnNodes("event_pattern.py", within: 600))
         }
 

@@ -205,9 +205,12 @@ assert model["metadata"]["protocol"] == "json"' 2>/dev/null
 install_python_tools() {
     local place=$tools/$1 pins=$root/deploy/lib/requirements/$1.txt
     if [ -x "$place/bin/python3" ] && cmp -s "$pins" "$place/requirements.txt"; then return; fi
+    # Tests import only a small part of these large packages, so compiling all of them takes longer than it saves.
+    local bytecode=--compile
+    case $1 in moto | webhooks | lint) bytecode=--no-compile ;; esac
     say "Python tools: installing ${pins#"$root"/} into ${place#"$root"/}"
     python3 -m venv --clear "$place" &&
-        "$place/bin/pip" install --quiet --disable-pip-version-check --no-deps --requirement "$pins" &&
+        "$place/bin/pip" install --quiet --disable-pip-version-check --no-deps "$bytecode" --requirement "$pins" &&
         cp "$pins" "$place/requirements.txt"
 }
 
