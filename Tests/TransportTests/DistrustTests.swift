@@ -1,5 +1,6 @@
 import Foundation
 import NIOCore
+import NIOPosix
 import SansIO
 import Synchronization
 import TLS
@@ -72,6 +73,35 @@ import Transport
             #expect(again.tls.value.failure?.reason.contains("revoked") == true)
             #expect(self.server.store.status.counters.failures == [.certificateRevoked: 1])
             #expect(self.server.store.status.counters.revalidationFailures == [.certificateRevoked: 1])
+        }
+    }
+
+    /// An edge has connections to standbys, and opens its uplink on one of them after a failover.
+    @Test func aRevokedClientOpensNoChannelOnItsConnection() async throws {
+        let accepted = TestAcceptor.Accepted()
+        let listener = try await HTTPServer.start(
+            group: MultiThreadedEventLoopGroup.singleton,
+            host: "127.0.0.1",
+            port: 0,
+            tls: context(server.store, .server),
+            configuration: .patient
+        ) { loop in
+            PeerChannelHandler(
+                paths: ["/up"],
+                acceptor: TestAcceptor(accepted, loop, listens: true),
+                otherwise: TestHandler(TestHandler.echo),
+                clock: EventLoopClock(eventLoop: loop)
+            )
+        }
+        try await listener.use { server in
+            let links = try await TestLinks.make(context(client.store, .client, .http2))
+            let peer = TestLinks.address(server.port, uri: nil)
+            #expect(try await links.exchange(with: peer).get().status == 200)
+            try revokeClient()
+            await #expect(throws: PeerLinkError.self) { _ = try await links.openChannel("/up", with: peer) }
+            let count = accepted.channels.withLock { $0.count }
+            #expect(count == 0)
+            try await links.close()
         }
     }
 

@@ -81,6 +81,10 @@ extension ServerConnection {
         guard phase != .closed, session.attach(body, to: stream) else { return }
         hadOpenStream = true
         shard.counters.http2Requests.increment()
+        // A channel carries many requests, so it must not begin between a revocation and the next regular check.
+        guard verifyClient() else {
+            return body.respond(HTTPResponse(status: 503, body: Array("the certificate is no longer valid\n".utf8)))
+        }
         shard.streamHandler?.handle(request, body)
     }
 

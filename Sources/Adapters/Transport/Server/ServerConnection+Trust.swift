@@ -6,6 +6,9 @@ extension ServerConnection {
     /// Whether no more streams start here, by either side's decision.
     var isRetired: Bool { clientLeaves || hasLeftForNewCertificate || isShuttingDown || distrustedAt != nil }
 
+    /// Verifies the client's certificate now, if the trust has changed. ``checkTrust(_:)`` reaches a connection only after seconds.
+    func verifyClient() -> Bool { distrustedAt == nil && tls?.revalidate() == nil }
+
     /// Whether ``checkTrust(_:)`` has something to verify.
     var needsTrustCheck: Bool {
         distrustedAt == nil && (phase == .http1 || phase == .http2) && tls?.needsRevalidation == true
