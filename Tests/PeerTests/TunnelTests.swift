@@ -102,6 +102,56 @@ private let (shop, mill) = (TunnelScene.shop, TunnelScene.mill)
         #expect(scene.peers.cell(wrong).router.statistics.peers.frames == 0)
     }
 
+    /// The table in docs/operations/relays.md.
+    @Test func aRelayThatCoversAnAccountDeceivesItsEdgesButNoCell() {
+        let scene = TunnelScene(millDials: [west])
+        scene.peers.renew(west, for: Set(scene.accounts))
+        scene.peers.run(.seconds(30))
+        scene[west].misroute = { [account = scene.accounts[west]] _ in account }
+        #expect(scene.put(from: north, to: mill).contains("not entitled"))
+        #expect(scene.put(from: shop, to: mill).contains("Cell c0 does not host"), "only the relay itself objects")
+    }
+
+    @Test func unfinishedHandshakesOfOneEdgeLeaveRoomForOthers() throws {
+        let scene = TunnelScene()
+        let session = try #require(scene.peers.cell(shop).keeper?.sessions.first)
+        let open = TunnelFrame.open(scene.accounts[west], relays: 0).encoded
+        for index in 0..<UInt64(2_500) {
+            session.send(ChannelMessage(.tunnel, number: 1_001 + 2 * index, body: open))
+            if index % 250 == 249 { scene.peers.run(.seconds(1)) }
+        }
+        #expect(scene[west].inboundCount == 2_048)
+        #expect(scene.put(from: mill, to: west) == "")
+        scene.peers.run(.seconds(25))
+        _ = try scene.channel(from: shop, to: west)
+        #expect(scene[west].inboundCount == 2)
+    }
+
+    @Test func anEdgeWithoutAnUplinkSaysSo() {
+        let scene = TunnelScene()
+        #expect(scene.put(from: shop, to: mill) == "")
+        scene.peers.machines[west].crash()
+        scene.peers.cell(shop).keeper?.sessions.first?.close()
+        for _ in 0..<3 { #expect(scene.put(from: shop, to: mill).contains("This edge has no uplink")) }
+    }
+
+    @Test(arguments: RelayLie.allCases) func eachLieDelaysEventsAndRepeatsNone(lie: RelayLie) {
+        let scene = TunnelScene()
+        scene.peers.forward(scene.accounts[shop], on: shop, to: scene.accounts[mill])
+        #expect(scene.put(from: shop, to: mill, "0") == "")
+        var lies = 0
+        lie.begin(at: scene[east], accounts: scene.accounts, seed: 1) { lies += 1 }
+        for number in 1...9 {
+            scene.peers.put("\(number)", by: scene.accounts[shop], on: shop)
+            scene.peers.run(.seconds(3))
+        }
+        RelayLie.end(at: scene[east])
+        scene.peers.run(.seconds(120))
+        #expect(lies > 0 && scene[shop].openedCount > 1)
+        #expect(scene.arrived(at: mill) == (0...9).map { "\($0)" })
+        for other in [west, east, north] { #expect(scene.arrived(at: other) == []) }
+    }
+
     @Test func aQuotaOfTunnelsLimitsOnlyItsCell() {
         let scene = TunnelScene()
         scene[west].relay.settings.tunnelsPerCell = 1
@@ -175,6 +225,7 @@ private let (shop, mill) = (TunnelScene.shop, TunnelScene.mill)
         let report = storm(1, [.lie, .crash, .partition], seconds: 400)
         #expect(report.violations == [])
         #expect(report.figures["lies of relays", default: 0] > 0)
+        #expect(report.faults[.crash, default: 0] > 0 && report.faults[.partition, default: 0] > 0)
     }
 
     @Test func gossipAboutManyEdgesEndsSoon() {

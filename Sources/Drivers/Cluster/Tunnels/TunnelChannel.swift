@@ -29,7 +29,7 @@ final class TunnelChannel: PeerChannel {
     private var length: Int?
     /// Received bytes whose credit is withheld while nobody takes messages.
     private var unconsumed: Int = 0
-    private var isEstablished: Bool = false
+    private(set) var isEstablished: Bool = false
     private var isClosing: Bool = false
 
     /// How long the handshake and the first exchange may take, and how long the close.

@@ -84,8 +84,13 @@ final class TunnelDialler {
         switch end.code {
         case .noRoute:
             // An edge without an uplink retries when it has one.
-            let isCutOff = paths.keeper?.sessions.isEmpty == true
-            return ForwardFailure(.noRoute, end.reason, retryWithin: isCutOff ? nil : .seconds(10))
+            if paths.keeper?.sessions.isEmpty == true {
+                return ForwardFailure(
+                    .noRoute,
+                    "\(end.reason) This edge has no uplink; `busbar doctor` on it shows why."
+                )
+            }
+            return ForwardFailure(.noRoute, end.reason, retryWithin: .seconds(10))
         case .unsupported where paths.cell(hosting: account) == nil:
             let unknown = ForwardFailure.noRoute(to: account).message
             return ForwardFailure(.noRoute, "\(unknown) \(end.reason)", retryWithin: .seconds(10))

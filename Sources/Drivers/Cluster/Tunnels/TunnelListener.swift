@@ -1,4 +1,5 @@
 import EventModel
+import Membership
 import PeerProtocol
 import SansIO
 
@@ -15,12 +16,16 @@ final class TunnelListener {
     /// The channels of each verified node, oldest first.
     private var channels: [NodeIdentity: [TunnelChannel]] = [:]
     private var sessions: [UInt64: UplinkSession] = [:]
+    /// The tunnels whose other end is not verified yet, by the neighbour that they come from.
+    private var handshakes: [CellIdentity: Int] = [:]
     private var lastNumber: UInt64 = 0
     /// The number of tunnels, including those in their handshake.
     private(set) var count: Int = 0
 
     private static let maximumTunnels: Int = 16_384
     private static let tunnelsPerNode: Int = 32
+    /// Twice the default of ``RelaySettings/tunnelsPerCell``, so that one edge cannot use up the share of its relay.
+    private static let handshakesPerNeighbour: Int = 2_048
 
     init(
         own: NodeIdentity,
@@ -38,8 +43,11 @@ final class TunnelListener {
 
     func hosts(_ account: AccountID) -> Bool { accounts().contains(account) }
 
-    func accept(_ stream: TunnelStream) {
-        guard count < Self.maximumTunnels else { return stream.close(overload) }
+    func accept(_ stream: TunnelStream, from node: NodeIdentity) {
+        let neighbour = CellIdentity(of: node)
+        guard count < Self.maximumTunnels, handshakes[neighbour, default: 0] < Self.handshakesPerNeighbour else {
+            return stream.close(overload)
+        }
         let channel: TunnelChannel
         do {
             channel = TunnelChannel(stream, cipher: try makeCipher(false), clock: clock)
@@ -47,10 +55,21 @@ final class TunnelListener {
             return stream.close(TunnelEnd(.untrusted, "TLS cannot start: \(error)."))
         }
         count += 1
-        channel.onRelease = { [weak self, unowned channel] in self?.release(channel) }
+        handshakes[neighbour, default: 0] += 1
+        channel.onRelease = { [weak self, unowned channel] in
+            if !channel.isEstablished { self?.endHandshake(from: neighbour) }
+            self?.release(channel)
+        }
         let timer = channel.start()
-        channel.onHandshake = { [weak self, unowned channel] in self?.admit(channel, timer: timer) }
+        channel.onHandshake = { [weak self, unowned channel] in
+            self?.endHandshake(from: neighbour)
+            self?.admit(channel, timer: timer)
+        }
         stream.accept()
+    }
+
+    private func endHandshake(from neighbour: CellIdentity) {
+        handshakes[neighbour] = handshakes[neighbour].flatMap { $0 > 1 ? $0 - 1 : nil }
     }
 
     private func admit(_ channel: TunnelChannel, timer: TimerToken) {

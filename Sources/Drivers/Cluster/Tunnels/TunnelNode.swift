@@ -90,7 +90,7 @@ public final class TunnelNode {
         trunk.onOpen = { [weak self, peer = session.peer] stream, account, relays in
             guard let self, !isStopped else { return stream.close(Self.stopping) }
             let account = misroute?(account) ?? account
-            if listener.hosts(account) { return listener.accept(stream) }
+            if listener.hosts(account) { return listener.accept(stream, from: peer) }
             relay.extend(stream, from: peer, to: account, relays: relays)
         }
         trunk.send(.hello(isTrunk: isTrunk))

@@ -35,6 +35,8 @@ final class TunnelSessions: TunnelRoutes {
     private(set) var cells: [AccountID: CellIdentity] = [:]
     private var waiters: [AccountID: [(ForwardFailure?) -> Void]] = [:]
     private var failures: [AccountID: (failure: ForwardFailure, at: Timestamp)] = [:]
+    /// Why the last attempt failed, for the accounts whose callers wait for another one.
+    private var retryReasons: [AccountID: String] = [:]
     private var isStopped: Bool = false
 
     /// Callers choose the accounts, so the openings and the remembered failures are limited.
@@ -94,8 +96,9 @@ final class TunnelSessions: TunnelRoutes {
             action?(failure)
         }
         let timer = timeout.map { timeout in
-            clock.schedule(after: timeout) {
-                finish(ForwardFailure(.offline, "No tunnel to account \(account) could be opened in time."))
+            clock.schedule(after: timeout) { [weak self] in
+                let reason = self?.retryReasons[account].map { " \($0)" } ?? ""
+                finish(ForwardFailure(.offline, "No tunnel to account \(account) could be opened in time.\(reason)"))
             }
         }
         open(account)
@@ -128,11 +131,13 @@ final class TunnelSessions: TunnelRoutes {
         dialler.open(path: PeerPath.events, to: account) { [weak self] result in
             guard let self else { return }
             var failure: ForwardFailure?
+            retryReasons[account] = nil
             switch result {
             case .success(let opened): adopt(opened, for: account)
             // Another attempt has reached the cell, or this one was a replacement.
             case .failure where tunnel(for: account) != nil: break
             case .failure(let end) where [.noRoute, .unreachable].contains(end.code) && wasJustLost(account):
+                retryReasons[account] = dialler.failure(end, to: account).message
                 _ = clock.schedule(after: Self.retryInterval) { [weak self] in self?.attempt(account) }
                 return
             case .failure(let end):
