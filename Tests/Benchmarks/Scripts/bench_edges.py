@@ -96,12 +96,18 @@ def simulate(program: str, cells: int, edges: int) -> dict[str, float]:
         if status or not process.stdout:
             sys.exit(f"the simulation of {cells} cells failed")
         figures: dict[str, float] = json.load(process.stdout)
-    return figures | {"memory_kb": usage.ru_maxrss / cells}
+    return figures | {"memory_kb": usage.ru_maxrss}
 
 
 def measure_fleet(options: argparse.Namespace) -> None:
     sizes = [(options.cells // 10, options.edges // 10), (options.cells, options.edges)]
     small, large = (simulate(options.busbar, *size) for size in sizes)
+    # The program's own memory would make the small world look expensive, and the ratio good.
+    base = simulate(options.busbar, 2, 1)["memory_kb"]
+    for (cells, _), figures in zip(sizes, (small, large), strict=True):
+        figures["memory_kb"] = (figures["memory_kb"] - base) / cells
+    if small["memory_kb"] <= 0:
+        sys.exit("the small world is too small to measure its memory; raise --edges")
     for name in sorted(small):
         for (cells, edges), figures in zip(sizes, (small, large), strict=True):
             report(options, f"{name}, {cells} cells with {edges} edges", figures[name])
