@@ -106,7 +106,7 @@ struct EdgeCommand: AsyncParsableCommand {
     struct Revoke: AsyncParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "revoke",
-            abstract: "Revoke an enrolled edge in all cells and edges.",
+            abstract: "Revoke an edge in all cells and edges, and its unused tokens.",
             discussion: CommandScope.cell.help(
                 "Run it at the cell that has enrolled the edge. It cannot be undone, but the machine can enroll again with a new token."
             )
@@ -119,7 +119,12 @@ struct EdgeCommand: AsyncParsableCommand {
 
         func run() async throws {
             let response = try node.client().post("/edges/revocations", ["name": .string(name)])
-            print("\(name) is revoked. Its open connections end within a minute.")
+            if response["wasEnrolled"]?.bool == true {
+                print("\(name) is revoked. Its open connections end within a minute.")
+            }
+            if let tokens = response["tokens"]?.text, tokens != "0" {
+                print("Unused tokens revoked for \(name): \(tokens).")
+            }
             for warning in (response["warnings"]?.array ?? []).compactMap(\.string) {
                 StandardStreams.say("warning: \(warning)")
             }

@@ -128,6 +128,8 @@ def failover():
     invite(standby, "shop", A, refusal="cell west hosts account")
     invite(standby, "a,b", B, refusal="a name has")
     expired, used, fresh = invite(standby, "late", C, "--ttl", "1"), invite(standby, "shop", B), invite(standby, "plant", C)
+    spare, leaked = invite(standby, "shop", B), invite(standby, "leaked", C)
+    equal(busbar("edge", "revoke", "leaked", "--admin", standby.admin_url), "Unused tokens revoked for leaked: 1.\n")
     shop, plant = Edge("shop").join(used).start(), Edge("plant")
     receive = connect(shop, B, standby.service, A)
     harness.put(shop.service("events"), harness.entry(1))
@@ -139,11 +141,12 @@ def failover():
     audit = pathlib.Path(leader.data, "audit/audit.jsonl").read_text()
     check("EnrollEdge" in audit and "POST /edges/invitations" in audit and "busbar1." not in audit, audit)
 
-    part("the next leader refuses used, expired and altered tokens, and accepts an open one")
+    part("the next leader refuses used, expired, altered and revoked tokens, and accepts an open one")
     leader.kill()
     for token, reason in ((used, "already used by shop"), (altered(fresh), "altered"), (fresh[:-20], "altered"), (expired, "expired")):
         plant.join(token, refusal=reason)
         equal(list(plant.file.parent.iterdir()), [], "files after a refusal")
+    plant.join(leaked, refusal="the token was revoked")
     plant.join(fresh).start()
     leader.start()
     leader = cell.await_whole()
@@ -163,6 +166,7 @@ def failover():
     part("the edge enrolls again, and keeps its access key and its events")
     harness.put(shop.service("events"), harness.entry(2))
     shop.kill()
+    shop.join(spare, refusal="the token was revoked")
     shop.join(invite(leader, "shop", B)).start()
     equal(connect(shop, B, leader.service, A)(), 2)
 
@@ -254,20 +258,35 @@ def restore():
 
 
 def tunnel():
-    part("enrolled edges reach each other, until one is revoked")
-    hub = lone_hub()
-    hub.extra["relay"] = {"enabled": True}
-    equal(hub.ask_to_reload()[0], 0)
-    shop, plant = (Edge(name).join(invite(hub, name, account)).start() for name, account in (("shop", B), ("plant", C)))
+    part("edges reach each other through a relay that has no edge CA")
+    cluster._certificates("make-cluster-certs", f"east/east-1={D}")
+    hub = lone_hub(certificateSeconds=30)
+    relay = cluster.Node("east", "east-1", [D], gossip={"seeds": [hub.peer_address]}, extra={"relay": {"enabled": True}}).start()
+    seed = ("--seed", relay.peer_address)
+    shop, plant = (Edge(name).join(invite(hub, name, account, *seed)).start() for name, account in (("shop", B), ("plant", C)))
     receive = connect(shop, B, plant.service, C)
     harness.put(shop.service("events"), harness.entry(4))
     equal(receive(), 4)
+
+    part("they renew without an uplink to the cell that has enrolled them")
+    first = (shop.data / "node.pem").read_text()
+    until("it is renewed", lambda: (shop.data / "node.pem").read_text() != first, 60)
+
+    part("a revocation passes the relay, and ends the uplink and the tunnel")
     hub.run("edge", "revoke", "shop")
     await_revocations(plant, 1)
-    until("its uplink has ended", lambda: len(hub.get("/cluster")["uplinks"]) == 1, 90)
+    until("its uplink has ended", lambda: len(relay.get("/cluster")["uplinks"]) == 1, 90)
     harness.put(shop.service("events"), harness.entry(5))
     until("the edge learns why", lambda: any("key of shop is revoked" in line.get("reason", "") for line in shop.log()), 60)
     harness.expect_nothing(plant.service("sqs"), "inbox")
+
+    part("an edge that is restored from a backup enrolls again, and sends what has waited")
+    busbar("backup", WORK / "backup", "--config", shop.file)
+    shop.kill()
+    shutil.rmtree(shop.data)
+    busbar("restore", WORK / "backup", "--config", shop.file)
+    shop.join(invite(hub, "shop", B, *seed)).start()
+    equal(receive(), 5)
 
 
 {"failover": failover, "expiry": expiry, "restore": restore, "tunnel": tunnel}[sys.argv[1]]()

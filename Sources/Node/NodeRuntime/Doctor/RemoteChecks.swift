@@ -50,7 +50,7 @@ struct RemoteChecks {
             let isRevoked = probe.failure?.contains("revoked") == true
             let remedy =
                 isRevoked
-                ? "Replace the revoked certificate, of this node or of that one (docs/operations/certificates.md)."
+                ? "Replace the revoked certificate, of this node or of that one (docs/operations/certificates.md). An enrolled edge joins again with a new token."
                 : lookThere
             diagnosis.findings.append(
                 Finding(isCellReached ? .warning : .error, "link", name(node), problem, remedy: remedy)

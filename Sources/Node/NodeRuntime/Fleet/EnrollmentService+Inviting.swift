@@ -44,7 +44,8 @@ extension EnrollmentService {
                     tokenDigest: JoinToken.digest(text),
                     expires: token.expires,
                     issuers: members.map(\.id),
-                    invitedBy: user
+                    invitedBy: user,
+                    node: edge.name
                 )
                 var changes = try invitations.add(invitation, id: token.id, now: now)
                 // An earlier release would accept revoked edges.
@@ -67,6 +68,17 @@ extension EnrollmentService {
             } catch {
                 MaintenanceEndpoints.refuse("\(error)", status: 409, reply)
             }
+        }
+    }
+
+    /// Revokes the unused tokens for a name, and completes with their number when that is durable.
+    func revokeTokens(for name: String, completion: @escaping (Result<Int, any Error>) -> Void) {
+        do {
+            let changes = try invitations.revoke(for: name, now: now)
+            guard !changes.isEmpty else { return completion(.success(0)) }
+            store.configure(changes) { completion($0.map { _ in changes.count }.mapError { $0 }) }
+        } catch {
+            completion(.failure(error))
         }
     }
 

@@ -47,36 +47,46 @@ extension FleetNode {
         guard let body = request.jsonBody, body.members.count == 1, let name = body["name"]?.string else {
             return MaintenanceEndpoints.refuse(#"the body must be {"name": EDGE}, sent as application/json"#, reply)
         }
-        guard let record = enrollment.registry.records[name] else {
+        // The tokens come first: a spare one would enroll the name again as soon as it is free.
+        enrollment.revokeTokens(for: name) { [self] tokens in
+            let record = enrollment.registry.records[name]
+            let respond: ((any Error)?) -> Void = { [self] failure in
+                do {
+                    if let failure { throw failure }
+                    confirmRevocation(of: name, record, tokens: try tokens.get(), reply)
+                } catch {
+                    MaintenanceEndpoints.refuse("the revocation is not stored; repeat it: \(error)", status: 503, reply)
+                }
+            }
+            if let record { enrollment.revoke(name, record, completion: respond) } else { respond(nil) }
+        }
+    }
+
+    private func confirmRevocation(of name: String, _ record: EdgeRecord?, tokens: Int, _ reply: any HTTPReply) {
+        guard record != nil || tokens > 0 else {
             let text =
                 "this cell has not enrolled an edge \(name). Revoke it at the cell that has, or at the CA that has issued its certificate"
             return MaintenanceEndpoints.refuse(text, status: 404, reply)
         }
-        enrollment.revoke(name, record) { [self] error in
-            if let error {
-                return MaintenanceEndpoints.refuse(
-                    "the revocation is not stored; repeat it: \(error)",
-                    status: 503,
-                    reply
-                )
-            }
-            awaitSpreading { [self] in
-                var warnings = spreader.lagging.map {
-                    "cell \($0.cell.cell) has not confirmed the revocation: \($0.problem)"
-                }
-                warnings += members().filter(\.isOutdated).map {
-                    "\($0.name) runs an earlier release, and would accept the edge as leader; see `busbar edge crl`"
-                }
-                if (try? enrollment.signer.get())?.canRevokeAll(of: record, now: enrollment.now) == false {
-                    warnings.append(
-                        "\(name) has a valid certificate of an earlier edge CA: revoke that CA with its root"
-                    )
-                }
-                reply.send(
-                    AdminResponse.json(["name": .string(name), "warnings": .array(warnings.map(JSONValue.string))])
-                )
-            }
+        awaitSpreading { [self] in
+            let warnings = record.map { revocationWarnings(name, $0) } ?? []
+            let response: JSONObject = [
+                "name": .string(name), "wasEnrolled": .bool(record != nil), "tokens": .integer(tokens),
+                "warnings": .array(warnings.map(JSONValue.string)),
+            ]
+            reply.send(AdminResponse.json(response))
         }
+    }
+
+    private func revocationWarnings(_ name: String, _ record: EdgeRecord) -> [String] {
+        var warnings = spreader.lagging.map { "cell \($0.cell.cell) has not confirmed the revocation: \($0.problem)" }
+        warnings += members().filter(\.isOutdated).map {
+            "\($0.name) runs an earlier release, and would accept the edge as leader; see `busbar edge crl`"
+        }
+        if let enrollment, (try? enrollment.signer.get())?.canRevokeAll(of: record, now: enrollment.now) == false {
+            warnings.append("\(name) has a valid certificate of an earlier edge CA: revoke that CA with its root")
+        }
+        return warnings
     }
 
     private func awaitSpreading(checks: Int = 100, completion: @escaping () -> Void) {

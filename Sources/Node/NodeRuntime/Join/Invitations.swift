@@ -24,6 +24,8 @@ struct Invitation: Codable, Equatable, Sendable {
     /// The only node that may use it; nil for any.
     var node: String?
     var use: Use?
+    /// True if an operator has revoked it before its use.
+    var isRevoked: Bool?
 }
 
 /// The invitations of a cell, as its leader knows them.
@@ -98,6 +100,7 @@ struct Invitations {
         guard JoinToken.digest(request.token) == invitation.tokenDigest else {
             throw JoinFailure("the token was altered; copy it again")
         }
+        guard invitation.isRevoked != true else { throw JoinFailure("the token was revoked; \(advice)") }
         if let use = invitation.use,
             use.isClosed || use.node != node || use.claimDigest != JoinToken.digest(request.claim)
         {
@@ -118,6 +121,13 @@ struct Invitations {
         let earlier = try close(for: node).filter { $0.key != kind.prefix + id }
         all[id]?.use = Invitation.Use(node: node, address: address, claimDigest: JoinToken.digest(request.claim))
         return earlier + (try changes(of: [id]))
+    }
+
+    /// Revokes the unused tokens for a node, with one change each. A repetition returns them again, in case a write has failed.
+    mutating func revoke(for node: String, now: Timestamp) throws -> [ConfigurationChange] {
+        let ids = all.filter { $1.node == node && $1.use == nil && now.milliseconds < $1.expires }.keys.sorted()
+        for id in ids { all[id]?.isRevoked = true }
+        return try changes(of: ids)
     }
 
     /// Stops waiting for a node.
