@@ -216,13 +216,13 @@ struct DenyTable {
         var bus = byARN(scene.arn("events", "event-bus/b"), isTagged: true)
         bus.spellings = ["b", bus.arn]
         add(
-            "CreateSource RotateSourceSecret",
+            "CreateSource UpdateSource RotateSourceSecret",
             bus,
             "'Name':'w','Kind':'bearer','EventBusName':'@'",
             action: "events:PutEvents"
         )
         add("ListSources", none, action: "busbar:ListSources")
-        for name in ["CreateSource", "DescribeSource", "RotateSourceSecret", "DeleteSource"] {
+        for name in ["CreateSource", "UpdateSource", "DescribeSource", "RotateSourceSecret", "DeleteSource"] {
             add(
                 name,
                 Resource(arn: scene.arn("events", "webhook-source/w")),

@@ -63,7 +63,10 @@ final class SourceScene {
 
     static func hmac(_ text: String) -> [UInt8] { OpenSSLDigest().hmac(of: bytes(text), key: bytes(secret)) }
 
-    func call(_ operation: String, _ fields: String) throws {
+    func call(_ operation: String, _ fields: String) throws { try beginCall(operation, fields)() }
+
+    /// Returns a function that finishes the call.
+    func beginCall(_ operation: String, _ fields: String) throws -> () throws -> Void {
         let input = try #require(try JSONValue(parsing: Self.bytes("{\(fields)}")).object)
         let call = APICall(
             caller: .root(of: RouterScene.a),
@@ -75,8 +78,10 @@ final class SourceScene {
         )
         var result = APIResult.failure(.validation("no response"))
         front.services["sources"]?.model.operations[operation]?.run(call) { result = $0 }
-        scene.shard.run()
-        _ = try result.get()
+        return { [scene] in
+            scene.shard.run()
+            _ = try result.get()
+        }
     }
 
     /// Begins a request, without running the shard.

@@ -42,6 +42,12 @@ package final class SourceService: APIService {
                 resource: named,
                 run: create
             ),
+            "UpdateSource": .init(
+                action: "busbar:UpdateSource",
+                audit: AuditRule(.change, "Name EventBusName Settings ResetSettings"),
+                resource: named,
+                run: update
+            ),
             "RotateSourceSecret": .init(
                 action: "busbar:RotateSourceSecret",
                 audit: AuditRule(.change, "Name OverlapSeconds -Secret"),
@@ -84,8 +90,46 @@ package final class SourceService: APIService {
         let reference = input.string("EventBusName", length: 1...1_600, pattern: .ownBusNameOrARN)
         let settings = input.object("Settings") ?? [:]
         try input.finish()
-        guard let kind = kindName.flatMap(SourceDefinition.Kind.init),
-            let bus = BusAddress(reference: reference, region: key.region, account: key.account),
+        guard let kind = kindName.flatMap(SourceDefinition.Kind.init) else {
+            throw .validation("Parameter Kind is not valid.")
+        }
+        let (definition, bus) = try define(key, kind, settings, bus: reference, call)
+        let secret = try secret(for: definition, call)
+        sources.create(key, definition, bus: bus, secret: secret, completion: reporting(key, secret, call, respond))
+    }
+
+    /// Changes only what the request names.
+    private func update(_ key: ResourceKey, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+        var input = ConstraintChecker(call.input)
+        let reference = input.string("EventBusName", length: 1...1_600, pattern: .ownBusNameOrARN)
+        let changes = input.object("Settings") ?? [:]
+        let resets = input.strings("ResetSettings", element: 1...64) ?? []
+        try input.finish()
+        guard let source = sources.table[key] else { throw AWSError(ResourceError.notFound(key)) }
+        let settings: JSONObject
+        do { settings = try source.definition.settings(with: changes, resetting: resets) } catch {
+            throw .validation(error.message)
+        }
+        let (definition, bus) = try define(key, source.definition.kind, settings, bus: reference ?? source.bus, call)
+        sources.update(
+            key,
+            from: source,
+            to: definition,
+            bus: bus,
+            digest: digest,
+            completion: reporting(key, nil, call, respond)
+        )
+    }
+
+    /// Validates settings and a bus, and checks that the caller may have a source with them.
+    private func define(
+        _ key: ResourceKey,
+        _ kind: SourceDefinition.Kind,
+        _ settings: JSONObject,
+        bus reference: String?,
+        _ call: APICall
+    ) throws(AWSError) -> (SourceDefinition, bus: String) {
+        guard let bus = BusAddress(reference: reference, region: key.region, account: key.account),
             bus == key.bus(named: bus.name)
         else { throw .validation("The bus must belong to the account and the region of the source.") }
         let definition: SourceDefinition
@@ -100,14 +144,7 @@ package final class SourceService: APIService {
         guard router.catalog.state.bus(bus) != nil else {
             throw AWSError(.resourceNotFound, "Event bus \(bus.name) does not exist.")
         }
-        let secret = try secret(for: definition, call)
-        sources.create(
-            key,
-            definition,
-            bus: bus.name,
-            secret: secret,
-            completion: reporting(key, secret, call, respond)
-        )
+        return (definition, bus.name)
     }
 
     private func rotate(_ key: ResourceKey, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
@@ -119,7 +156,7 @@ package final class SourceService: APIService {
         let secret = try secret(for: source.definition, call)
         sources.rotate(
             key,
-            uuid: source.uuid,
+            of: source,
             to: secret,
             overlap: overlap,
             completion: reporting(key, secret, call, respond)
@@ -184,17 +221,29 @@ package final class SourceService: APIService {
     }
 
     /// Responds to a change. This is the only time that a generated secret is shown.
-    private func reporting(_ key: ResourceKey, _ secret: String, _ call: APICall, _ respond: @escaping Respond)
+    private func reporting(_ key: ResourceKey, _ secret: String?, _ call: APICall, _ respond: @escaping Respond)
         -> SourceCatalog.Completion
     {
         { [sources] result in
             switch result {
             case .success(let source):
                 var output = sources.outline(of: source, key, call)
-                if call.input["Secret"]?.string == nil { output["Secret"] = .string(secret) }
+                if let secret, call.input["Secret"]?.string == nil { output["Secret"] = .string(secret) }
                 respond(.success(output))
             case .failure(.exists):
                 respond(.failure(AWSError(.resourceAlreadyExists, "The source \(key.name) already exists.")))
+            case .failure(.conflict):
+                respond(
+                    .failure(
+                        AWSError(.concurrentModification, "Another call has changed the source \(key.name). Try again.")
+                    )
+                )
+            case .failure(.unsuitableSecret(let fault)):
+                respond(
+                    .failure(
+                        .validation("A secret in use does not suit these settings; rotate it first. \(fault.message)")
+                    )
+                )
             case .failure(.resource(let error)): respond(.failure(AWSError(error)))
             }
         }

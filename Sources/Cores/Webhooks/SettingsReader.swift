@@ -13,6 +13,12 @@ struct SettingsReader {
     private var unread: JSONObject
     private let kind: SourceDefinition.Kind
 
+    /// The settings of all kinds.
+    static let names: [String] = [
+        "Sources", "DetailType", "DetailTypeFrom", "IdFrom", "Header", "User", "Algorithm", "SignedText",
+        "SignaturePrefix", "Encoding", "SecretEncoding", "Delimiter", "TimestampHeader", "TimestampPrefix",
+        "ToleranceSeconds",
+    ]
     private static let maximumSources: Int = 50
 
     init(_ settings: JSONObject, kind: SourceDefinition.Kind) {
@@ -127,6 +133,7 @@ struct SettingsReader {
     }
 
     private mutating func take(_ name: String) -> JSONValue? {
+        assert(Self.names.contains(name), "\(name) could not be updated")
         defer { unread[name] = nil }
         return unread[name]
     }

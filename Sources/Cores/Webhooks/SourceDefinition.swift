@@ -33,6 +33,20 @@ package struct SourceDefinition: Sendable {
         try reader.finish()
     }
 
+    /// The settings after an update. They are not validated yet.
+    package func settings(with changes: JSONObject, resetting resets: [String]) throws(InvalidSetting) -> JSONObject {
+        for name in resets + changes.members.map(\.key) where !SettingsReader.names.contains(name) {
+            throw InvalidSetting("There is no setting \(name.prefix(64)).")
+        }
+        var result = settings
+        for name in SettingsReader.names {
+            let isReset = resets.contains(name)
+            guard !isReset || changes[name] == nil else { throw InvalidSetting("\(name) is both set and reset.") }
+            result[name] = isReset ? nil : changes[name] ?? settings[name]
+        }
+        return result
+    }
+
     /// The values that `detail-type` can have; nil if the sender chooses freely.
     package var detailTypes: [String]? {
         switch payload {
@@ -48,6 +62,12 @@ package struct SourceDefinition: Sendable {
 
     /// Whether repeated deliveries are recognized.
     package var deduplicates: Bool { if case .json(let json) = payload { json.idField != nil } else { true } }
+
+    /// Whether another definition of this kind reads delivery ids from the same place.
+    package func hasSameDeliveryIDs(as other: SourceDefinition) -> Bool {
+        guard case .json(let own) = payload, case .json(let others) = other.payload else { return true }
+        return own.idField == others.idField
+    }
 
     /// A secret in the form that senders of this kind expect.
     package func secret(from random: [UInt8]) -> String {

@@ -9,10 +9,15 @@ import Webhooks
 package final class ActiveSource {
     package let key: ResourceKey
     package let arn: String
-    let bus: BusAddress
-    let busARN: String
-    /// Only its secrets can change.
-    package internal(set) var record: WebhookSource { didSet { keys = [] } }
+    private(set) var bus: BusAddress
+    private(set) var busARN: String
+    package internal(set) var record: WebhookSource {
+        didSet {
+            keys = []
+            bus = key.bus(named: record.bus)
+            busARN = bus.arn
+        }
+    }
     var activity: SourceActivity = SourceActivity()
     var isDeleted: Bool = false
     /// The receipts that are being written, each with the repetitions that wait for the result.

@@ -43,7 +43,7 @@ extension SourceCatalog {
 
     private func write(_ webhook: VerifiedWebhook, completion: @escaping (WebhookResult) -> Void) {
         let source = webhook.source
-        let path = IntakePath(authorizedTo: source.bus, arn: source.busARN, by: webhook.sender)
+        let path = IntakePath(authorizedTo: webhook.bus, arn: webhook.busARN, by: webhook.sender)
         var batch = IntakeBatch(now: context.clock.now, isWhole: true, capacity: webhook.events.count)
         context.lastLiveEvent = batch.now
         let block = ReceiptBlock(source.key, time: batch.now)
@@ -51,7 +51,7 @@ extension SourceCatalog {
         for event in webhook.events where !isKnown(event, to: source) {
             if let receipt = event.receipt, source.writing[receipt] != nil { continue }
             if case .refused(let refusal) = intake.take(event.arriving, by: path, into: &batch) {
-                outcome = .failure(WebhookRefusal(refusal, bus: source.bus))
+                outcome = .failure(WebhookRefusal(refusal, bus: webhook.bus))
                 break
             }
             outcome = .success(.accepted)

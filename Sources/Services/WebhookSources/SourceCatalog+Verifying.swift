@@ -16,6 +16,9 @@ package struct VerifiedWebhook {
 
     let source: ActiveSource
     let sender: EventSender
+    /// The bus whose policy was checked. The source may be updated while the request waits for its turn.
+    let bus: BusAddress
+    let busARN: String
     var events: [Event] = []
 }
 
@@ -37,7 +40,12 @@ extension SourceCatalog {
             now: now,
             digest: digest
         )
-        var webhook = VerifiedWebhook(source: source, sender: source.sender(over: request.connection))
+        var webhook = VerifiedWebhook(
+            source: source,
+            sender: source.sender(over: request.connection),
+            bus: source.bus,
+            busARN: source.busARN
+        )
         for event in try definition.events(of: request, at: source.key.sourcePath) {
             try authorize(event, of: webhook)
             webhook.events.append(try compose(event, of: source, now: now, digest: digest))

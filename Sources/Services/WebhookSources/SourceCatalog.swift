@@ -2,12 +2,16 @@ import EventModel
 import Router
 import SansIO
 import ServiceKit
+import SigV4
 import Webhooks
 
 /// The webhook sources of a cell.
 package final class SourceCatalog {
     package enum Failure: ResourceFailure {
         case exists
+        /// The source has changed since the call was authorized.
+        case conflict
+        case unsuitableSecret(InvalidSetting)
         case resource(ResourceError)
 
         package init(_ error: ResourceError) { self = .resource(error) }
@@ -81,16 +85,56 @@ package final class SourceCatalog {
         table.put(key, change, completion: completion)
     }
 
-    /// Replaces the secret of the source with this UUID. The replaced one works during `overlap`; any earlier one ends now.
+    /// Replaces the bus and the settings of a source. Its secrets stay, so they must suit the new settings.
+    package func update(
+        _ key: ResourceKey,
+        from authorized: WebhookSource,
+        to definition: SourceDefinition,
+        bus: String,
+        digest: any SigV4Digest,
+        completion: @escaping Completion
+    ) {
+        let change = { [self] (current: WebhookSource?) throws(Failure) -> WebhookSource in
+            var source = try Self.require(current, toMatch: authorized, at: key)
+            if source.overlapEnd(after: context.clock.wall) == nil { source.previous = nil }
+            for case let sealed? in [source.sealedSecret, source.previous?.sealedSecret] {
+                guard let secret = table.open(sealed, for: key) else { continue }
+                do throws(InvalidSetting) { _ = try definition.key(of: secret, digest: digest) } catch {
+                    throw .unsuitableSecret(error)
+                }
+            }
+            // Ids from another field could equal remembered ones, and their events would be dropped as duplicates.
+            if !definition.hasSameDeliveryIDs(as: source.definition) {
+                source.uuid = EventID.make(using: &context.generator)
+            }
+            source.definition = definition
+            source.bus = bus
+            return source
+        }
+        table.put(key, change, completion: completion)
+    }
+
+    /// Changes wait for their turn, but are authorized for the bus and the settings that the source had before that.
+    private static func require(_ current: WebhookSource?, toMatch authorized: WebhookSource, at key: ResourceKey)
+        throws(Failure) -> WebhookSource
+    {
+        guard let current else { throw .resource(.notFound(key)) }
+        guard current.uuid == authorized.uuid, current.bus == authorized.bus,
+            current.definition.settings == authorized.definition.settings
+        else { throw .conflict }
+        return current
+    }
+
+    /// Replaces the secret of a source. The replaced one works during `overlap`; any earlier one ends now.
     package func rotate(
         _ key: ResourceKey,
-        uuid: String,
+        of authorized: WebhookSource,
         to secret: String,
         overlap: Duration,
         completion: @escaping Completion
     ) {
         let change = { [self] (current: WebhookSource?) throws(Failure) -> WebhookSource in
-            guard var source = current, source.uuid == uuid else { throw .resource(.notFound(key)) }
+            var source = try Self.require(current, toMatch: authorized, at: key)
             let now = context.clock.wall
             // A repeated call must not end the secret that the first one replaced.
             let replaced: String? =

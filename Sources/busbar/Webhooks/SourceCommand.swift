@@ -8,7 +8,7 @@ struct SourceCommand: ParsableCommand {
         abstract: "Receive events from webhooks, object stores and AWS.",
         discussion:
             "A source is a URL with a secret. These commands use a tenant's access key, found as the aws command finds it.",
-        subcommands: [Create.self, List.self, Show.self, Rotate.self, Delete.self]
+        subcommands: [Create.self, List.self, Show.self, Update.self, Rotate.self, Delete.self]
     )
 
     struct Create: ParsableCommand {
@@ -68,6 +68,37 @@ struct SourceCommand: ParsableCommand {
 
         func run() throws {
             let source = try client.call("DescribeSource", ["Name": .string(name)])
+            client.show(source, as: SourceText.details(source))
+        }
+    }
+
+    struct Update: ParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            abstract: "Change the bus or settings of a source. Its URL and its secret stay."
+        )
+
+        @Argument(help: "The name of the source.")
+        var name: String
+
+        @Option(help: "The bus that gets the events.")
+        var bus: String?
+
+        @Option(help: "A setting that returns to its default, such as detail-type. Repeat it for several.")
+        var reset: [String] = []
+
+        @OptionGroup(title: "Settings") var settings: SourceSettingOptions
+        @OptionGroup var client: SourceClientOptions
+
+        func run() throws {
+            guard bus != nil || !reset.isEmpty || !settings.object.members.isEmpty else {
+                throw ValidationError("Give --bus, --reset or a setting to change.")
+            }
+            var input: JSONObject = [
+                "Name": .string(name), "Settings": .object(settings.object),
+                "ResetSettings": .array(reset.map { .string(SourceSettingOptions.setting(of: $0)) }),
+            ]
+            input["EventBusName"] = bus.map(JSONValue.string)
+            let source = try client.call("UpdateSource", input)
             client.show(source, as: SourceText.details(source))
         }
     }

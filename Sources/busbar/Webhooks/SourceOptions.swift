@@ -78,6 +78,12 @@ struct SourceSettingOptions: ParsableArguments {
     @Option(help: "stripe, standard, hmac: the greatest age of the timestamp. The default is 300.")
     var toleranceSeconds: Int?
 
+    /// The API's name for an option: `IdFrom` for `id-from`.
+    static func setting(of option: String) -> String {
+        option == "source"
+            ? "Sources" : option.split(separator: "-").map { "\($0.prefix(1).uppercased())\($0.dropFirst())" }.joined()
+    }
+
     var object: JSONObject {
         let texts: KeyValuePairs<String, String?> = [
             "DetailType": detailType, "DetailTypeFrom": detailTypeFrom, "IdFrom": idFrom, "Header": header,

@@ -69,6 +69,15 @@ tenant.source("create", "--kind", "github", fails="already exists")
 tenant.source("create", "--kind", "bearer", "--bus", "none", fails="does not exist")
 tenant.source("create", "--kind", "bearer", "--secret-file", "-", given="short", fails="at least 16")
 
+part("an update keeps URL, secret and delivery ids")
+events.create_event_bus(Name="builds")
+builds = tenant.inbox("builds", {"account": [A]}, "builds")
+tenant.source("update", "github", "--bus", "builds", "--detail-type", "commit")
+equal([post(url, body, github(secret, body, number))["outcome"] for number in (1, 10)], ["duplicate", "accepted"])
+equal(tenant.receive(builds)["detail-type"], "commit")
+check("commit" not in tenant.source("update", "github", "--bus", "orders", "--reset", "detail-type"))
+tenant.source("update", "github", fails="Give --bus")
+
 part("Stripe, which chooses the secret")
 source = tenant.create("--kind", "stripe", "--bus", "orders")
 chosen = "whsec_" + "s" * 32
@@ -164,7 +173,7 @@ equal(len(harness.drain(tenant.sqs, inbox, 1)), 1)
 part("the audit log has changes and refusals, and no file has a secret")
 node.stop()
 names = {json.loads(line)["eventName"] for line in Path(node.directory, "data/audit/audit.jsonl").read_text().splitlines()}
-check({"CreateSource", "RotateSourceSecret", "DeleteSource", "ReceiveWebhook"} <= names, names)
+check({"CreateSource", "UpdateSource", "RotateSourceSecret", "DeleteSource", "ReceiveWebhook"} <= names, names)
 for file in filter(Path.is_file, Path(node.directory).rglob("*")):
     content = file.read_bytes()
     check(not any(text.encode() in content for text in (secret, chosen, *keys)), file)

@@ -7,11 +7,11 @@ import Webhooks
 
 /// A URL at which an outside sender delivers events to a bus of the same account and region.
 package struct WebhookSource: Sendable {
-    /// Distinguishes the source from earlier ones with its name.
-    package let uuid: String
+    /// The namespace of delivery ids. It differs from that of an earlier source with this name, or with another `IdFrom`.
+    var uuid: String
     package let name: String
-    package let bus: String
-    package let definition: SourceDefinition
+    package internal(set) var bus: String
+    package internal(set) var definition: SourceDefinition
     package let created: Timestamp
     var sealedSecret: String
     /// The secret before the last rotation, and when it stops working.
