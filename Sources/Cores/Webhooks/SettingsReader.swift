@@ -86,6 +86,10 @@ struct SettingsReader {
             throw InvalidSetting("The kind hmac needs the Header with the signature.")
         }
         var scheme = HMACScheme(header: name, prefix: try text("SignaturePrefix") ?? "")
+        guard let algorithm = HMACAlgorithm(rawValue: try text("Algorithm")?.lowercased() ?? "sha256") else {
+            throw InvalidSetting("Algorithm must be sha1, sha256 or sha512.")
+        }
+        scheme.algorithm = algorithm
         scheme.isBase64 = try isBase64("Encoding", otherwise: "hex")
         scheme.hasBase64Secret = try isBase64("SecretEncoding", otherwise: "raw")
         if let delimiter = try text("Delimiter") {

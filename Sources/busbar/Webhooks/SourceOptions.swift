@@ -61,6 +61,9 @@ struct SourceSettingOptions: ParsableArguments {
     var header: String?
     @Option(help: "basic: the user name.")
     var user: String?
+    @Option(help: "hmac: the hash function, sha1, sha256 (default) or sha512.")
+    var algorithm: String?
+
     @Option(help: "hmac: what is signed, with {body}, {timestamp} and {id}. The default is {body}.")
     var signedText: String?
     @Option(help: "hmac: what precedes a signature, such as sha256=.")
@@ -87,7 +90,7 @@ struct SourceSettingOptions: ParsableArguments {
     var object: JSONObject {
         let texts: KeyValuePairs<String, String?> = [
             "DetailType": detailType, "DetailTypeFrom": detailTypeFrom, "IdFrom": idFrom, "Header": header,
-            "User": user,
+            "User": user, "Algorithm": algorithm,
             "SignedText": signedText, "SignaturePrefix": signaturePrefix, "Encoding": encoding,
             "SecretEncoding": secretEncoding, "Delimiter": delimiter, "TimestampHeader": timestampHeader,
             "TimestampPrefix": timestampPrefix,

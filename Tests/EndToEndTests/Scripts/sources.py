@@ -4,6 +4,7 @@ import by_hand  # noqa: F401
 
 # isort: split
 import base64
+import hmac
 import json
 import sys
 import threading
@@ -77,6 +78,16 @@ equal([post(url, body, github(secret, body, number))["outcome"] for number in (1
 equal(tenant.receive(builds)["detail-type"], "commit")
 check("commit" not in tenant.source("update", "github", "--bus", "orders", "--reset", "detail-type"))
 tenant.source("update", "github", fails="Give --bus")
+
+part("each hash function, and no other than the configured one")
+source = tenant.create("--kind", "hmac", "--header", "X-Signature")
+signatures = {name: hmac.digest(source["Secret"].encode(), b"{}", name).hex() for name in ("sha1", "sha256", "sha512")}
+for algorithm in signatures:
+    tenant.source("update", "hmac", "--algorithm", algorithm)
+    for name, signature in signatures.items():
+        post(source["Url"], "{}", {"X-Signature": signature}, 200 if name == algorithm else 401)
+    post(source["Url"], "[]", {"X-Signature": signatures[algorithm]}, 401)
+tenant.source("update", "hmac", "--algorithm", "md5", fails="must be sha1")
 
 part("Stripe, which chooses the secret")
 source = tenant.create("--kind", "stripe", "--bus", "orders")

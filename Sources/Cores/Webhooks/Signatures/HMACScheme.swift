@@ -1,7 +1,7 @@
 import SansIO
 import SigV4
 
-/// How a sender signs requests with HMAC-SHA256 (spec: webhooks §1).
+/// How a sender signs requests with an HMAC (spec: webhooks §1).
 struct HMACScheme {
     enum Part: Equatable {
         case text([UInt8])
@@ -11,6 +11,7 @@ struct HMACScheme {
     }
 
     var header: String
+    var algorithm: HMACAlgorithm = .sha256
     /// What precedes each signature. Entries with another prefix belong to other schemes, and are ignored.
     var prefix: String = ""
     var isBase64: Bool = false
@@ -94,7 +95,7 @@ struct HMACScheme {
         let signatures = entries.compactMap { Self.value(after: prefix, in: $0).flatMap(decode) }
         guard !signatures.isEmpty else {
             throw .unauthenticated(
-                "The header \(header) has no signature like \(prefix)\(isBase64 ? "BASE64" : "HEX")."
+                "The header \(header) has no \(algorithm.rawValue) signature like \(prefix)\(isBase64 ? "BASE64" : "HEX")."
             )
         }
         var (id, timestamp): (String, String?) = ("", nil)
@@ -108,8 +109,12 @@ struct HMACScheme {
         }
         let text =
             signedText.count == 1 ? request.body : message(id: id, timestamp: timestamp ?? "", body: request.body[...])
-        guard keys.contains(where: { signatures.contains(where: digest.hmac(of: text, key: $0).equalsInConstantTime) })
-        else {
+        var isAuthentic = false
+        for key in keys where !isAuthentic {
+            let expected = try algorithm.signature(of: text, key: key, digest: digest)
+            isAuthentic = signatures.contains(where: expected.equalsInConstantTime)
+        }
+        guard isAuthentic else {
             throw .unauthenticated(
                 "The signature does not match: the secret differs, or the request was changed in transit."
             )
@@ -129,8 +134,8 @@ struct HMACScheme {
 
     private func decode(_ text: ArraySlice<UInt8>) -> [UInt8]? {
         if isBase64 { return Base64.decode(text.span) }
-        guard text.count == 64 else { return nil }
-        var bytes = [UInt8](repeating: 0, count: 32)
+        guard text.count == 2 * algorithm.byteCount else { return nil }
+        var bytes = [UInt8](repeating: 0, count: algorithm.byteCount)
         for (index, digit) in text.enumerated() {
             guard let value = Hexadecimal.value(digit) else { return nil }
             bytes[index / 2] = bytes[index / 2] << 4 | value
