@@ -24,6 +24,13 @@ import Testing
         )
     }
 
+    @Test func anOversizedRequestIsTooLargeAlsoForASourceOfAnotherCell() {
+        let scene = DenyScene()
+        var request = scene.api.plain("", "")
+        (request.target, request.fault) = ("/sources/999988887777/us-east-1/w", .bodyTooLarge(limit: 4 << 20))
+        #expect(scene.api.call(request).status == 413)
+    }
+
     @Test func aDenyOfTheBusHoldsForEachRequest() {
         let scene = DenyScene()
         let secret = "0123456789abcdef"

@@ -29,6 +29,12 @@ import Testing
         }
     }
 
+    @Test func aByteOrderMarkIsSignedButNotParsed() throws {
+        let (source, body) = (try SourceScene("hmac", "'Header':'X-Sig'"), "\u{FEFF}{}")
+        #expect(source.post(body, ["x-sig": Hexadecimal.text(SourceScene.hmac(body))]).status == 200)
+        #expect(source.post(body, ["x-sig": Hexadecimal.text(SourceScene.hmac("{}"))]).status == 401)
+    }
+
     @Test func tokensAndPasswordsAreReadFromTheirPlaces() throws {
         let (secret, bearer) = (SourceScene.secret, try SourceScene("bearer", ""))
         #expect(bearer.post("{}", [:], query: "/?a=b&token=\(secret)").status == 200)
@@ -83,6 +89,9 @@ import Testing
         ("aws", "", "must list"), ("aws", "'Sources':['aws.partner/x.com/y']", "not the name of a service"),
         ("aws", "'Sources':['aws.iam']", "serviceEvents"), ("bearer", "'IdFrom':'$.a[0]'", "path of fields"),
         ("hmac", "'Header':'h','SignedText':'{id}'", "{body} once"),
+        ("bearer", "'Header':'X-Key','DetailTypeFrom':'x-key'", "reveal"),
+        ("github", "'DetailTypeFrom':'Authorization'", "reveal"),
+        ("bearer", "'IdFrom':'Authorization'", "duplicates"),
         ("hmac", "'Header':'h','TimestampHeader':'t'", "{timestamp}"),
     ])
     func unusableSettingsAreRefused(kind: String, settings: String, message: String) {

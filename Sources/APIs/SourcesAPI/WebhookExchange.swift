@@ -41,6 +41,10 @@ final class WebhookExchange {
             let usage = try admit(source)
             front.takeTurn(exchange, usage, putsEvents: true) { [self] in accept(webhook, usage) }
         } catch {
+            // A gateway does not relay an oversized request, so its source may well exist in another cell.
+            if error.cause == .unknownSource, case .bodyTooLarge(let limit)? = exchange.request.fault {
+                return respond(.failure(.tooLarge(limit: min(limit, SourceDefinition.bodyLimit))))
+            }
             respond(.failure(error))
         }
     }

@@ -31,6 +31,14 @@ package struct SourceDefinition: Sendable {
         payload = try reader.payload()
         authentication = try reader.authentication(for: payload)
         try reader.finish()
+        guard case .json(let json) = payload else { return }
+        let credential = RequestField.header(authentication.header)
+        if json.typeField == credential || json.typeField == .header("authorization") {
+            throw InvalidSetting("DetailTypeFrom must not name a header with credentials: events would reveal them.")
+        }
+        if kind != .hmac, json.idField == credential {
+            throw InvalidSetting("IdFrom must not name the header with the secret: all requests would be duplicates.")
+        }
     }
 
     /// The settings after an update. They are not validated yet.
@@ -56,7 +64,10 @@ package struct SourceDefinition: Sendable {
         }
     }
 
-    package var maximumBodyBytes: Int { kind == .s3 ? BucketNotification.maximumBytes : 1 << 20 }
+    /// No kind accepts more bytes.
+    package static let bodyLimit: Int = 1 << 20
+
+    package var maximumBodyBytes: Int { kind == .s3 ? BucketNotification.maximumBytes : Self.bodyLimit }
 
     package var deliversServiceEvents: Bool { kind == .s3 || kind == .aws }
 
@@ -92,6 +103,9 @@ package struct SourceDefinition: Sendable {
 
     /// The events of an authentic request. A bucket notification can have none or several.
     package func events(of request: HTTPRequest, at path: SourcePath) throws(WebhookRefusal) -> [InboundEvent] {
+        var request = request
+        // Senders on Windows write a byte-order mark, which RFC 8259 lets a parser ignore.
+        if request.body.starts(with: "\u{FEFF}".utf8) { request.body.removeFirst(3) }
         switch payload {
         case .json(let json): return [try json.event(of: request, source: sources[0])]
         case .bucketNotification: return try BucketNotification.events(in: request.body, for: path)

@@ -32,7 +32,7 @@ extension SourceCatalog {
         var limit = min(definition.maximumBodyBytes, context.settings.quotas.putEventsBytes)
         if case .bodyTooLarge(let ofListener)? = request.fault { limit = min(limit, ofListener) }
         guard request.fault == nil, request.body.count <= limit else {
-            throw WebhookRefusal(.tooLarge, "The body is longer than the limit of \(limit) bytes.")
+            throw .tooLarge(limit: limit)
         }
         try definition.verify(
             request,

@@ -37,6 +37,10 @@ package struct WebhookRefusal: Error, Equatable {
         self.message = message
     }
 
+    package static func tooLarge(limit: Int) -> WebhookRefusal {
+        WebhookRefusal(.tooLarge, "The body is longer than the limit of \(limit) bytes.")
+    }
+
     static func malformed(_ message: String) -> WebhookRefusal { WebhookRefusal(.malformed, message) }
 
     static func unauthenticated(_ message: String) -> WebhookRefusal { WebhookRefusal(.unauthenticated, message) }

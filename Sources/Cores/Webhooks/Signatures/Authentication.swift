@@ -24,6 +24,15 @@ enum Authentication {
 
     var hasBase64Secret: Bool { if case .hmac(let scheme) = self { scheme.hasBase64Secret } else { false } }
 
+    /// The header that carries the secret or the signature.
+    var header: String {
+        switch self {
+        case .hmac(let scheme): scheme.header
+        case .token(let header?): header
+        case .token(nil), .basic: "authorization"
+        }
+    }
+
     var secretRule: String {
         let unit =
             hasBase64Secret
