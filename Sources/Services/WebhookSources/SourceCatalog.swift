@@ -47,21 +47,6 @@ package final class SourceCatalog {
 
     package func activity(of key: ResourceKey) -> SourceActivity { active[key]?.activity ?? SourceActivity() }
 
-    /// What makes a source refuse authentic requests.
-    package func problems(of key: ResourceKey) -> [String] {
-        guard let source = table[key] else { return [] }
-        var problems = source.definition.sources.compactMap {
-            grants.refusal(of: $0, account: key.account, name: key.name)
-        }
-        if context.catalog.state.bus(key.bus(named: source.bus)) == nil {
-            problems.append("The bus \(source.bus) does not exist")
-        }
-        if table.open(source.sealedSecret, for: key) == nil {
-            problems.append("The node's sealing key does not open the secret")
-        }
-        return problems
-    }
-
     package func create(
         _ key: ResourceKey,
         _ definition: SourceDefinition,

@@ -89,6 +89,16 @@ for algorithm in signatures:
     post(source["Url"], "[]", {"X-Signature": signatures[algorithm]}, 401)
 tenant.source("update", "hmac", "--algorithm", "md5", fails="must be sha1")
 
+part("the map and the source show a Deny and a deleted bus")
+bus = events.create_event_bus(Name="closed")["EventBusArn"]
+tenant.source("update", "hmac", "--bus", "closed")
+deny = {"Sid": "d", "Effect": "Deny", "Principal": "*", "Action": "events:PutEvents", "Resource": bus}
+for condition in ({"Condition": {"NotIpAddress": {"aws:SourceIp": "192.0.2.0/24"}}}, {}):
+    events.put_permission(EventBusName="closed", Policy=json.dumps({"Statement": [deny | condition]}))
+    equal(["✗ from webhook" in node.run("map"), "denies its events" in tenant.source("show", "hmac")], [not condition] * 2)
+events.delete_event_bus(Name="closed")
+check("The bus closed does not exist" in node.run("map"))
+
 part("Stripe, which chooses the secret")
 source = tenant.create("--kind", "stripe", "--bus", "orders")
 chosen = "whsec_" + "s" * 32

@@ -142,7 +142,8 @@ final class AdminEndpoints: HTTPRequestHandler {
             let filter = try BusMapFilter(query: query)
             let links: any AccountLinks = cluster ?? LoneCell(accounts: router.catalog.state.accounts)
             var map = BusMap(router.catalog.state, links: links, filter: filter) { try? router.explain($0) }
-            let providers = router.durableServices.all.compactMap { $0 as? any OutsideSourceProvider }
+            let providers =
+                router.durableServices.all.compactMap { $0 as? any OutsideSourceProvider } + [router.webhookSources]
             map.addSources(of: router.catalog.state.accounts, from: providers)
             let sessions = SessionMap(router, filter: filter)
             var json = map.json.object ?? [:]

@@ -54,20 +54,3 @@ package final class ServiceEventGrants: DurableService {
         completion(.success(()))
     }
 }
-
-/// On the map, a source is closed if it has none of the grants that it needs.
-extension ServiceEventGrants: OutsideSourceProvider {
-    package func outsideSources(of account: AccountID) -> [OutsideSource] {
-        table.keys(of: account).compactMap { key in
-            guard let source = table[key], case let names = source.definition.sources else { return nil }
-            let refusals = names.compactMap { refusal(of: $0, account: account, name: key.name) }
-            return OutsideSource(
-                arn: key.sourceARN,
-                kind: "webhook",
-                bus: key.bus(named: source.bus),
-                isOpen: refusals.count < names.count,
-                details: ["\(source.definition.kind.rawValue), events of \(names.joined(separator: ", "))"] + refusals
-            )
-        }
-    }
-}

@@ -1,0 +1,60 @@
+import Authorization
+import EventModel
+import Router
+import SansIO
+import ServiceKit
+import Webhooks
+
+/// What makes a source refuse authentic requests, for `busbar source show` and the map.
+extension SourceCatalog: OutsideSourceProvider {
+    /// The condition keys whose values only a request has.
+    private static let requestKeys: [String] = ["aws:SourceIp", "aws:SecureTransport", "events:detail-type"]
+
+    package func problems(of key: ResourceKey) -> [String] { table[key].map { diagnose($0, at: key).problems } ?? [] }
+
+    package func outsideSources(of account: AccountID) -> [OutsideSource] {
+        table.keys(of: account).compactMap { key in
+            guard let source = table[key] else { return nil }
+            let (problems, isOpen) = diagnose(source, at: key)
+            let summary =
+                "\(source.definition.kind.rawValue), events of \(source.definition.sources.joined(separator: ", "))"
+            return OutsideSource(
+                arn: key.sourceARN,
+                kind: "webhook",
+                bus: key.bus(named: source.bus),
+                isOpen: isOpen,
+                details: [summary] + problems
+            )
+        }
+    }
+
+    /// A source is open if some of its events may pass.
+    private func diagnose(_ record: WebhookSource, at key: ResourceKey) -> (problems: [String], isOpen: Bool) {
+        let (source, names) = (ActiveSource(key, record), record.definition.sources)
+        let refusals = names.compactMap {
+            grants.refusal(of: $0, account: key.account, name: key.name) ?? denial(of: $0, from: source)
+        }
+        var faults: [String] = []
+        if context.catalog.state.bus(source.bus) == nil { faults.append("The bus \(record.bus) does not exist") }
+        if table.open(record.sealedSecret, for: key) == nil {
+            faults.append("The node's sealing key does not open the secret")
+        }
+        return (refusals + faults, faults.isEmpty && refusals.count < names.count)
+    }
+
+    /// Nil unless the policy of the bus denies every request with this event source.
+    private func denial(of name: String, from source: ActiveSource) -> String? {
+        let sender = source.sender(over: HTTPConnectionInfo(remoteAddress: "", isSecure: true, majorVersion: 1))
+        var request = IntakePath(to: source.bus, by: sender).request(
+            sources: [name],
+            detailTypes: [],
+            context.resources
+        )
+        request.needsAllow = false
+        guard request.policy != nil,
+            Self.requestKeys.allSatisfy({ context.decider.policyBytes(ifUsing: $0, for: request) == nil }),
+            case .denied = context.decider.decide(request)
+        else { return nil }
+        return "The policy of the bus denies its events of \(name)"
+    }
+}
