@@ -6,6 +6,8 @@ import Webhooks
 
 /// The requests and responses of `POST /sources/ACCOUNT/REGION/NAME`.
 enum WebhookRoute {
+    private static let headers: [HTTPField] = [HTTPField("content-type", "application/json")]
+
     /// Without `sources`, the route only refuses.
     static func route(to sources: SourceCatalog?) -> CustomRoute {
         CustomRoute {
@@ -22,19 +24,29 @@ enum WebhookRoute {
     }
 
     static func response(_ result: WebhookResult, to method: String) -> HTTPResponse {
-        var response = HTTPResponse(status: 200, headers: [HTTPField("content-type", "application/json")])
+        var response = HTTPResponse(status: 200, headers: headers)
         response.body.reserveCapacity(96)
-        let body: JSONObject
         switch result {
         case .success(let (outcome, ids)):
-            body = ["outcome": .string(outcome.rawValue), "eventIds": .array(ids.map(JSONValue.string))]
+            // The hot path builds no JSON tree. Outcomes and UUIDs need no escapes.
+            response.body += #"{"outcome":""#.utf8
+            response.body += outcome.rawValue.utf8
+            response.body += #"","eventIds":["#.utf8
+            for (index, id) in ids.enumerated() {
+                if index > 0 { response.body.append(UInt8(ascii: ",")) }
+                response.body.append(UInt8(ascii: "\""))
+                response.body += id.utf8
+                response.body.append(UInt8(ascii: "\""))
+            }
+            response.body += "]}".utf8
         case .failure(let refusal):
-            body = ["error": .string(refusal.cause.rawValue), "message": .string(refusal.message)]
+            let body: JSONObject = ["error": .string(refusal.cause.rawValue), "message": .string(refusal.message)]
+            JSONValue.object(body).write(to: &response.body)
             response.status = refusal.cause.status
             if refusal.cause == .method { response.headers.append(HTTPField("allow", "POST")) }
             if response.status >= 429 { response.headers.append(HTTPField("retry-after", "1")) }
         }
-        if method != "HEAD" { JSONValue.object(body).write(to: &response.body) }
+        if method == "HEAD" { response.body = [] }
         return response
     }
 }

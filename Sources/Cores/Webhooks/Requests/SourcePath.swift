@@ -17,10 +17,12 @@ package struct SourcePath: Equatable, CustomStringConvertible {
     /// Parses a request target, ignoring its query and a trailing slash.
     package init?(_ target: String) {
         guard Self.covers(target) else { return nil }
-        let path = target.utf8.dropFirst(Self.prefix.utf8.count).prefix { $0 != UInt8(ascii: "?") }
+        // Indices of bytes are much cheaper than those of a string.
+        let path = Array(target.utf8).dropFirst(Self.prefix.utf8.count).prefix { $0 != UInt8(ascii: "?") }
         let parts = path.split(separator: UInt8(ascii: "/"), maxSplits: 3)
-        guard parts.count == 3, let account = AccountID(Substring(parts[0])) else { return nil }
-        self.init(account: account, region: String(Substring(parts[1])), name: String(Substring(parts[2])))
+        func text(_ index: Int) -> String { String(decoding: parts[index], as: UTF8.self) }
+        guard parts.count == 3, let account = AccountID(text(0)) else { return nil }
+        self.init(account: account, region: text(1), name: text(2))
     }
 
     /// Whether a request target is meant for a source, even if it is malformed.

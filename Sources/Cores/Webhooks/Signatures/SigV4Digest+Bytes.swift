@@ -17,7 +17,9 @@ extension SigV4Digest {
 
     /// The first half of the SHA-256 of a message.
     package func fingerprint(of message: [UInt8]) -> UInt128 {
-        sha256(of: message).prefix(16).reduce(0) { $0 << 8 | UInt128($1) }
+        var halves: (UInt128, UInt128) = (0, 0)
+        withUnsafeMutableBytes(of: &halves) { result in message.withUnsafeBytes { sha256($0, into: result) } }
+        return UInt128(bigEndian: halves.0)
     }
 }
 
