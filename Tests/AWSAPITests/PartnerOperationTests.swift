@@ -51,6 +51,30 @@ import Testing
     private let absent = "none none ResourceNotFoundException"
     private let deleted = "DELETED none ResourceNotFoundException"
 
+    @Test func thePartnerSeesItsCallsInCloudWatch() {
+        call("CreatePartnerEventSource")
+        _ = put(entry(), entry(), entry(detail: "{"))
+        scene.router.partners.registry = PartnerRegistry()
+        _ = put(entry())
+        let now = scene.shard.now.seconds
+        let sums: [String: Double] = [
+            "ApproximateCallCount": 2, "ApproximateSuccessCount": 1, "ApproximateFailedCount": 1, "EntriesCount": 3,
+            "FailedEntriesCount": 1,
+        ]
+        for (name, sum) in sums {
+            let input = """
+                {"Namespace":"AWS/Events","MetricName":"PutPartnerEvents\(name)","Statistics":["Sum"],
+                "StartTime":\(now - 600),"EndTime":\(now + 600),"Period":3600}
+                """
+            let request = scene.request(
+                "GraniteServiceVersion20100801.GetMetricStatistics",
+                input,
+                service: "monitoring"
+            )
+            #expect(scene.call(request).body["Datapoints"]?.array?.first?.object?["Sum"]?.double == sum, "\(name)")
+        }
+    }
+
     @Test func operationsFollowTheStateTable() {
         let (create, delete) = ("CreatePartnerEventSource", "DeletePartnerEventSource")
         let (activate, deactivate) = ("ActivateEventSource", "DeactivateEventSource")

@@ -94,19 +94,31 @@ extension EventService {
 
     private func putPartnerEvents(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
         let entries = try readPartnerEntries(call)
-        try authorizeWithoutResource(call, "events:PutPartnerEvents")
-        guard router.partners.registry.owners.values.contains(call.caller.account) else {
-            throw Self.notRegistered(call, as: "a partner")
+        let count = {
+            [router, account = call.caller.account, region = call.region, start = call.now]
+            (outcome: PartnerCallOutcome) in
+            router.countPartnerCall(outcome, by: account, in: region, since: start)
         }
-        guard !router.isDraining else { throw AWSError(.throttling, PutEventsFailure.draining.text) }
+        do throws(AWSError) {
+            try authorizeWithoutResource(call, "events:PutPartnerEvents")
+            guard router.partners.registry.owners.values.contains(call.caller.account) else {
+                throw Self.notRegistered(call, as: "a partner")
+            }
+            guard !router.isDraining else { throw AWSError(.throttling, PutEventsFailure.draining.text) }
+        } catch {
+            count(.refused(isThrottled: error.kind == .throttling))
+            throw error
+        }
         router.partners.events.put(entries, by: call.caller.account, region: call.region) { results in
             let throttles = results.compactMap { result -> String? in
                 if case .refused(EntryCode.throttled, let message) = result { message } else { nil }
             }
             // Clients retry a call that fails as a whole, but not single entries.
             if let message = throttles.first, throttles.count == results.count {
+                count(.refused(isThrottled: true))
                 return answer(.failure(AWSError(.throttling, message)))
             }
+            count(.accepted(entries: results.count, failed: results.count(where: \.isRefused)))
             answer(.success(Self.output(results)))
         }
     }

@@ -4,7 +4,7 @@ extension Metric {
 
     private static let everywhere: [MetricSubject.Kind] = [.events, .bus, .rule]
 
-    var declared: Declared { rules ?? calls ?? queues ?? schedules }
+    var declared: Declared { rules ?? calls ?? partnerCalls ?? queues ?? schedules }
 
     private var rules: Declared? {
         switch self {
@@ -94,6 +94,45 @@ extension Metric {
             )
         case .putEventsSize:
             (.init("PutEventsRequestSize", .distribution, unit: .bytes, "Size of accepted PutEvents calls."), [.events])
+        default: nil
+        }
+    }
+
+    private var partnerCalls: Declared? {
+        switch self {
+        case .partnerCalls:
+            (.init("PutPartnerEventsApproximateCallCount", .counter, "PutPartnerEvents calls."), [.events])
+        case .partnerSuccesses:
+            (
+                .init("PutPartnerEventsApproximateSuccessCount", .counter, "PutPartnerEvents calls that succeeded."),
+                [.events]
+            )
+        case .partnerFailures:
+            (
+                .init("PutPartnerEventsApproximateFailedCount", .counter, "PutPartnerEvents calls that were refused."),
+                [.events]
+            )
+        case .partnerThrottled:
+            (
+                .init(
+                    "PutPartnerEventsApproximateThrottledCount",
+                    .counter,
+                    "PutPartnerEvents calls that were throttled."
+                ), [.events]
+            )
+        case .partnerEntries:
+            (.init("PutPartnerEventsEntriesCount", .counter, "Entries of accepted PutPartnerEvents calls."), [.events])
+        case .partnerFailedEntries:
+            (.init("PutPartnerEventsFailedEntriesCount", .counter, "Entries of these calls that failed."), [.events])
+        case .partnerLatency:
+            (
+                .init(
+                    "PutPartnerEventsLatency",
+                    .distribution,
+                    unit: .milliseconds,
+                    "Time that accepted PutPartnerEvents calls took."
+                ), [.events]
+            )
         default: nil
         }
     }

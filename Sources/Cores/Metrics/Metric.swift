@@ -26,6 +26,13 @@ public enum Metric: UInt8, CaseIterable, Sendable {
     case putEventsFailedEntries = 21
     case putEventsLatency = 22
     case putEventsSize = 23
+    case partnerCalls = 24
+    case partnerSuccesses = 25
+    case partnerFailures = 26
+    case partnerThrottled = 27
+    case partnerEntries = 28
+    case partnerFailedEntries = 29
+    case partnerLatency = 30
 
     case messagesSent = 32
     case messagesReceived = 33

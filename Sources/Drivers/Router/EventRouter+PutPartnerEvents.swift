@@ -44,6 +44,16 @@ extension EventRouter {
         history.note(reason, text[...], HistoryKey.fingerprint(id), bus: bus.arn, sender: bus.eventSourceARN)
     }
 
+    /// Counts a call in the CloudWatch metrics of the partner.
+    package func countPartnerCall(
+        _ outcome: PartnerCallOutcome,
+        by account: AccountID,
+        in region: String,
+        since start: Timestamp
+    ) {
+        context.metrics.putPartnerEvents(outcome, by: account, in: region, since: start)
+    }
+
     private func partner(of bus: BusAddress) -> EventPutter {
         EventPutter(account: bus.account, arn: bus.eventSourceARN, region: bus.region, now: now)
     }

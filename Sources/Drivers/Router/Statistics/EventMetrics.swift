@@ -155,6 +155,26 @@ final class EventMetrics {
         }
     }
 
+    func putPartnerEvents(
+        _ outcome: PartnerCallOutcome,
+        by account: AccountID,
+        in region: String,
+        since start: Timestamp
+    ) {
+        let tally = tally(ofCallerIn: account, region)
+        tally.count(.partnerCalls)
+        switch outcome {
+        case .accepted(let entries, let failed):
+            tally.count(.partnerSuccesses)
+            tally.count(.partnerEntries, times: entries)
+            tally.count(.partnerFailedEntries, times: failed)
+            tally.add(.partnerLatency, Self.time(from: start, to: clock.wall))
+        case .refused(let isThrottled):
+            tally.count(.partnerFailures)
+            if isThrottled { tally.count(.partnerThrottled) }
+        }
+    }
+
     private static func time(from start: Timestamp, to end: Timestamp) -> Int {
         Int(end.milliseconds - start.milliseconds)
     }
@@ -189,4 +209,10 @@ final class EventMetrics {
     private static func subject(of rule: String, on bus: BusAddress) -> MetricSubject {
         MetricSubject(.rule, account: bus.account, region: bus.region, name: rule, bus: bus.name)
     }
+}
+
+/// How a call of PutPartnerEvents ended.
+package enum PartnerCallOutcome {
+    case accepted(entries: Int, failed: Int)
+    case refused(isThrottled: Bool)
 }
