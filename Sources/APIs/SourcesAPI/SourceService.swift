@@ -249,3 +249,7 @@ package final class SourceService: APIService {
         }
     }
 }
+
+extension AWSErrorKind {
+    fileprivate static let concurrentModification: AWSErrorKind = AWSErrorKind("ConcurrentModificationException")
+}
