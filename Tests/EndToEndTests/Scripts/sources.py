@@ -82,11 +82,11 @@ tenant.source("update", "github", fails="Give --bus")
 part("each hash function, and no other than the configured one")
 source = tenant.create("--kind", "hmac", "--header", "X-Signature")
 signatures = {name: hmac.digest(source["Secret"].encode(), b"{}", name).hex() for name in ("sha1", "sha256", "sha512")}
-for algorithm in signatures:
+for algorithm, right in signatures.items():
     tenant.source("update", "hmac", "--algorithm", algorithm)
     for name, signature in signatures.items():
         post(source["Url"], "{}", {"X-Signature": signature}, 200 if name == algorithm else 401)
-    post(source["Url"], "[]", {"X-Signature": signatures[algorithm]}, 401)
+    post(source["Url"], "[]", {"X-Signature": right}, 401)
 tenant.source("update", "hmac", "--algorithm", "md5", fails="must be sha1")
 
 part("the map and the source show a Deny and a deleted bus")
