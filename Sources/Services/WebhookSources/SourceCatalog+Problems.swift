@@ -52,8 +52,8 @@ extension SourceCatalog: OutsideSourceProvider {
         )
         request.needsAllow = false
         guard request.policy != nil,
-            Self.requestKeys.allSatisfy({ context.decider.policyBytes(ifUsing: $0, for: request) == nil }),
-            case .denied = context.decider.decide(request)
+            Self.requestKeys.allSatisfy({ decider.policyBytes(ifUsing: $0, for: request) == nil }),
+            case .denied = decider.decide(request)
         else { return nil }
         return "The policy of the bus denies its events of \(name)"
     }

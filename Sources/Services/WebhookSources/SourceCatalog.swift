@@ -1,3 +1,4 @@
+import Authorization
 import EventModel
 import Router
 import SansIO
@@ -28,6 +29,7 @@ package final class SourceCatalog {
     let receipts: ReceiptStore
     unowned let context: RouterContext
     unowned let intake: BusIntake
+    let decider: any AccessDecider
     private var active: [ResourceKey: ActiveSource] = [:]
 
     /// In each account and region, as at AWS.
@@ -36,6 +38,7 @@ package final class SourceCatalog {
     init(_ router: EventRouter) {
         context = router.context
         intake = router.intake
+        decider = router.decider
         table = ResourceTable(router.credentialStorage, quota: Self.quota)
         grants = ServiceEventGrants(table)
         receipts = ReceiptStore(router.context, table)
