@@ -41,6 +41,9 @@ package final class RenewingCredentials: Sendable {
         return .failure(failure ?? CredentialFailure("the credentials have expired"))
     }
 
+    /// Whether the source may supply another key.
+    package var isRenewable: Bool { if case .key = settings.source { false } else { true } }
+
     /// Fetches a key if it is time to. It blocks, and only one thread may call it at a time.
     package func renewIfDue() {
         let (dueAt, transport, wasWorking) = state.withLock {
@@ -64,7 +67,7 @@ package final class RenewingCredentials: Sendable {
     /// Renews on another thread for as long as this object exists. It polls the wall clock, because timers stop while a machine
     /// is suspended.
     package func renewInBackground() {
-        if case .key = settings.source { return }
+        guard isRenewable else { return }
         DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(1)) { [weak self] in
             self?.renewIfDue()
             self?.renewInBackground()

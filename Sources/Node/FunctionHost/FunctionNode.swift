@@ -85,6 +85,9 @@ final class FunctionNode {
         _ = clock.schedule(after: pause) { [self, number = lastRetry] in retries.removeValue(forKey: number)?() }
     }
 
+    /// Whether a failure makes the credentials renew, so that the request may soon succeed.
+    func renews(after failure: Failure) -> Bool { failure.status == 403 && credentials.isRenewable }
+
     /// Calls an operation for workers.
     @discardableResult
     func call(

@@ -90,6 +90,8 @@ final class FunctionWorker: HTTPRequestHandler {
     private static let grace = Duration.seconds(5)
     /// How long the worker tries to report an outcome in any case: as long as a node needs for a restart.
     private static let patience = Duration.seconds(60)
+    /// How often an outcome is repeated while a refused session is being renewed.
+    private static let maximumRefusals: Int = 20
     private static let longestPause = Duration.seconds(30)
 
     init(
@@ -276,7 +278,7 @@ extension FunctionWorker {
     }
 
     /// Reports the outcome of the present event until the node has it, and then runs `done`.
-    private func report(_ outcome: JSONObject, done: @escaping () -> Void) {
+    private func report(_ outcome: JSONObject, refusals: Int = 0, done: @escaping () -> Void) {
         guard var task else { return done() }
         if !task.isReported { task.limit = max(task.limit, clock.now + Self.patience) }
         task.isReported = true
@@ -293,8 +295,11 @@ extension FunctionWorker {
                     ]
                     return report(["Error": .string(JSONValue.object(error).text)], done: done)
                 }
-                if !failure.isPermanent, clock.now < task.limit {
-                    node.retry(after: .milliseconds(500)) { [self] in report(outcome, done: done) }
+                let awaitsRenewal = node.renews(after: failure) && refusals < Self.maximumRefusals
+                if !failure.isPermanent || awaitsRenewal, clock.now < task.limit {
+                    node.retry(after: .milliseconds(500)) { [self] in
+                        report(outcome, refusals: refusals + (awaitsRenewal ? 1 : 0), done: done)
+                    }
                     return
                 }
                 job.say("the outcome of request \(task.id) is lost: \(failure)")
