@@ -14,8 +14,9 @@ enum IssuerReader {
             issuer.keys = keys(reader)
             issuer.authorities = path("authorities", reader)
             issuer.tokenFile = path("tokenFile", reader)
-            if reader.has("keys"), reader.has("authorities") || reader.has("tokenFile") {
-                reader.note("has keys, so nothing is fetched: remove authorities and tokenFile")
+            issuer.allowedNetworks = EndpointReader.allowedNetworks(reader)
+            if reader.has("keys"), ["allowedNetworks", "authorities", "tokenFile"].contains(where: reader.has) {
+                reader.note("has keys, so nothing is fetched: remove allowedNetworks, authorities and tokenFile")
             } else if reader.has("tokenFile"), !reader.has("authorities") {
                 reader.miss(
                     "authorities",

@@ -28,22 +28,26 @@ def encode(value):
 
 
 class Issuer:
-    def __init__(self, bearer=None):
+    def __init__(self, bearer=None, host="127.0.0.1"):
         self.folder = pathlib.Path(tempfile.mkdtemp(dir=harness.WORK))
         self.keys, self.requests, self.bearer = {}, 0, bearer
         self.authority, key = str(self.folder / "tls.pem"), str(self.folder / "tls.key")
         openssl(
             "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={self.folder.name}",
-            "-addext", "subjectAltName=IP:127.0.0.1", "-addext", "extendedKeyUsage=serverAuth", "-keyout", key, "-out", self.authority,
+            "-addext", f"subjectAltName=IP:{host}", "-addext", "extendedKeyUsage=serverAuth", "-keyout", key, "-out", self.authority,
         )
         issuer = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_GET(self):
                 issuer.requests += 1
-                discovery = json.dumps({"issuer": issuer.url, "jwks_uri": issuer.url + "/keys"})
+                discovery = json.dumps({"issuer": issuer.url, "jwks_uri": issuer.keys_url})
                 body = (issuer.key_set() if self.path == "/keys" else discovery).encode()
-                self.send_response(200 if self.headers["Authorization"] == (issuer.bearer and f"Bearer {issuer.bearer}") else 401)
+                if self.path == "/redirect":
+                    self.send_response(302)
+                    self.send_header("Location", issuer.url + "/keys")
+                else:
+                    self.send_response(200 if self.headers["Authorization"] == (issuer.bearer and f"Bearer {issuer.bearer}") else 401)
                 self.send_header("Content-Length", str(len(body)))
                 self.end_headers()
                 self.wfile.write(body)
@@ -51,12 +55,13 @@ class Issuer:
             def log_message(self, *_):
                 pass
 
-        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        server = http.server.ThreadingHTTPServer((host, 0), Handler)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(self.authority, key)
         server.socket = context.wrap_socket(server.socket, server_side=True)
-        self.name = f"127.0.0.1:{server.server_port}"
+        self.name = f"{host}:{server.server_port}"
         self.url = f"https://{self.name}"
+        self.keys_url = self.url + "/keys"
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.add_key("ES256")
 

@@ -14,7 +14,7 @@ from harness import A, B, check, equal, fails, part, until
 from oidc_issuer import AUDIENCE, SUBJECT, Issuer, encode, openssl
 from session_tools import WORK, assume_with, client
 
-public, private, offline = Issuer(), Issuer(bearer="reader"), Issuer()
+public, private, offline = Issuer(), Issuer(bearer="reader", host="127.0.0.2"), Issuer()
 public.add_key("ES384")
 public.add_key("rsa")
 public.add_key("weak", bits=1024)
@@ -39,7 +39,19 @@ def is_accepted(token):
 
 part("the address guards and the authorities apply")
 refused(public.token(), "addressNotAllowed", "IDPCommunicationError")
-equal(public.requests, 0)
+for networks, keys_url, complaint in [
+    ([], offline.keys_url, "discovery document failed (addressNotAllowed)"),
+    (["127.0.0.1/32"], private.keys_url, "key set failed (addressNotAllowed)"),
+    (["127.0.0.0/8"], offline.url + "/redirect", "status 302"),
+]:
+    node.extra["issuers"] = [{"url": offline.url, "authorities": offline.authority, "allowedNetworks": networks}]
+    offline.keys_url = keys_url
+    equal(node.ask_to_reload()[0], 0)
+    refused(offline.token(), complaint, "IDPCommunicationError")
+refused(public.token(), "addressNotAllowed", "IDPCommunicationError")
+equal((public.requests, private.requests, offline.requests), (0, 0, 3))
+offline.requests = 0
+del node.extra["issuers"]
 node.stop()
 node.extra["endpoints"]["allowedNetworks"] = ["127.0.0.1/32"]
 node.start()
@@ -52,7 +64,7 @@ for wrong, complaint in [({"keys": "{}"}, "Key Set"), ({"tokenFile": str(WORK / 
     status, text = node.ask_to_reload()
     check(status == 1 and complaint in text, text)
 node.extra["issuers"] = [
-    {"url": private.url, "authorities": private.authority, "tokenFile": str(WORK / "reader")},
+    {"url": private.url, "authorities": private.authority, "tokenFile": str(WORK / "reader"), "allowedNetworks": ["127.0.0.2"]},
     {"url": offline.url, "keys": offline.key_set()},
 ]
 equal(node.ask_to_reload()[0], 0)
@@ -120,6 +132,13 @@ tools.start_worker(variables)
 tools.expect_echo(node.client("lambda", A))
 (WORK / "token").write_text(private.token(**{"https://aws.amazon.com/role_session_name": "renewed"}))
 until("the worker renews its session", lambda: "worker/renewed" in json.dumps(tools.audit(node, "AssumeRoleWithWebIdentity")), 60)
+tools.expect_echo(node.client("lambda", A))
+
+part("an outcome waits for the renewal of a revoked session")
+trust = iam.get_role(RoleName="worker")["Role"]["AssumeRolePolicyDocument"]["Statement"][0]
+iam.delete_role_policy(RoleName="worker", PolicyName="run")
+iam.delete_role(RoleName="worker")
+tools.make_role(iam, "worker", trust)
 tools.expect_echo(node.client("lambda", A))
 
 part("the issuer rotates its keys")

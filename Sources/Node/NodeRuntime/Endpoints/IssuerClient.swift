@@ -1,3 +1,5 @@
+import AccessPolicy
+import HTTPTargets
 import NIOCore
 import NIOPosix
 import NodeSettings
@@ -13,6 +15,7 @@ final class IssuerClient: WebIdentityPort {
     /// The client of API destinations; nil if the node has no authorities.
     var guarded: (any HTTPClientPort)?
     private let proxy: ProxySelector
+    private let allowedNetworks: [AddressRange]
     private let authorities: String?
     private let shard: any EventLoop
     private let eventLoop: any EventLoop
@@ -21,7 +24,8 @@ final class IssuerClient: WebIdentityPort {
     private static let maximumBytes: Int = 256 << 10
 
     init(_ configuration: NodeConfiguration, shard: any EventLoop, on eventLoop: any EventLoop) {
-        proxy = configuration.proxy.forConfiguredServers
+        proxy = configuration.proxy.forAccounts
+        allowedNetworks = configuration.endpoints.allowedNetworks
         authorities = configuration.endpoints.authorities
         (self.shard, self.eventLoop) = (shard, eventLoop)
     }
@@ -63,15 +67,22 @@ final class IssuerClient: WebIdentityPort {
             return (try TLSContext(role: .client, configuration: .web(authorityFile: file)), request)
         }.assumeIsolated().whenComplete { [self] result in
             switch result {
-            case .success(let (tls, request)): send(request, tls, completion)
+            case .success(let (tls, request)): send(request, to: issuer, tls, completion)
             case .failure(let error):
                 completion(.failure(HTTPClientFailure(.handshake, "authorities or tokenFile cannot be used: \(error)")))
             }
         }
     }
 
-    private func send(_ request: HTTPClientRequest, _ tls: TLSContext, _ completion: @escaping Completion) {
+    private func send(
+        _ request: HTTPClientRequest,
+        to issuer: IssuerSettings,
+        _ tls: TLSContext,
+        _ completion: @escaping Completion
+    ) {
+        let guards = AddressGuard(allowed: allowedNetworks + issuer.allowedNetworks)
         var settings = HTTPSClientSettings()
+        settings.isAllowed = { guards.allows($0) }
         settings.proxy = proxy
         let client = DetachedHTTPClient(shard: shard, on: eventLoop, tls: tls, settings: settings, seed: 0)
         _ = client.send(request, timeout: Self.timeout, maximumResponseBytes: Self.maximumBytes) { result in

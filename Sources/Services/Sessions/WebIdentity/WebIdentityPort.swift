@@ -1,3 +1,4 @@
+import AccessPolicy
 import SansIO
 
 /// What the operator has configured for an OpenID Connect issuer. It grants nothing: each account registers its own providers.
@@ -9,14 +10,15 @@ package struct IssuerSettings: Equatable, Sendable {
     package var authorities: String?
     /// The file with a bearer token for those servers.
     package var tokenFile: String?
+    /// Private networks in which those servers may be, beside the ones that are open to API destinations.
+    package var allowedNetworks: [AddressRange] = []
 
     package init(url: String) { self.url = url }
 }
 
 /// The network and the cryptography that web identities need. It belongs to the shard.
 package protocol WebIdentityPort: AnyObject {
-    /// Fetches a document of an issuer, and completes on a later turn. Without `settings`, an account has chosen the issuer, and
-    /// the address guards apply.
+    /// Fetches a document of an issuer under the address guards, and completes on a later turn. It follows no redirect.
     func fetch(
         _ request: HTTPClientRequest,
         settings: IssuerSettings?,
