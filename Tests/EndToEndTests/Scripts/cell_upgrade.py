@@ -8,9 +8,10 @@ import sys
 import boto3
 import cluster
 import harness
+import session_tools as tools
 from cell_load import Load
 from cell_members import Cell
-from harness import equal, part, until
+from harness import equal, fails, part, until
 from operator_commands import busbar, diagnose, run
 
 FORMER = sys.argv[1]
@@ -40,6 +41,17 @@ def hand_over(member):
     verify()
 
 
+def refuse_iam(leader):
+    part("IAM refuses changes while a member cannot read them")
+    iam, refusal = leader.service("iam"), ("ServiceFailure", "upgrade all members")
+    fails(*refusal, iam.create_user, UserName="ann")
+    fails(*refusal, lambda: tools.make_role(iam, "job", harness.A))
+    fails(*refusal, iam.create_policy, PolicyName="all", PolicyDocument=tools.allow())
+    fails(*refusal, iam.create_open_id_connect_provider, Url="https://issuer.invalid")
+    equal(iam.list_users()["Users"] + iam.list_roles()["Roles"] + iam.list_policies(Scope="Local")["Policies"], [])
+    equal(leader.get(f"/iam/{harness.A}").get("placeholderRoles"), None, "any role ARN is still accepted")
+
+
 cell = Cell()
 key = pathlib.Path(harness.WORK, "identities.key")
 key.write_text("07" * 32)
@@ -59,15 +71,18 @@ busbar(first, "drain", says="Scope: node")
 load.await_more()
 busbar(first, "drain", "--cancel")
 hand_over(first)
+refuse_iam(first)
 hand_over(last)
 upgrade(second)
 upgrade(last)
 
 part("the upgraded cell survives a crash")
 leader = cell.await_active()
+session = tools.assume(leader.service("sts"), tools.make_role(leader.service("iam"), "job", harness.A))
 leader.kill()
 load.await_more()
 leader.start()
 verify()
+tools.client("events", first.api_url, session).list_rules()
 equal(len(diagnose(first)["nodes"]), 3, "examined members")
 print("figures", load.finish())
