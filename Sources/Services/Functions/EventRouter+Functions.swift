@@ -7,6 +7,7 @@ extension EventRouter {
         catalog.register(FunctionRecord.self)
         attach(FunctionWorkers(clock: clock) { [catalog] in catalog.state.paused.contains($0) })
         durableServices.add(FunctionData(self))
+        registerPolicies { [unowned self] in functionPolicies }
         inboxes["lambda"] = FunctionInbox(resources: resources, workers: functions)
         register(RemoteFunctionTarget.self, backend: context)
         register(FunctionTarget.self, backend: functions)

@@ -166,6 +166,55 @@ fails("AccessDenied", "", lambda: tools.assume(client("sts", make_user(iam, "bob
 unknown(former)
 equal(iam.get_role(RoleName="bobs")["Role"]["AssumeRolePolicyDocument"]["Statement"][0]["Principal"], {"AWS": former_id})
 
+part("resource policies follow a renamed user, and grant nothing to a namesake")
+their_events, their_sqs, their_functions = (node.client(service, B) for service in ("events", "sqs", "lambda"))
+bus, grant = f"arn:aws:events:us-east-1:{B}:event-bus/default", {"Sid": "s", "Principal": {"AWS": arn("user/cy")}}
+their_events.put_permission(Policy=allow("events:PutEvents", Resource=bus, **grant))
+shared = make_queue(their_sqs, B, "shared", policy=False, Policy=allow("sqs:*", **grant))
+their_functions.add_permission(FunctionName="f", StatementId="s", Action="lambda:*", Principal=arn("user/cy"))
+
+
+def shared_calls(holder):
+    return [
+        ("AccessDeniedException", lambda: put(client("events", holder), entry(1, bus))),
+        ("AccessDenied", lambda: client("sqs", holder).send_message(QueueUrl=shared, MessageBody="m")),
+        ("AccessDeniedException", lambda: client("lambda", holder).invoke(FunctionName=f"{B}:function:f", InvocationType="DryRun")),
+    ]
+
+
+renamed = make_user(iam, "cy", "*")
+iam.update_user(UserName="cy", NewUserName="di")
+fails("DeleteConflict", "", iam.delete_user, UserName="di")
+for _, call in shared_calls(renamed):
+    call()
+iam.delete_access_key(UserName="di", AccessKeyId=renamed["AccessKeyId"])
+iam.delete_user_policy(UserName="di", PolicyName="own")
+iam.delete_user(UserName="di")
+node.kill()
+node.start()
+for name in ("di", "cy"):
+    namesake = make_user(iam, name, "*")
+    for code, call in shared_calls(namesake):
+        fails(code, "", call)
+their_events.put_permission(Policy=allow("events:PutEvents", Resource=bus, **grant))
+put(client("events", namesake), entry(1, bus))
+
+part("a deleted role loses its grants under all its names, and keeps its restrictions")
+gone = arn("role/deleted:" + create_role("temp", Path="/x/")["RoleId"])
+own = [arn("role/x/temp"), f"arn:aws-cn:iam::{A}:role/x/temp", f"arn:aws:sts::{A}:assumed-role/temp/job"]
+others = [arn("role/x/temp2"), arn("user/x/temp"), own[0].replace(A, B), own[2].replace("temp", "temp2")]
+
+
+def naming(favored):
+    places = [("Allow", "Principal", favored), ("Deny", "NotPrincipal", favored), ("Deny", "Principal", own), ("Allow", "NotPrincipal", own)]
+    return policy(*({"Effect": effect, field: {"AWS": names + others}, "Action": "sqs:*", "Resource": "*"} for effect, field, names in places))
+
+
+their_sqs.set_queue_attributes(QueueUrl=shared, Attributes={"Policy": naming(own).replace("/", "\\/")})
+iam.delete_role(RoleName="TEMP")
+edited = their_sqs.get_queue_attributes(QueueUrl=shared, AttributeNames=["Policy"])["Attributes"]["Policy"]
+equal(json.loads(edited), json.loads(naming([gone, gone.replace(":aws:", ":aws-cn:"), gone])))
+
 part("the operator revokes a key")
 check(f"{key['AccessKeyId']} active, last used" in node.run("iam", "list", A))
 node.run("iam", "key", "deactivate", key["AccessKeyId"])

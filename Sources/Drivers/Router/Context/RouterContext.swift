@@ -67,6 +67,8 @@ package final class RouterContext {
     var onClockStep: () -> Void = {}
     /// Resolves the ARN of a service's resource for a caller; nil if no service knows it.
     var resolveServiceResource: (ARN, AccountID) -> PolicyResource? = { _, _ in nil }
+    /// Each lists the resource policies of one service.
+    var servicePolicies: [() -> [StoredPolicy]] = []
     var statistics = RouterStatistics()
     /// The counters of each bus that had an event.
     package var books: [BusAddress: BusBook] = [:]

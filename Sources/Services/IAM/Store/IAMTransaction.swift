@@ -14,6 +14,8 @@ package final class IAMTransaction {
     fileprivate var remoteIDs: RemoteIDs = [:]
     /// A principal of another cell. The change is repeated when its id is known.
     fileprivate var unresolved: (arn: String, owner: AccountID)?
+    /// Resource policies are edited first, so that no crash leaves a grant to a free name. Then the change is repeated.
+    fileprivate var principalChange: PrincipalChange?
 
     fileprivate init(_ store: IAMStore, _ account: AccountID) { (self.store, self.account) = (store, account) }
 
@@ -37,7 +39,9 @@ package final class IAMTransaction {
             let place = other.declaration == nil ? "" : " The operator has declared it in the configuration."
             throw IAMError(.alreadyExists, "\(kind.title) with name \(identity.name) already exists.\(place)")
         }
-        if store.identity(id: identity.id, in: account) == nil {
+        if let former = store.identity(id: identity.id, in: account) {
+            principalChange = PrincipalChange(former, to: identity, in: account)
+        } else {
             let count = store.indexes[account]?.names[kind]?.count ?? 0
             try IAMError.check(count + 1, atMost: limits.perAccount, "\(kind.title)sPerAccount")
         }
@@ -68,6 +72,7 @@ package final class IAMTransaction {
         if let unmet = conditions.first(where: { !$0.isMet }) {
             throw IAMError(.deleteConflict, "Cannot delete entity, must \(unmet.remedy) first.")
         }
+        principalChange = PrincipalChange(identity, to: nil, in: account)
         try write(nil, named: identity.id, to: store.identities)
         try updatePlaceholders(for: identity, replacesPlaceholder: true)
     }
@@ -201,7 +206,16 @@ extension IAMStore {
     /// No entity changes between `body` and the write, so `body` is the place to authorize the caller. It may run repeatedly.
     package func change<Output>(
         _ account: AccountID,
-        remoteIDs: RemoteIDs = [:],
+        _ body: @escaping (IAMTransaction) throws(IAMError) -> Output,
+        completion: @escaping (Result<Output, IAMError>) -> Void
+    ) {
+        change(account, remoteIDs: [:], body, completion: completion)
+    }
+
+    private func change<Output>(
+        _ account: AccountID,
+        remoteIDs: RemoteIDs,
+        after applied: PrincipalChange? = nil,
         _ body: @escaping (IAMTransaction) throws(IAMError) -> Output,
         completion: @escaping (Result<Output, IAMError>) -> Void
     ) {
@@ -227,6 +241,14 @@ extension IAMStore {
                     }
                 }
             }
+            if let pending = transaction.principalChange, pending != applied {
+                return end {
+                    router.updatePolicies(for: pending) { [self] error in
+                        if let error { return completion(.failure(error)) }
+                        change(account, remoteIDs: remoteIDs, after: pending, body, completion: completion)
+                    }
+                }
+            }
             guard transaction.needsSurvey else {
                 return router.credentialStorage.commit(transaction.writes, of: account) { result in
                     end { completion(result.map { output }.mapError(IAMError.init)) }
@@ -235,7 +257,7 @@ extension IAMStore {
             end {
                 placeholders.survey(account) { [self] result in
                     if case .failure(let error) = result { return completion(.failure(IAMError(.store(error)))) }
-                    change(account, remoteIDs: remoteIDs, body, completion: completion)
+                    change(account, remoteIDs: remoteIDs, after: applied, body, completion: completion)
                 }
             }
         }
