@@ -84,9 +84,14 @@ extension EventService {
                 ("aws:SourceAccount", [bus.account.description]),
             ] + call.conditionContext.filter { $0.key != "aws:SourceArn" && $0.key != "aws:SourceAccount" }
         )
-        if let text = router.refusalToTarget(destination, request: request) { throw AWSError(.accessDenied, text) }
+        // Terraform attaches a role's policies while it puts the targets, so only deliveries check those of an IAM role.
+        let isIAMRole = router.decider.isManagedByTenant(request.subject)
+        if !isIAMRole, let text = router.refusalToTarget(destination, request: request) {
+            throw AWSError(.accessDenied, text)
+        }
         guard catalog.state.bus(destination) != nil else { return }
-        if case .denied(let text) = router.decider.decide(request) {
+        let verdict = isIAMRole ? router.decider.decideResourcePolicy(request) : router.decider.decide(request)
+        if case .denied(let text) = verdict {
             throw AWSError(.accessDenied, text)
         }
     }

@@ -12,7 +12,7 @@ package enum TrustCaller {
     case federated(providerARN: String)
 }
 
-/// What STS needs to know about roles.
+/// What the APIs need to know about roles.
 extension PolicyDecider {
     /// A role of IAM or of the configuration; never a placeholder.
     package func role(_ arn: String) -> RoleFacts? {
@@ -69,6 +69,23 @@ extension PolicyDecider {
 
     package func identityProvider(issuer: String, of account: AccountID) -> IdentityProvider? {
         store?.identityProvider(issuer: issuer, of: account)
+    }
+
+    /// Whether a subject comes from IAM or STS, and is neither declared in the configuration nor a placeholder.
+    package func isManagedByTenant(_ subject: AccessRequest.Subject) -> Bool {
+        identities.identity(subject)?.origin == .tenant
+    }
+
+    /// Decides as if the caller's own policies and boundary allowed everything. Never authorize an action with it.
+    package func decideResourcePolicy(_ request: AccessRequest) -> AccessVerdict {
+        switch question(request) {
+        case .refused(let text): return .denied(text)
+        case .ask(let question, var policies):
+            policies.identity = .allowAll
+            policies.permissionsBoundary = nil
+            let text = PolicyEvaluator.decide(question, under: policies).denialText(for: question)
+            return text.map(AccessVerdict.denied) ?? .allowed
+        }
     }
 
     /// Decides only by the caller's own policies, for a role of another cell.

@@ -199,6 +199,16 @@ for name in ("di", "cy"):
 their_events.put_permission(Policy=allow("events:PutEvents", Resource=bus, **grant))
 put(client("events", namesake), entry(1, bus))
 
+part("a target needs the policy of a foreign bus at once, and that of its role only at delivery")
+events.put_rule(Name="early", EventPattern='{"source": ["early"]}')
+make_queue(sqs, A, "early")
+early = {"Id": "t", "Arn": bus, "RoleArn": create_role("early")["Arn"], "DeadLetterConfig": {"Arn": queue_arn(A, "early")}}
+fails("AccessDeniedException", "resource-based", events.put_targets, Rule="early", Targets=[early])
+their_events.put_permission(StatementId="a", Action="events:PutEvents", Principal=A)
+events.put_targets(Rule="early", Targets=[early])
+put(events, {"Source": "early", "DetailType": "d", "Detail": "{}"})
+until("the delivery is refused", lambda: sqs.receive_message(QueueUrl="early").get("Messages"))
+
 part("a deleted role loses its grants under all its names, and keeps its restrictions")
 gone = arn("role/deleted:" + create_role("temp", Path="/x/")["RoleId"])
 own = [arn("role/x/temp"), f"arn:aws-cn:iam::{A}:role/x/temp", f"arn:aws:sts::{A}:assumed-role/temp/job"]

@@ -58,6 +58,7 @@ resource "aws_cloudwatch_event_target" "forward" {
   rule           = aws_cloudwatch_event_rule.forward.name
   arn            = aws_cloudwatch_event_bus.orders.arn
   role_arn       = aws_iam_role.service["events"].arn
+  depends_on     = [aws_cloudwatch_event_bus_policy.orders]
 }
 
 resource "aws_scheduler_schedule" "tick" {
