@@ -237,11 +237,15 @@ public struct StoreError: Error, Equatable, Sendable, CustomStringConvertible {
     /// What happened, for the operator of the node. May contain paths, so clients and other cells get ``reason`` instead.
     public var message: String
 
+    /// The message for a change that a member of an earlier release could not read.
+    package static let upgradeRequired: String = "upgrade all members of the cell first"
+
     /// What happened, for clients and other cells.
     public var reason: String {
         switch code {
         case .full: "The store of the node is full."
         case .tooLarge: "The data is too large for one write."
+        case .failed where message == Self.upgradeRequired: "The operator must \(Self.upgradeRequired)."
         case .failed: "The store of the node failed."
         case .conflict: "Another change came first."
         case .corrupt: "Data in the store of the node is damaged."

@@ -34,7 +34,7 @@ extension RocksEngine {
     func configure(_ changes: [ConfigurationChange], in directory: String) throws(StoreError) {
         if changes.contains(where: { $0.value != nil }) { try requireSpace() }
         let format = changes.lazy.map(\.minimumFormat).max() ?? 0
-        try requireFormat(format, "upgrade all members of the cell first")
+        try requireFormat(format, StoreError.upgradeRequired)
         try StoreFormat.raise(in: directory, for: format)
         try flush(before: .configuration)
         var revisions: [[UInt8]: UInt64] = [:]
