@@ -239,7 +239,7 @@ reload([a | {"users": [{"name": name, "policies": [{"document": allow()}]} for n
 unknown(key)
 until("a warning", lambda: any("hides an IAM identity" in line["message"] for line in node.log()))
 pages = iam.get_paginator("list_users").paginate(PaginationConfig={"PageSize": 2})
-equal(list(pages.search("Users[].UserName")), ["almighty", "Anna", "bob", "carl", "deputy"])
+equal(list(pages.search("Users[].UserName")), ["almighty", "Anna", "bob", "carl", "cy", "deputy", "di"])
 equal(iam.get_user_policy(UserName="carl", PolicyName="configuration-1")["PolicyDocument"], json.loads(allow()))
 fails("EntityAlreadyExists", "configuration", iam.create_user, UserName="CARL")
 for call in (iam.delete_user, iam.create_access_key):
