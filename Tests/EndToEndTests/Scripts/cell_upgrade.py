@@ -49,7 +49,7 @@ def refuse_iam(leader):
     fails(*refusal, iam.create_policy, PolicyName="all", PolicyDocument=tools.allow())
     fails(*refusal, iam.create_open_id_connect_provider, Url="https://issuer.invalid")
     equal(iam.list_users()["Users"] + iam.list_roles()["Roles"] + iam.list_policies(Scope="Local")["Policies"], [])
-    equal(leader.get(f"/iam/{harness.A}").get("placeholderRoles"), None, "any role ARN is still accepted")
+    equal(leader.get(f"/iam/{harness.A}")["placeholderRoles"], "any")
 
 
 cell = Cell()
