@@ -84,6 +84,7 @@ let systemTargets: [Target] = [
     system("CZstd", pkgConfig: "libzstd", apt: "libzstd-dev"),
     .target(name: "CAllocator", path: "Sources/System/CAllocator", linkerSettings: [.linkedLibrary("jemalloc")]),
     .target(name: "CChecksum", path: "Sources/System/CChecksum"),
+    .target(name: "CConsole", path: "Sources/System/CConsole", exclude: ["web"]),
     .target(name: "CScan", path: "Sources/System/CScan"),
     .target(
         name: "CStore",
@@ -146,6 +147,7 @@ let modules: [Target] = [
     library(.apis, "FunctionsAPI", ["AWSWire", "Functions"]),
     library(.apis, "IAMAPI", ["AWSWire", "IAM"]),
     library(.apis, "IdentityAPI", ["ServiceHosting", "Sessions"]),
+    library(.apis, "InspectionAPI", ["Archiving", "Explain", "ServiceHosting"]),
     library(.apis, "QueuesAPI", ["AWSWire"]),
     library(.apis, "SchedulerAPI", ["AWSWire", "Router"]),
     library(.apis, "ServiceHosting", ["AWSWire", "Router"]),
@@ -153,7 +155,7 @@ let modules: [Target] = [
         .apis,
         "ServiceRegistry",
         [
-            "CloudWatchAPI", "EventsAPI", "Explain", "FunctionsAPI", "IAMAPI", "IdentityAPI", "QueuesAPI",
+            "CloudWatchAPI", "EventsAPI", "FunctionsAPI", "IAMAPI", "IdentityAPI", "InspectionAPI", "QueuesAPI",
             "SchedulerAPI", "SourcesAPI",
         ]
     ),
@@ -175,7 +177,7 @@ let modules: [Target] = [
         .node,
         "NodeRuntime",
         [
-            "AccountMigration", "Compression", "Monitoring", "NodeSettings", "ServiceRegistry",
+            "AccountMigration", "CConsole", "Compression", "Monitoring", "NodeSettings", "ServiceRegistry",
             lifecycle("ServiceLifecycle"), lifecycle("UnixSignals"),
         ]
     ),

@@ -40,6 +40,7 @@ struct DenyTable {
         addSchedules()
         addFunctions()
         addWebhookSources()
+        addInspection()
         addMetrics()
         rows += Self.iamRows(scene)
     }
@@ -208,6 +209,29 @@ struct DenyTable {
             )
             let named = fields.replacing("@", with: scene.role) + ",'GroupName':@"
             add("CreateSchedule GetSchedule UpdateSchedule DeleteSchedule", schedule, named)
+        }
+    }
+
+    private mutating func addInspection() {
+        service = "inspect"
+        let queue = Resource(arn: scene.arn("sqs", "K"), spellings: ["K", scene.arn("sqs", "K")], isTagged: true)
+        let rule = Resource(arn: scene.arn("events", "rule/b/r"), isTagged: true)
+        let schedule = Resource(arn: scene.arn("scheduler", "schedule/default/s"))
+        // Each needs its own action, and some an action of the ordinary API too.
+        let table: [(String, Resource, String, String?)] = [
+            ("GetMap ExplainEvent TestPattern TestTransformer", none, "", nil),
+            ("ListQueueSizes ListDeadLetterQueues", none, "", nil),
+            ("GetLinkPolicy", rule, "'bus':'b','rule':'r','target':'t'", "events:ListTargetsByRule"),
+            ("GetScheduleTimes", schedule, "'schedule':'s'", "scheduler:GetSchedule"),
+            ("SampleArchive", Resource(arn: scene.arn("events", "archive/a")), "'archive':'a'", nil),
+            ("GetDeadLetterCauses TestRedrive", queue, "'queue':'@'", "sqs:GetQueueAttributes"),
+            ("PeekMessages PeekDeadLetters", queue, "'queue':'@'", "sqs:ReceiveMessage"),
+            ("RedriveDeadLetters PurgeDeadLetters", queue, "'queue':'@'", "sqs:DeleteMessage"),
+        ]
+        add("ListQueueSizes ListDeadLetterQueues", Resource(arn: scene.arn("sqs", "*")), action: "sqs:ListQueues")
+        for (names, resource, fields, other) in table {
+            for name in names.split(separator: " ") { add(String(name), resource, fields, action: "busbar:\(name)") }
+            if let other { add(names, resource, fields, action: other) }
         }
     }
 

@@ -21,7 +21,8 @@ import Testing
         let scene = DenyScene()
         for model in scene.api.front.services.all.map(\.model) {
             for (name, operation) in model.operations
-            where name != "TailEvents" && model.name != "sources" && operation.rest?.path.hasPrefix("/busbar/") != true
+            where name != "TailEvents" && !["sources", "inspect"].contains(model.name)
+                && operation.rest?.path.hasPrefix("/busbar/") != true
             {
                 let declared = model.ignoredFields.filter { $0.operations.contains(name) }.map(\.path)
                 let listed = inventory.removeValue(forKey: "\(model.name):\(name)")

@@ -55,7 +55,7 @@ enum ModuleTable {
         "NodeSettings": process.union(["Yams"]),
         "ClientCredentials": process,
         "FunctionHost": process,
-        "NodeRuntime": process.union(["ServiceLifecycle", "UnixSignals"]),
+        "NodeRuntime": process.union(["CConsole", "ServiceLifecycle", "UnixSignals"]),
         "busbar": process.union(["ArgumentParser", "ServiceLifecycle", "UnixSignals", "Yams"]),
     ]
 

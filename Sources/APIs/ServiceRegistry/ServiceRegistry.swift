@@ -8,6 +8,7 @@ import HTTPTargets
 import IAM
 import IAMAPI
 import IdentityAPI
+import InspectionAPI
 import Partners
 import QueuesAPI
 import Router
@@ -36,6 +37,7 @@ package enum ServiceRegistry {
             .init(install: { $0.installArchiving(archives: archives) }),
             SourceService.registration,
             .init(install: { $0.installExplain() }),
+            InspectionService.registration,
             .init(
                 IdentityService.outline,
                 install: { $0.installSessions() },

@@ -34,7 +34,7 @@ public final class AccountUsage {
     let node: NodeUsage
     /// Until when the account counts as flooding, in milliseconds of uptime.
     var floodsUntil = Int64.min
-    private(set) var quotas: [Quota: Int] = [:]
+    package private(set) var quotas: [Quota: Int] = [:]
     private var calls: Pacer?
     private var bytes: Pacer?
 

@@ -68,6 +68,34 @@ extension ScheduleDriver {
         _ address: ScheduleAddress,
         completion: @escaping (Result<Schedule, ScheduleFault>) -> Void
     ) {
+        readRow(address) { completion($0.map(\.schedule)) }
+    }
+
+    /// Reads a schedule with its next times, of which a disabled one has none.
+    package func forecast(
+        _ address: ScheduleAddress,
+        after now: Timestamp,
+        count: Int,
+        completion: @escaping (Result<(Schedule, [Timestamp]), ScheduleFault>) -> Void
+    ) {
+        readRow(address) { [self] result in
+            do throws(ScheduleFault) {
+                let row = try result.get()
+                let times = try calendar.times(
+                    of: row.schedule,
+                    anchor: row.progress.anchor,
+                    path: SchedulePath(address)
+                )
+                let next = sequence(first: now) { times.next(after: $0) }.dropFirst().prefix(count)
+                completion(.success((row.schedule, row.schedule.isEnabled ? Array(next) : [])))
+            } catch {
+                completion(.failure(error))
+            }
+        }
+    }
+
+    private func readRow(_ address: ScheduleAddress, completion: @escaping (Result<ScheduleRow, ScheduleFault>) -> Void)
+    {
         guard group(address.group, region: address.region, account: address.account) != nil else {
             return completion(.failure(.noSuchGroup(address.group)))
         }
@@ -80,7 +108,7 @@ extension ScheduleDriver {
                     return completion(.failure(.noSuchSchedule(address.name)))
                 }
                 guard let row = ScheduleRow(entry.value) else { return completion(.failure(Self.unreadable(path))) }
-                completion(.success(row.schedule))
+                completion(.success(row))
             }
         }
         ownerTurns.take(address.account) { [self] in

@@ -143,6 +143,7 @@ package enum ConfigurationFile {
         }
         configuration.monitoring = reader.nested("monitoring").flatMap { ListenerReader.listener($0) }
         configuration.webhooks = WebhookSettings(reader.nested("webhooks"))
+        configuration.console = reader.nested("console").map { ConsoleSettings($0) }
         configuration.accounts = reader.list("accounts").compactMap { AccountReader.account($0, environment) }
         configuration.identities = reader.nested("identities").flatMap { AccountReader.identities($0) }
         configuration.endpoints = EndpointReader.read(reader, configuration.identities, environment)

@@ -109,6 +109,8 @@ package struct NodeConfiguration: Sendable {
     /// A listener that serves only these three paths; nil for none.
     package var monitoring: Listener?
     package var webhooks: WebhookSettings = WebhookSettings()
+    /// Nil if the web console is off.
+    package var console: ConsoleSettings?
     /// Which webhook sources may deliver `aws.*` events.
     package var serviceEvents: [ServiceEventGrant] = []
     package var adminAccess: AdminAccess = AdminAccess()

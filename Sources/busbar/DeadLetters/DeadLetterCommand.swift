@@ -31,13 +31,14 @@ struct DeadLetterCommand: AsyncParsableCommand {
         @Flag(help: "Print one JSON object for each queue.")
         var json = false
         @OptionGroup var node: AdminOptions
+        @OptionGroup var tenant: TenantOptions
 
         /// The letters of a queue that are counted by reason. More take too long.
         private static let most = 100_000
 
         func run() async throws {
-            let client = try node.client()
-            let answer = try client.post("/dead-letters", account.map { ["account": .string($0)] } ?? [:])
+            let client = try LetterClient(node, tenant)
+            let answer = try client.send(account.map { ["account": .string($0)] } ?? [:])
             let queues = (answer["queues"]?.array ?? []).compactMap(\.object)
             for (index, queue) in queues.enumerated() {
                 let (arn, count) = (queue["queue"]?.string ?? "", queue["messages"]?.integer ?? 0)
@@ -95,13 +96,14 @@ struct DeadLetterCommand: AsyncParsableCommand {
         @Flag(help: "Print one JSON object for each letter.")
         var json = false
         @OptionGroup var node: AdminOptions
+        @OptionGroup var tenant: TenantOptions
 
         func validate() throws {
             if limit < 1 { throw ValidationError("--limit takes a number of letters from 1 on.") }
         }
 
         func run() async throws {
-            let walk = try LetterWalk(node.client(), queue, choice)
+            let walk = try LetterWalk(LetterClient(node, tenant), queue, choice)
             var left = limit
             var cursor: JSONValue?
             while left > 0 {
@@ -148,9 +150,10 @@ struct DeadLetterCommand: AsyncParsableCommand {
         @Flag(help: "Do not ask.")
         var yes = false
         @OptionGroup var node: AdminOptions
+        @OptionGroup var tenant: TenantOptions
 
         func run() async throws {
-            let walk = try LetterWalk(node.client(), queue, choice)
+            let walk = try LetterWalk(LetterClient(node, tenant), queue, choice)
             let sum = try walk.sum("count")
             let account = ARN(walk.queue)?.account
             guard sum.free > 0 else { return print("There are no such letters.") }

@@ -33,22 +33,22 @@ struct LetterOptions: ParsableArguments {
 
 /// Goes through the dead letters of a queue, a page at a time.
 struct LetterWalk {
-    let client: AdminClient
+    let client: LetterClient
     /// The ARN of the queue.
     let queue: String
     /// The members of each request: which letters, and up to where.
     let choice: JSONObject
 
     /// Finds a dead-letter queue by its ARN, or by a name that only one has.
-    init(_ client: AdminClient, _ name: String, _ options: LetterOptions) throws {
+    init(_ client: LetterClient, _ name: String, _ options: LetterOptions) throws {
         self.client = client
-        let answer = try client.post("/dead-letters")
+        let answer = try client.send()
         queue = try Self.queue(name, in: answer)
         var choice = options.members(now: .system)
         choice["end"] = answer["end"]
         if !(answer["queues"]?.array ?? []).map({ $0.object?["queue"]?.string }).contains(queue) {
             let first: JSONObject = ["queue": .string(queue), "action": "peek", "limit": 1]
-            choice["remoteEnd"] = try client.post("/dead-letters", first)["remoteEnd"]
+            choice["remoteEnd"] = try client.send(first)["remoteEnd"]
         }
         self.choice = choice
     }
@@ -78,7 +78,7 @@ struct LetterWalk {
         return first
     }
 
-    init(_ client: AdminClient, queue: String, end: JSONValue?) {
+    init(_ client: LetterClient, queue: String, end: JSONValue?) {
         self.client = client
         self.queue = queue
         choice = ["end": end ?? .null]
@@ -91,7 +91,7 @@ struct LetterWalk {
         body["action"] = .string(action)
         body["limit"] = .integer(limit)
         body["after"] = cursor
-        return try client.post("/dead-letters", body)
+        return try client.send(body)
     }
 
     /// Adds up what all letters are, or the first ones of a very long queue.

@@ -25,13 +25,14 @@ extension DeadLetterCommand {
         @Flag(help: "Only tell what would happen.")
         var dryRun = false
         @OptionGroup var node: AdminOptions
+        @OptionGroup var tenant: TenantOptions
 
         func validate() throws {
             if let rate, rate < 1 { throw ValidationError("--rate takes a number of letters from 1 on.") }
         }
 
         func run() async throws {
-            let walk = try LetterWalk(node.client(), queue, choice)
+            let walk = try LetterWalk(LetterClient(node, tenant), queue, choice)
             let account = ARN(walk.queue)?.account
             let plan = try walk.sum("plan")
             guard plan.free + plan.held + plan.received > 0 else {
@@ -86,7 +87,7 @@ struct LetterRun {
             let page: JSONObject
             do {
                 page = try walk.page(action, after: cursor, limit: limit)
-            } catch let failure as AdminClient.Failure {
+            } catch let failure where failure is AdminClient.Failure || failure is SignedCalls.Failure {
                 progress.end()
                 let rest = "\(ShortText.count(done, "letter")) done before that. Run the command again for the rest"
                 throw AdminClient.Failure(description: "\(failure). \(rest)")

@@ -1,6 +1,6 @@
 import ArgumentParser
 import EventModel
-import NodeRuntime
+import Explain
 import NodeSettings
 
 struct ExplainCommand: AsyncParsableCommand {
@@ -20,17 +20,19 @@ struct ExplainCommand: AsyncParsableCommand {
     var event: String
 
     @OptionGroup var node: AdminOptions
+    @OptionGroup var tenant: TenantOptions
 
     @Flag(help: "Print the answer as JSON.")
     var json = false
 
     func run() async throws {
-        guard ExplainEndpoint.isID(event) else {
+        guard EventStory.isID(event) else {
             throw ValidationError(
                 "'\(event)' is no event id. PutEvents answers with one, like 5c8a3f0e-0a5c-4e1b-9d53-0f4a3c2b1a00."
             )
         }
-        var answer = try node.client().get("/explain/\(event)")
+        var calls = try tenant.calls(beside: node)
+        var answer = try calls?.call("ExplainEvent", ["id": .string(event)]) ?? node.client().get("/explain/\(event)")
         guard json else {
             for line in Self.lines(answer) { print(line) }
             return

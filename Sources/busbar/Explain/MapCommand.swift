@@ -29,11 +29,20 @@ struct MapCommand: AsyncParsableCommand {
     var full = false
 
     @OptionGroup var node: AdminOptions
+    @OptionGroup var tenant: TenantOptions
 
     @Flag(help: "Print the map as JSON.")
     var json = false
 
     func run() async throws {
+        if var calls = try tenant.calls(beside: node) {
+            guard account == nil, cell == nil, !full else {
+                throw ValidationError("--account, --cell and --full need the admin address.")
+            }
+            let map = try calls.call("GetMap", bus.map { ["bus": .string($0)] } ?? [:])
+            for line in json ? [JSONValue.object(map).text] : TenantMapText.lines(map) { print(line) }
+            return
+        }
         var filter = BusMapFilter(bus: bus, cell: cell, isFull: full)
         if let account {
             filter.account = AccountID(account)

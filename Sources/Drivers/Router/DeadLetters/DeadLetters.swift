@@ -35,16 +35,19 @@ public final class DeadLetters {
     ///
     /// - Parameters:
     ///   - account: the owner of the queues; nil for all.
+    ///   - isForOwner: whether to ignore the targets of other accounts.
     ///   - remote: receives the queues of other cells that targets name, before the completion.
     ///   - completion: receives the first queues by region, account and name, with their sizes.
     public func queues(
         of account: AccountID?,
+        isForOwner: Bool = false,
         remote: @escaping ([QueueKey]) -> Void = { _ in },
         completion: @escaping ([(queue: QueueKey, size: QueueSize)]) -> Void
     ) {
         var named: Set<QueueKey> = []
         let state = context.catalog.state
         context.clock.inPieces(Array(state.revisions.keys)[...]) { key in
+            guard !isForOwner || state.revision(key)?.bus.account == account else { return }
             let letters = state.revision(key)?.target.definition["DeadLetterConfig"]?.object?["Arn"]?.string
             guard let queue = letters.flatMap({ ARN($0) }).flatMap({ QueueKey($0) }) else { return }
             if account == nil || queue.account == account { named.insert(queue) }
@@ -102,7 +105,11 @@ public final class DeadLetters {
             switch result {
             case .failure(let fault): finish(.failure(fault))
             case .success(let messages):
-                let letters = messages.map { ($0.key, StoredLetter($0)) }
+                let letters = messages.map { message -> (MessageKey, StoredLetter?) in
+                    let letter = StoredLetter(message)
+                    let isOwn = request.owner.map { ARN(letter?.rule ?? "")?.account == $0.description } ?? true
+                    return (message.key, isOwn ? letter : nil)
+                }
                 let isPlan = request.action == .plan || request.action == .redrive
                 let planned = isPlan ? letters.compactMap(\.1) : []
                 readSchedules(of: planned) { [self] schedules in
@@ -311,7 +318,7 @@ struct LetterWork {
 }
 
 extension LetterFault {
-    init(_ fault: QueueFault, _ queue: QueueKey) {
+    package init(_ fault: QueueFault, _ queue: QueueKey) {
         switch fault {
         case .noSuchQueue: text = "The queue \(queue) does not exist."
         case .busy: text = "The account of the queue \(queue) is moving to another cell: try again when it has moved."

@@ -31,6 +31,8 @@ public struct LetterRequest: Sendable {
     public var before: MessageKey?
     /// The most letters that something happens to.
     public var limit: Int
+    /// For a tenant, its account: the letters of other accounts' rules count as ordinary messages.
+    package var owner: AccountID?
 
     /// The messages that are read for the page. With a choice, many may be left out.
     var mostRead: Int { action == .count || action == .plan || !choice.isOfAll ? 200 : limit }

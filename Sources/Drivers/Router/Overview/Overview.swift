@@ -29,7 +29,7 @@ public struct Workload: Sendable, Equatable {
 }
 
 extension Workload {
-    init(_ book: BusBook) {
+    package init(_ book: BusBook) {
         accepted = book.accepted
         delivered = book.delivered
         failed = book.failedAttempts

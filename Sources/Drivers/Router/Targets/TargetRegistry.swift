@@ -34,6 +34,11 @@ package final class TargetRegistry {
 
     func entry(for arn: ARN) -> Entry? { entries.first { $0.covers(arn) } }
 
+    /// The IAM action of deliveries to an ARN; nil if its kind has none, or several.
+    package func action(for arn: String) -> String? {
+        ARN(arn).flatMap(entry).flatMap { $0.kind.action.contains(":") ? $0.kind.action : nil }
+    }
+
     package func prepare(_ revision: TargetRevision) -> any TargetKind {
         let target = RuleTarget(revision)
         return ARN(revision.target.arn).flatMap(entry)?.prepare(target)

@@ -9,6 +9,7 @@ enum AdminRoutes {
         "GET /metrics": .viewer, "GET /map": .viewer, "POST /overview": .viewer,
         "GET /accounts": .viewer, "GET /accounts/": .viewer,
         "GET /iam/": .viewer,
+        "GET /quotas": .viewer, "GET /certificates": .viewer, "POST /console/session": .viewer,
         "POST /policy/explain": .viewer, "POST /policy/simulate": .viewer,
         "GET /cluster": .viewer, "GET /cluster/events": .viewer, "GET /cluster/accounts/": .viewer,
         "GET /cell": .viewer, "GET /cell/members": .viewer, "GET /store": .viewer, "GET /cell/state": .viewer,

@@ -1,6 +1,7 @@
 import AWSWire
 import EventModel
 import NodeSettings
+import Router
 import SansIO
 import StorePorts
 

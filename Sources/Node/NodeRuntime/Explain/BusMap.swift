@@ -233,13 +233,8 @@ struct BusMap {
                     isCutOff = true
                     return found
                 }
-                let question = AccessQuestion(
-                    principal: role ?? ServicePrincipal.events,
-                    action: ARN(arn)?.service == "sqs" ? "sqs:SendMessage" : "lambda:InvokeFunction",
-                    resource: arn,
-                    context: [("aws:SourceArn", [bus.ruleARN(name)]), ("aws:SourceAccount", ["\(bus.account)"])]
-                        + DeliveryAuthorizer.serviceContext
-                )
+                let action = ARN(arn)?.service == "sqs" ? "sqs:SendMessage" : "lambda:InvokeFunction"
+                let question = AccessQuestion(delivery: action, to: arn, by: name, on: bus, role: role)
                 // A resource that neither this cell nor another decides about is at an external service.
                 guard let answer = explain(question), link != .unknown || answer.isOpen else { continue }
                 var verdict: Verdict = answer.verdict.isAllowed ? .allowed : .denied

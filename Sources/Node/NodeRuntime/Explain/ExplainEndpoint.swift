@@ -4,7 +4,7 @@ import Router
 import SansIO
 
 /// `GET /explain/ID`, which `busbar explain` asks: what became of an event.
-package struct ExplainEndpoint {
+struct ExplainEndpoint {
     let router: EventRouter
     private static let path = "/explain/"
 
@@ -16,7 +16,7 @@ package struct ExplainEndpoint {
             return true
         }
         let id = String(request.target.dropFirst(Self.path.utf8.count))
-        guard Self.isID(id) else {
+        guard EventStory.isID(id) else {
             let text = "an event's id looks like 5c8a3f0e-0a5c-4e1b-9d53-0f4a3c2b1a00; PutEvents answers with it"
             reply.send(AdminResponse.json(["error": .string(text)], status: 400))
             return true
@@ -27,10 +27,5 @@ package struct ExplainEndpoint {
             reply.send(AdminResponse.json(answer))
         }
         return true
-    }
-
-    /// Whether a text has the form of an event's id.
-    package static func isID(_ text: String) -> Bool {
-        text.utf8.count == 36 && text.utf8.allSatisfy { $0 == UInt8(ascii: "-") || Hexadecimal.value($0) != nil }
     }
 }

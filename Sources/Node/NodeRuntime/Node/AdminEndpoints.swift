@@ -132,6 +132,8 @@ final class AdminEndpoints: HTTPRequestHandler {
             if isReady, isTaken { return AdminResponse.text(200, "ok\n") }
             let refusal = store.statistics.isFull ? "the disk is full\n" : "the journal is at its limit\n"
             return AdminResponse.text(503, isTaken ? "starting or stopping\n" : refusal)
+        case "/quotas": return AdminResponse.json(router.ledger.report(on: router.catalog.state.accounts))
+        case "/certificates": return AdminResponse.json(CertificateReport.json(certificates))
         case "/map": return map(request.target.drop { $0 != "?" }.dropFirst())
         default: return nil
         }

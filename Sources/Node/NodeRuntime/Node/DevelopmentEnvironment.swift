@@ -23,6 +23,8 @@ package struct DevelopmentEnvironment: Sendable {
     let tls: TLSConfiguration?
     /// Encrypts the secrets of connections.
     let sealing: SealingKey
+    /// The codes of the links that sign in to the console, one for each profile.
+    private let linkCodes: [String] = accounts.map { _ in UUID().uuidString.lowercased() }
     package var logLevel = Logger.Level.info
 
     /// Reads the files of an earlier start, or creates them.
@@ -106,6 +108,10 @@ package struct DevelopmentEnvironment: Sendable {
             let hasKey = FileManager.default.fileExists(atPath: key)
             configuration.identities = .init(file: identities, sealingKeyFile: hasKey ? key : nil)
         }
+        let links = zip(profiles, linkCodes).map {
+            ConsoleSettings.Link(code: $1, accessKeyID: $0.accessKeyID, secret: $0.secret)
+        }
+        configuration.console = ConsoleSettings(links: links)
         configuration.logLevel = logLevel
         configuration.stopTimeout = .seconds(3)
         return configuration
@@ -146,6 +152,10 @@ package struct DevelopmentEnvironment: Sendable {
               HTTP   \(http)   (health and metrics: \(http)/readyz, \(http)/metrics)
               HTTPS  \(https)
             For development only: every process on this machine can use the admin API without credentials.
+
+            Web console:
+              as a   \(http)/console/#/link/\(linkCodes[0])
+              as b   \(http)/console/#/link/\(linkCodes[1])
 
             In another terminal:
               export AWS_CONFIG_FILE=\(profileDirectory.appendingPathComponent("config").path)

@@ -50,6 +50,9 @@ package struct NodeListeners: Sendable {
         audit: @escaping @Sendable () -> OperatorChanges?,
         handler: @escaping @Sendable (Purpose) -> any HTTPRequestHandler
     ) async throws -> NodeListeners {
+        @Sendable func withConsole(_ next: any HTTPRequestHandler, isAdmin: Bool) -> any HTTPRequestHandler {
+            ConsoleFront(next, isAdmin: isAdmin, configuration, gate: gate, audit: audit) ?? next
+        }
         var opened = NodeListeners(gate: gate)
         var shown = ListenerCertificates {
             try SharedRevocations.clients.load(for: configuration, into: $0)
@@ -57,7 +60,11 @@ package struct NodeListeners: Sendable {
         let kept = KeptSockets.takeOver(for: configuration.allListeners)
         for listener in configuration.listeners {
             let tls = try shown.context(for: listener.tls)
-            opened.servers.append(try await bind(listener, kept, tls, configuration.http, group) { _ in handler(.api) })
+            opened.servers.append(
+                try await bind(listener, kept, tls, configuration.http, group) { _ in
+                    withConsole(handler(.api), isAdmin: false)
+                }
+            )
         }
         if let webhooks = configuration.webhooks.listener {
             let tls = try shown.context(for: webhooks.tls)
@@ -69,7 +76,7 @@ package struct NodeListeners: Sendable {
         if let admin = configuration.admin {
             let tls = try shown.context(for: admin.tls)
             opened.admin = try await bind(admin, kept, tls, configuration.http, group) { _ in
-                gate.protect(handler(.admin), audit: audit)
+                withConsole(gate.protect(handler(.admin), audit: audit), isAdmin: true)
             }
         }
         if let monitoring = configuration.monitoring {

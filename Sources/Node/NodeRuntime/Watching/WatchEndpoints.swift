@@ -92,32 +92,8 @@ extension Overview {
             }
         )
         members["otherAccounts"] = .integer(otherAccounts)
-        members["targets"] = .array(
-            targets.map { target in
-                var members: JSONObject = [
-                    "account": .string(target.account.description), "target": .string(target.target),
-                    "rule": .string(target.rule), "waiting": .integer(target.waiting),
-                    "isFailing": .bool(target.isFailing),
-                ]
-                members["oldest"] = target.oldest.map { .integer($0.milliseconds) }
-                if let trouble = target.trouble {
-                    members["error"] = .string(trouble.text)
-                    members["failures"] = .integer(trouble.failures)
-                    members["failedAt"] = .integer(router.clock.wallTime(of: trouble.failedAt).milliseconds)
-                }
-                return .object(members)
-            }
-        )
+        members["targets"] = .array(targets.map { .object($0.json(router)) })
         members["otherTargets"] = .integer(otherTargets)
         return members
-    }
-}
-
-extension Workload {
-    fileprivate var json: JSONObject {
-        [
-            "accepted": .integer(accepted), "delivered": .integer(delivered), "failed": .integer(failed),
-            "deadLettered": .integer(deadLettered), "lost": .integer(lost), "waiting": .integer(waiting),
-        ]
     }
 }

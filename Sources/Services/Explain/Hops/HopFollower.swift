@@ -13,6 +13,8 @@ struct HopFollower {
     let audience: [Asker]
     /// Whether the audience may see a bus or queue of this cell.
     var shows: (String) -> Bool = { _ in true }
+    /// For a tenant of this cell: the buses that advice may name.
+    var suggests: ((BusAddress) -> Bool)?
 
     /// The most questions of one cell for one story.
     private static let maximumFanOut: Int = 16
@@ -64,7 +66,8 @@ struct HopFollower {
             arrivals: story.arrivals,
             limits: local.limits,
             id: story.id,
-            isForPeer: !audience.isEmpty
+            isForPeer: !audience.isEmpty && suggests == nil,
+            suggests: suggests ?? { _ in true }
         )
         let (cause, finding) = search.find()
         story.cause = cause

@@ -196,3 +196,18 @@ extension EventRouter {
         return walk.put(event, by: caller, of: account, to: address)
     }
 }
+
+extension AccessQuestion {
+    /// Asks whether a rule may deliver to a target, with the target's role or else as the service.
+    package init(delivery action: String, to arn: String, by rule: String, on bus: BusAddress, role: String?) {
+        let source: ConditionValues = [
+            ("aws:SourceArn", [bus.ruleARN(rule)]), ("aws:SourceAccount", ["\(bus.account)"]),
+        ]
+        self.init(
+            principal: role ?? ServicePrincipal.events,
+            action: action,
+            resource: arn,
+            context: source + DeliveryAuthorizer.serviceContext
+        )
+    }
+}

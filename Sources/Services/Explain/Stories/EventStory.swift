@@ -149,6 +149,11 @@ public struct EventStory: Sendable, Equatable {
 }
 
 extension EventStory {
+    /// Whether a text has the form of an event's id.
+    package static func isID(_ text: String) -> Bool {
+        text.utf8.count == 36 && text.utf8.allSatisfy { $0 == UInt8(ascii: "-") || Hexadecimal.value($0) != nil }
+    }
+
     /// The story for a person; the first line has the cause.
     public var lines: [String] {
         var lines = [cause.text]

@@ -1,7 +1,7 @@
 import EventModel
 import Router
 
-/// The part of a story that another cell may see.
+/// The part of a story that another cell or a tenant may see.
 struct StoryScope {
     /// The ARN of the bus or queue at which the part begins.
     var place: String
@@ -9,6 +9,10 @@ struct StoryScope {
     var sender: String
     /// Whether the asker may see a further bus.
     var shows: (BusAddress) -> Bool
+    /// For a tenant: whether an arrival is a beginning too.
+    var alsoBegins: (_ bus: String, _ sender: String) -> Bool = { _, _ in false }
+    /// For a tenant: whether to follow what a sender has put to another cell, whose policies then decide.
+    var followsSender: (String) -> Bool = { _ in false }
 }
 
 /// What the history of this cell has on an event, under its id and those that it got in other regions. It has no cause yet.

@@ -13,6 +13,8 @@ struct StoryCause {
     let id: String
     /// Whether another cell asks, which may know the rules of these buses and no others.
     var isForPeer = false
+    /// Whether advice may name a bus or its rules.
+    var suggests: (BusAddress) -> Bool = { _ in true }
 
     typealias Cause = EventStory.Cause
 
@@ -103,7 +105,9 @@ extension StoryCause {
         var advice = "put the event to a bus that exists, or create this one."
         if !isForPeer, let address = BusAddress(arn: arrival.bus) {
             let names = router.catalog.state.busNames(of: address.account, region: address.region)
-            let near = names.prefix(1_000).min {
+            let near = names.prefix(1_000).filter {
+                suggests(BusAddress(region: address.region, account: address.account, name: $0))
+            }.min {
                 Spelling.distance($0, address.name) < Spelling.distance($1, address.name)
             }
             if let near, Spelling.isNear(near, address.name) {
@@ -167,7 +171,8 @@ extension StoryCause {
         else { return nil }
         let state = router.catalog.state
         var looks = 200
-        for bus in state.storedBuses(of: address.account) where bus != address {
+        for bus in state.storedBuses(of: address.account) where bus != address && state.ruleCount(on: bus) > 0 {
+            guard suggests(bus) else { continue }
             for name in state.ruleNames(on: bus) {
                 looks -= 1
                 guard looks > 0 else { return nil }

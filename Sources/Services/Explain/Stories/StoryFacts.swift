@@ -49,6 +49,16 @@ struct StoryFacts {
     mutating func keep(_ scope: StoryScope) {
         var ways: Set<[String]> = [[scope.place, scope.sender]]
         var known: Set<UInt64> = []
+        let arrivals = events.map { [$0.bus, $0.sender] } + refusals.map { [$0.bus, $0.sender] }
+        ways.formUnion((arrivals + renamings.map { [$0.bus, $0.sender] }).filter { scope.alsoBegins($0[0], $0[1]) })
+        for one in refusals where one.reason == .takenElsewhere && scope.followsSender(one.sender) {
+            ways.insert([one.bus, one.sender])
+        }
+        // The history keeps failures longer than their events.
+        for delivery in Set(attempts.keys).union(ends.keys) {
+            guard let bus = BusAddress.rule(arn: places[delivery.target]?.rule ?? "")?.bus else { continue }
+            if scope.alsoBegins(bus.arn, "") { known.insert(delivery.sequence) }
+        }
         var count = 0
         while count < ways.count {
             count = ways.count

@@ -1,9 +1,9 @@
 import StorePorts
 
 extension MessageKey {
-    var text: String { "\(major).\(minor)" }
+    package var text: String { "\(major).\(minor)" }
 
-    init?(text: String) {
+    package init?(text: String) {
         let parts = text.split(separator: ".").compactMap { UInt64($0) }
         guard parts.count == 2 else { return nil }
         self.init(major: parts[0], minor: parts[1])

@@ -1,0 +1,48 @@
+import AWSWire
+import Authorization
+import Router
+
+/// What a caller may do besides the operation itself. No inspection gets around a Deny of the ordinary API.
+struct CallerAccess {
+    let call: APICall
+    let router: EventRouter
+
+    func allows(_ action: String, on resource: PolicyResource) -> Bool {
+        requests(action, resource).allSatisfy { router.decider.decide($0).isAllowed }
+    }
+
+    func require(_ action: String, on resource: PolicyResource) throws(AWSError) {
+        for request in requests(action, resource) {
+            if case .denied(let text) = router.decider.decide(request) { throw AWSError(.accessDenied, text) }
+        }
+    }
+
+    /// Whether the caller's policies, or that of a bus, hide fields of events from it.
+    func hidesFields(on resource: PolicyResource) -> Bool {
+        requests("busbar:TailEvents", resource).contains {
+            router.decider.policyBytes(ifUsing: "busbar:Member", for: $0) != nil
+        }
+    }
+
+    /// Only `TailEvents` can leave out fields, so the other views of events refuse such a caller.
+    func requireWholeEvents(on resource: PolicyResource) throws(AWSError) {
+        guard hidesFields(on: resource) else { return }
+        throw AWSError(
+            .accessDenied,
+            "A policy hides fields with busbar:Member, and this operation shows whole events."
+        )
+    }
+
+    func resource(_ arn: String) -> PolicyResource {
+        router.resources.resource(named: arn, caller: call.caller.account, region: call.region)
+    }
+
+    private func requests(_ action: String, _ resource: PolicyResource) -> [AccessRequest] {
+        AccessRequest.checks(
+            subject: call.caller.subject,
+            action: action,
+            resource: resource,
+            context: call.conditionContext
+        )
+    }
+}

@@ -1,0 +1,71 @@
+import AWSWire
+import Authorization
+import EventModel
+import EventPattern
+import EventTransform
+import Router
+import SansIO
+
+/// Tests of patterns and transformers on events that the caller supplies. An invalid draft is a result, `problem`, and not an error.
+extension InspectionService {
+    func testPattern(_: AccountID, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+        var input = ConstraintChecker(call.input)
+        let limit = router.catalog.state.quotas.eventPatternCharacters
+        let text = input.string("pattern", required: true, length: 0...limit) ?? ""
+        let events = input.strings("events", element: 0...Quotas.maximumEventBytes) ?? []
+        try input.finish()
+        guard events.count <= 100 else { throw .validation("A call can test at most 100 events.") }
+        let pattern: Pattern
+        do throws(PatternError) {
+            pattern = try Pattern.parse(text)
+        } catch {
+            return respond(.success(["problem": .string(error.message)]))
+        }
+        var results: [JSONValue] = []
+        router.clock.inPieces(events[...], of: 1) {
+            results.append(.object(Self.compare(Array($0.utf8), with: pattern)))
+        } then: {
+            respond(.success(["results": .array(results)]))
+        }
+    }
+
+    private static func compare(_ event: [UInt8], with pattern: Pattern) -> JSONObject {
+        do {
+            guard let matches = try pattern.matchesWithLimitedWork(event) else {
+                return ["matches": false, "reason": "matching exceeds the limit of comparisons"]
+            }
+            var result: JSONObject = ["matches": .bool(matches)]
+            let failure = matches ? nil : try pattern.explain(event).branches.compactMap(\.failure).first
+            result.put("path", failure?.path)
+            result.put("reason", failure?.description)
+            return result
+        } catch {
+            return ["matches": false, "reason": "the event is not a JSON object"]
+        }
+    }
+
+    func testTransformer(_: AccountID, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+        var input = ConstraintChecker(call.input)
+        let target = input.object("target", required: true) ?? [:]
+        let event = Array((input.string("event", required: true, length: 0...Quotas.maximumEventBytes) ?? "").utf8)
+        try input.finish()
+        let (name, bus) = try rule(call).address
+        guard (try? JSONValue(parsing: event))?.object != nil else {
+            throw .validation("The event is not a JSON object.")
+        }
+        let context = TransformContext(ruleARN: bus.ruleARN(name), ruleName: name, ingestionTime: call.now)
+        var output = JSONObject()
+        do throws(TargetInputError) {
+            switch try TargetInput(target).render(event: event, context: context) {
+            case .payload(let bytes): output.put("payload", String(decoding: bytes, as: UTF8.self))
+            case .invalid(let bytes):
+                output.put("payload", String(decoding: bytes, as: UTF8.self))
+                output["problem"] = "The result is not valid JSON, or is too large. The delivery would fail."
+            case .nothing: output["problem"] = "This event produces no input for the target."
+            }
+        } catch {
+            output.put("problem", error.message(targetID: target["Id"]?.string ?? ""))
+        }
+        respond(.success(output))
+    }
+}

@@ -1,0 +1,68 @@
+import AWSWire
+import Archiving
+import Authorization
+import EventModel
+import Explain
+import Router
+import SansIO
+import StorePorts
+
+/// The events of the history and of archives.
+extension InspectionService {
+    func explainEvent(_ account: AccountID, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+        var input = ConstraintChecker(call.input)
+        let id = input.string("id", required: true) ?? ""
+        try input.finish()
+        guard EventStory.isID(id) else {
+            throw .validation("An event ID looks like 5c8a3f0e-0a5c-4e1b-9d53-0f4a3c2b1a00. PutEvents returns it.")
+        }
+        let access = access(of: call)
+        try access.requireWholeEvents(on: call.anyResource)
+        let reader = StoryReader(account: account, principal: call.caller.arn) { place in
+            // A story crosses regions, and policies may confine the caller to some.
+            var there = call
+            there.region = ARN(place)?.region ?? call.region
+            let access = CallerAccess(call: there, router: access.router)
+            let resource = access.resource(place)
+            guard BusAddress(arn: place) != nil else { return access.allows("sqs:GetQueueAttributes", on: resource) }
+            let actions =
+                resource.account == account ? ["busbar:ExplainEvent", "events:ListRules"] : ["events:DescribeRule"]
+            return actions.allSatisfy { access.allows($0, on: resource) } && !access.hidesFields(on: resource)
+        }
+        router.story(of: id, for: reader) { story in
+            var output = story.json
+            output["lines"] = .array(story.lines.map(JSONValue.string))
+            respond(.success(output))
+        }
+    }
+
+    func archive(_ call: APICall) throws(AWSError) -> Resolved<ArchiveAddress> {
+        var input = ConstraintChecker(call.input)
+        let name = input.string("archive", required: true, length: 1...48, pattern: .name) ?? ""
+        try input.finish()
+        return router.resources.archive(ArchiveAddress(region: call.region, account: call.caller.account, name: name))
+    }
+
+    /// Reads one page from a time on, and returns its last events.
+    func sampleArchive(_ address: ArchiveAddress, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+        var input = ConstraintChecker(call.input)
+        let from = input.time("from") ?? Timestamp(milliseconds: .min)
+        let limit = input.integer("limit", range: 1...100) ?? 100
+        try input.finish()
+        guard let archive = router.catalog.state.archive(address) else {
+            throw AWSError(.resourceNotFound, "Archive \(address.name) does not exist.")
+        }
+        try access(of: call).requireWholeEvents(on: router.resources.bus(archive.bus).resource)
+        router.exportEvents(of: archive, from: from, before: .distantFuture, after: nil) { result in
+            switch result {
+            case .failure(let error):
+                respond(.failure(AWSError(.illegalStatus, "Archive \(address.name) cannot be read: \(error.reason)")))
+            case .success(let page):
+                let events = page.events.suffix(limit).map {
+                    JSONValue.string(String(decoding: $0.envelope, as: UTF8.self))
+                }
+                respond(.success(["events": .array(events), "isDamaged": .bool(!page.damage.isEmpty)]))
+            }
+        }
+    }
+}

@@ -1,0 +1,83 @@
+import AWSWire
+import AccessPolicy
+import Authorization
+import EventModel
+import Explain
+import Router
+
+/// Which policy statement lets a rule deliver to a target.
+extension InspectionService {
+    /// The action that reads the policy of a resource, by its service.
+    private static let policyReaders: [String: String] = [
+        "sqs": "sqs:GetQueueAttributes", "events": "events:DescribeEventBus", "lambda": "lambda:GetPolicy",
+        "iam": "iam:GetRolePolicy",
+    ]
+
+    func rule(_ call: APICall) throws(AWSError) -> Resolved<(name: String, bus: BusAddress)> {
+        var input = ConstraintChecker(call.input)
+        let bus = input.string("bus", length: 1...256, pattern: .busName) ?? BusAddress.defaultName
+        let name = input.string("rule", required: true, length: 1...64, pattern: .name) ?? ""
+        try input.finish()
+        let address = BusAddress(region: call.region, account: call.caller.account, name: bus)
+        return router.resources.rule(name, on: address, caller: call.caller.account)
+    }
+
+    func getLinkPolicy(_ rule: (name: String, bus: BusAddress), _ call: APICall, respond: @escaping Respond)
+        throws(AWSError)
+    {
+        var input = ConstraintChecker(call.input)
+        let id = input.string("target", required: true, length: 1...256) ?? ""
+        try input.finish()
+        let access = access(of: call)
+        try access.require("events:ListTargetsByRule", on: access.resource(rule.bus.ruleARN(rule.name)))
+        let targets = (try? router.catalog.state.existingRule(rule.name, on: rule.bus))?.targets
+        guard let target = targets?.first(where: { $0.id == id }) else {
+            throw AWSError(.resourceNotFound, "Rule \(rule.name) has no target \(id).")
+        }
+        respond(.success(link(to: target, from: rule.name, on: rule.bus, access)))
+    }
+
+    private func link(to target: Target, from rule: String, on bus: BusAddress, _ access: CallerAccess) -> JSONObject {
+        let plain = { (verdict: String, text: String) -> JSONObject in
+            ["verdict": .string(verdict), "lines": .array([.string(text)])]
+        }
+        let role = target.definition["RoleArn"]?.string
+        for case let arn? in [target.arn, role] {
+            guard let action = Self.policyReaders[ARN(arn)?.service ?? ""],
+                !access.allows(action, on: access.resource(arn))
+            else { continue }
+            return plain("unknown", "The policy of \(arn) decides. To see it, you need \(action) there.")
+        }
+        let resource = access.resource(target.arn)
+        if ARN(target.arn)?.service == "sqs", router.resources.queue(target.arn) == nil {
+            return plain("unknown", "This cell has no such queue.")
+        }
+        guard let action = router.targets.kinds.action(for: target.arn) else {
+            return plain(
+                "unknown",
+                "No single action covers this kind of target. The timeline of an event shows a refusal."
+            )
+        }
+        var question = AccessQuestion(delivery: action, to: target.arn, by: rule, on: bus, role: role)
+        if role == nil, action == "events:PutEvents" {
+            guard resource.account != bus.account else {
+                return plain("allowed", "The target belongs to the account of the rule, so it needs no statement.")
+            }
+            question.principal = bus.account.description
+        }
+        if action == "events:PutEvents" { question.context.append(("events:eventBusInvocation", ["true"])) }
+        guard let explanation = try? router.explain(question), !explanation.isOpen else {
+            return plain("unknown", "The policy of the target decides, in another cell.")
+        }
+        var output: JSONObject = [
+            "verdict": explanation.verdict.isAllowed ? "allowed" : "denied",
+            "lines": .array(explanation.lines.map(JSONValue.string)),
+        ]
+        if let place = explanation.statement, place.policy == "\(PolicyKind.resource)",
+            let statements = resource.policy.flatMap({ try? JSONValue(parsing: $0) })?.object?["Statement"]
+        {
+            output["statement"] = (statements.array ?? [statements]).dropFirst(place.index).first
+        }
+        return output
+    }
+}

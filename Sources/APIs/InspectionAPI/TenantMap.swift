@@ -1,0 +1,107 @@
+import AWSWire
+import Authorization
+import EventModel
+import Metrics
+import Router
+import SansIO
+
+extension InspectionService {
+    func getMap(_ account: AccountID, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+        var input = ConstraintChecker(call.input)
+        let bus = input.string("bus", length: 1...256, pattern: .busName)
+        let limit = input.integer("limit", range: 1...100) ?? 100
+        try input.finish()
+        if let bus {
+            let address = BusAddress(region: call.region, account: account, name: bus)
+            try access(of: call).require("events:ListRules", on: router.resources.bus(address).resource)
+            guard router.catalog.state.bus(address) != nil else {
+                throw AWSError(.resourceNotFound, "Event bus \(bus) does not exist.")
+            }
+        }
+        router.overview(of: account) { [self] overview in
+            router.metrics.activity(of: account, region: call.region, bus: bus, limit: limit) { [self] activity in
+                let map = TenantMap(access: access(of: call), bus: bus, overview: overview, activity: activity)
+                respond(.success(map.json(limit: limit)))
+            }
+        }
+    }
+}
+
+/// The buses and rules of an account in one region that matter most: those that fail, then the busiest, then the first by name.
+private struct TenantMap {
+    let access: CallerAccess
+    /// The only bus to show; nil for all.
+    let bus: String?
+    let overview: Overview
+    let activity: RuleActivity
+
+    private static let maximumBuses: Int = 100
+    private var router: EventRouter { access.router }
+    private var state: CatalogState { router.catalog.state }
+
+    func json(limit: Int) -> JSONObject {
+        let problems = overview.targets.filter(isVisible)
+        let urgent =
+            problems.compactMap { BusAddress.rule(arn: $0.rule) }
+            + activity.busiest.map { (bus: address($0.bus), rule: $0.name) }
+        let names = bus.map { [$0] } ?? state.busNames(of: access.call.caller.account, region: access.call.region)
+        var seen: Set<String> = []
+        let buses = (urgent.map(\.bus) + names.prefix(Self.maximumBuses).map(address))
+            .filter { seen.insert($0.arn).inserted }.prefix(Self.maximumBuses).filter(isVisible)
+        var candidates = urgent.filter { buses.contains($0.bus) }
+        for bus in buses where candidates.count < urgent.count + limit {
+            candidates += state.ruleNames(on: bus).prefix(limit).map { (bus: bus, rule: $0) }
+        }
+        let rules = candidates.filter { seen.insert($0.bus.ruleARN($0.rule)).inserted }.prefix(limit)
+        return [
+            "time": .integer(router.now.milliseconds), "countedSince": .integer(activity.since.milliseconds),
+            "buses": .array(buses.map { json(of: $0) }), "hasMoreBuses": .bool(names.count > Self.maximumBuses),
+            "rules": .array(rules.compactMap { json(of: $0.rule, on: $0.bus) }),
+            "problems": .array(problems.map { .object($0.json(router)) }),
+        ]
+    }
+
+    private func address(_ name: String) -> BusAddress {
+        BusAddress(region: access.call.region, account: access.call.caller.account, name: name)
+    }
+
+    private func isVisible(_ bus: BusAddress) -> Bool {
+        let resource = router.resources.bus(bus).resource
+        return state.bus(bus) != nil
+            && ["busbar:GetMap", "events:ListRules"].allSatisfy { access.allows($0, on: resource) }
+    }
+
+    private func isVisible(_ problem: TargetOverview) -> Bool {
+        guard ARN(problem.rule)?.region == access.call.region else { return false }
+        guard let place = BusAddress.rule(arn: problem.rule)?.bus else {
+            return bus == nil && access.allows("scheduler:ListSchedules", on: access.call.anyResource)
+        }
+        return (bus ?? place.name) == place.name && isVisible(place) && showsTargets(of: problem.rule)
+    }
+
+    private func showsTargets(of rule: String) -> Bool {
+        access.allows("events:ListTargetsByRule", on: access.resource(rule))
+    }
+
+    private func json(of bus: BusAddress) -> JSONValue {
+        let book = router.books[bus] ?? BusBook()
+        var object = Workload(book).json
+        object["name"] = .string(bus.name)
+        object["arn"] = .string(bus.arn)
+        object["rules"] = .integer(state.ruleCount(on: bus))
+        object["unmatched"] = .integer(book.unmatched)
+        let resource = router.resources.bus(bus).resource
+        if access.allows("events:DescribeEventBus", on: resource) { object.put("policy", resource.policy) }
+        return .object(object)
+    }
+
+    private func json(of name: String, on bus: BusAddress) -> JSONValue? {
+        guard let rule = try? state.existingRule(name, on: bus) else { return nil }
+        let targets = showsTargets(of: bus.ruleARN(name)) ? rule.targets : []
+        return .object([
+            "name": .string(name), "bus": .string(bus.name), "arn": .string(bus.ruleARN(name)),
+            "isEnabled": .bool(rule.state != .disabled), "matched": .integer(activity.matches(of: name, on: bus)),
+            "targets": .array(targets.map { .object(["id": .string($0.id), "arn": .string($0.arn)]) }),
+        ])
+    }
+}

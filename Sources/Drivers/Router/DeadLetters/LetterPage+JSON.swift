@@ -1,0 +1,41 @@
+import EventModel
+import SansIO
+
+extension LetterPage {
+    /// The page as the admin API and the signed operations return it.
+    package var json: JSONObject {
+        var members: JSONObject = [
+            "groups": .array(groups.map { .object($0.json) }), "done": .integer(done), "received": .integer(received),
+            "others": .integer(others), "isLast": .bool(isLast),
+        ]
+        if !letters.isEmpty { members["letters"] = .array(letters.map { .object($0.json) }) }
+        members["remoteEnd"] = end.map { .string($0.text) }
+        members["wait"] = wait.map(JSONValue.string)
+        members["cursor"] = cursor.map { .string($0.text) }
+        return members
+    }
+}
+
+extension LetterGroup {
+    fileprivate var json: JSONObject {
+        var members: JSONObject = [
+            "reason": .string(reason), "target": .string(target), "rule": .string(rule), "count": .integer(count),
+            "oldest": .integer(oldest.milliseconds),
+        ]
+        members["obstacle"] = obstacle.map(JSONValue.string)
+        return members
+    }
+}
+
+extension StoredLetter {
+    fileprivate var json: JSONObject {
+        var members: JSONObject = [
+            "time": .string(CivilTime(sentAt).iso8601), "reason": .string(code), "message": .string(message),
+            "rule": .string(rule), "target": .string(target), "isReceived": .bool(isReceived),
+        ]
+        members["retries"] = retries.map { .integer($0) }
+        members["event"] = event.map { .string(String(decoding: $0, as: UTF8.self)) }
+        if event != body { members["payload"] = .string(String(decoding: body, as: UTF8.self)) }
+        return members
+    }
+}

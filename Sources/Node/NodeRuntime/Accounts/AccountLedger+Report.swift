@@ -1,0 +1,35 @@
+import Accounting
+import EventModel
+
+extension AccountLedger {
+    private static let maximumReported: Int = 200
+
+    /// The response to `GET /quotas`: the accounts that were refused most often or store the most, with usage and limits.
+    func report(on hosted: Set<AccountID>) -> JSONObject {
+        let ranked = accounts.filter { hosted.contains($0.account) }
+            .map { (usage: $0, refusals: $0.refusals.values.reduce(0, +)) }
+            .sorted {
+                ($1.refusals, $1.usage.storedBytes, $0.usage.account) < (
+                    $0.refusals, $0.usage.storedBytes, $1.usage.account
+                )
+            }
+        return [
+            "accounts": .array(ranked.prefix(Self.maximumReported).map(\.usage.json)), "hosted": .integer(hosted.count),
+        ]
+    }
+}
+
+extension AccountUsage {
+    fileprivate var json: JSONValue {
+        var (limits, refused) = (JSONObject(), JSONObject())
+        for quota in Quota.allCases {
+            limits[quota.rawValue] = quotas[quota].map { .integer($0) }
+            refused[quota.rawValue] = refusals[quota].map { .integer($0) }
+        }
+        return .object([
+            "account": .string(account.description), "storedBytes": .integer(storedBytes),
+            "archivedBytes": .integer(archivedBytes), "queues": .integer(queues), "connections": .integer(connections),
+            "limits": .object(limits), "refusals": .object(refused),
+        ])
+    }
+}

@@ -1,0 +1,42 @@
+import EventModel
+import Router
+
+/// A tenant that asks what became of an event.
+package struct StoryReader {
+    let account: AccountID
+    let principal: String
+    /// Whether the policies let it see what happened at a bus or queue of this cell, by ARN.
+    let sees: (String) -> Bool
+
+    package init(account: AccountID, principal: String, sees: @escaping (String) -> Bool) {
+        (self.account, self.principal, self.sees) = (account, principal, sees)
+    }
+
+    fileprivate func owns(_ arn: String) -> Bool { ARN(arn)?.account == account.description }
+}
+
+extension EventRouter {
+    /// The part of a story that begins at the reader's buses, or with what its account has sent. Any other event looks unknown.
+    package func story(of id: String, for reader: StoryReader, completion: @escaping (EventStory) -> Void) {
+        var scope = StoryScope(place: "", sender: "") { reader.sees($0.arn) }
+        scope.alsoBegins = { bus, sender in
+            if reader.owns(bus) { return reader.sees(bus) }
+            return reader.owns(sender) && BusAddress.rule(arn: sender) == nil && reader.sees(bus)
+        }
+        scope.followsSender = reader.owns
+        let root = "arn:\(ARN(reader.principal)?.partition ?? "aws"):iam::\(reader.account):root"
+        let audience = [Asker(principal: reader.principal) ?? Asker(principal: root)].compactMap(\.self)
+        LocalStory.collect(id.lowercased(), within: scope, in: self) { [self] local in
+            var follower = HopFollower(router: self, budget: .whole, audience: audience, shows: reader.sees)
+            follower.suggests = { $0.account == reader.account && reader.sees($0.arn) }
+            follower.complete(local) { story, _ in
+                var story = story
+                // An event tells its receiver the sending account, but not the user or the rule.
+                for (index, arrival) in story.arrivals.enumerated() where !reader.owns(arrival.sender) {
+                    if let sender = ARN(arrival.sender) { story.arrivals[index].sender = "account \(sender.account)" }
+                }
+                completion(story)
+            }
+        }
+    }
+}

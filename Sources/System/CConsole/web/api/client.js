@@ -1,0 +1,69 @@
+// Calls of the signed API and of the admin API.
+import { APIError, parseObject, request } from "./http.js";
+import { currentSession, expire, now, tenant } from "./session.js";
+import { canonicalQuery, sign } from "./signing.js";
+
+/** The target prefix and the JSON version of each service, by signing name. */
+const services = {
+  events: ["AWSEvents", "1.1"],
+  sqs: ["AmazonSQS", "1.0"],
+  monitoring: ["GraniteServiceVersion20100801", "1.0"],
+  sources: ["BusbarSources", "1.1"],
+  inspect: ["BusbarInspect", "1.1"],
+};
+
+/** @typedef {keyof typeof services} Service */
+
+/**
+ * @param {string} service
+ * @param {Parameters<typeof sign>[2]} unsigned
+ * @param {AbortSignal} [signal]
+ */
+async function signed(service, unsigned, signal) {
+  const { signer, region } = tenant();
+  const options = await sign(signer, { service, region, time: now() }, unsigned);
+  try {
+    return parseObject(await request(unsigned.url, { ...options, signal }));
+  } catch (error) {
+    if (error instanceof APIError && /ExpiredToken|UnrecognizedClient|InvalidClientToken/.test(error.code)) expire();
+    throw error;
+  }
+}
+
+/**
+ * @param {Service} service
+ * @param {string} operation
+ * @param {Fields} [input]
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<any>}
+ */
+export async function call(service, operation, input = {}, signal = undefined) {
+  const [prefix, version] = services[service];
+  const headers = { "content-type": `application/x-amz-json-${version}`, "x-amz-target": `${prefix}.${operation}` };
+  const output = await signed(service, { url: "/", headers, body: JSON.stringify(input) }, signal);
+  // The console sends one entry at a time, so a failed entry is a failed call.
+  const failed = output.FailedEntryCount > 0 && (output.FailedEntries ?? output.Entries)[0];
+  if (failed) throw new APIError(failed.ErrorMessage, failed.ErrorCode, 200);
+  return output;
+}
+
+/** @param {Record<string, string | undefined>} query */
+export const listSchedules = (query) => signed("scheduler", { url: `/schedules?${canonicalQuery(query)}` });
+
+/**
+ * @param {string} path
+ * @param {Fields} [body]
+ * @returns {Promise<any>}
+ */
+export async function admin(path, body) {
+  const session = currentSession();
+  const id = session?.kind === "operator" ? session.id : "";
+  const headers = { "x-busbar-session": id, "content-type": "application/json" };
+  try {
+    const options = { method: body ? "POST" : "GET", headers, body: JSON.stringify(body) };
+    return JSON.parse(await request(`admin${path}`, options));
+  } catch (error) {
+    if (error instanceof APIError && error.status === 401) expire();
+    throw error;
+  }
+}

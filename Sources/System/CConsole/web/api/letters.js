@@ -1,0 +1,60 @@
+// Goes through the dead letters of a queue, a page at a time, and adds up the pages.
+import { call } from "./client.js";
+
+export class LetterWalk {
+  /**
+   * @param {string} operation
+   * @param {Fields} choice The queue, and which of its letters.
+   */
+  constructor(operation, choice) {
+    this.operation = operation;
+    this.input = { ...choice };
+    /** @type {Map<string, LetterGroup>} */
+    this.byCause = new Map();
+    this.done = 0;
+    this.received = 0;
+    this.others = 0;
+    this.isComplete = false;
+    /** Why the node asks for a pause. */
+    this.wait = "";
+  }
+
+  /** The largest first. */
+  get groups() {
+    return [...this.byCause.values()].sort((left, right) => right.count - left.count);
+  }
+
+  /** @param {(group: LetterGroup) => unknown} [isMeant] */
+  count(isMeant = () => true) {
+    return this.groups.filter(isMeant).reduce((sum, group) => sum + group.count, 0);
+  }
+
+  /**
+   * @param {AbortSignal} signal
+   * @param {() => void} onPage
+   * @param {number} [pages]
+   */
+  async run(signal, onPage, pages = Infinity) {
+    for (let page = 0; page < pages && !this.isComplete && !signal.aborted; page++) {
+      this.add(await call("inspect", this.operation, this.input));
+      onPage();
+      if (this.wait) await new Promise((resolve) => setTimeout(resolve, 250));
+    }
+  }
+
+  /** @param {Fields} page */
+  add(page) {
+    // With the end of the first page, letters that fail again are left alone.
+    Object.assign(this.input, { after: page.cursor, end: page.end });
+    this.isComplete = page.isLast;
+    this.wait = page.wait ?? "";
+    this.done += page.done;
+    this.received += page.received;
+    this.others += page.others;
+    for (const group of page.groups) {
+      const key = JSON.stringify([group.reason, group.rule, group.target, group.obstacle]);
+      const { count = 0, oldest = Infinity } = this.byCause.get(key) ?? {};
+      this.byCause.set(key, { ...group, count: count + group.count, oldest: Math.min(oldest, group.oldest) });
+    }
+  }
+}

@@ -1,0 +1,105 @@
+// Recent events of each bus, for the tail and the rule editor. They stay in the memory of the page.
+import { call } from "./client.js";
+import { APIError, parseObject } from "./http.js";
+import { now } from "./session.js";
+
+export const maximumSamples = 100;
+const maximumCharacters = 1 << 20;
+/** @type {Map<string, Sample[]>} */
+const byBus = new Map();
+
+/**
+ * The newest first.
+ * @param {string} bus
+ */
+export const samples = (bus) => byBus.get(bus) ?? [];
+
+/**
+ * @param {string} text
+ * @param {Sample["origin"]} origin
+ * @returns {Sample}
+ */
+export function toSample(text, origin) {
+  const fields = parseObject(text);
+  return { id: String(fields.id ?? text), text, fields, origin };
+}
+
+/**
+ * @param {string} bus
+ * @param {Sample[]} added The oldest first.
+ */
+export function remember(bus, added) {
+  const ids = new Set(added.map((sample) => sample.id));
+  const all = [...added].reverse().concat(samples(bus).filter((sample) => !ids.has(sample.id)));
+  let size = 0;
+  const kept = all.filter((sample, index) => {
+    size += sample.text.length;
+    return size <= maximumCharacters || index === 0;
+  });
+  byBus.set(bus, kept.slice(0, maximumSamples));
+}
+
+/**
+ * The whole event if this page has seen it, or else the history's excerpt.
+ * @param {string} bus
+ * @param {string} id
+ */
+export async function findSample(bus, id) {
+  const known = samples(bus).find((sample) => sample.id === id);
+  if (known) return known;
+  /** @type {{ buses: Fields[] }} */
+  const story = await call("inspect", "ExplainEvent", { id });
+  const arrival = story.buses.find((one) => one.bus.endsWith(`:event-bus/${bus}`));
+  return arrival && toSample(JSON.stringify({ id, time: arrival.time, ...arrival.event }), "excerpt");
+}
+
+/**
+ * Returns a function that waits for the next events of a bus. Its first call returns at once.
+ * @param {string} bus
+ * @param {AbortSignal} signal
+ * @param {string} [pattern]
+ */
+export function tail(bus, signal, pattern) {
+  /** @type {string | undefined} */
+  let id;
+  /** @returns {Promise<{ events: Sample[], lost: number }>} */
+  return async function next() {
+    const input = { EventBusName: bus, EventPattern: pattern, Tail: id, WaitSeconds: id ? 20 : 0 };
+    try {
+      /** @type {{ Tail: string, Events: string[], Lost: number }} */
+      const page = await call("events", "TailEvents", input, signal);
+      id = page.Tail;
+      const events = page.Events.slice(-maximumSamples).map((text) => toSample(text, "tailed"));
+      remember(bus, events);
+      return { events, lost: page.Lost + page.Events.length - events.length };
+    } catch (error) {
+      // A tail ends while its tab is hidden, and with a failover.
+      if (!(id && error instanceof APIError && error.code.includes("ResourceNotFound"))) throw error;
+      id = undefined;
+      return next();
+    }
+  };
+}
+
+/**
+ * Reads recent events, and looks further back while there are few.
+ * @param {string} archive
+ */
+export async function sampleArchive(archive) {
+  /** @type {string[]} */
+  let events = [];
+  for (const seconds of [60, 3600, 86400, Infinity]) {
+    const from = Math.max(0, Math.floor(now() / 1000 - seconds));
+    ({ events } = await call("inspect", "SampleArchive", { archive, from, limit: 50 }));
+    if (events.length >= 20) break;
+  }
+  return events.map((text) => toSample(text, "archived"));
+}
+
+/**
+ * @param {string} pattern
+ * @param {Sample[]} events
+ * @returns {Promise<{ problem?: string, results?: Verdict[] }>}
+ */
+export const testPattern = (pattern, events) =>
+  call("inspect", "TestPattern", { pattern, events: events.map((sample) => sample.text) });

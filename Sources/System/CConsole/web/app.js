@@ -1,0 +1,52 @@
+// Shows the page that the URL names.
+import { currentSession, loadSettings, redeemLink, watchExpiry } from "./api/session.js";
+import { signInPage } from "./pages/sign-in.js";
+import { findRoute, sections } from "./routes.js";
+import { fill } from "./ui/dom.js";
+import { applyTheme, shell } from "./ui/shell.js";
+import { empty, failure, link, skeleton } from "./ui/widgets.js";
+
+let controller = new AbortController();
+
+async function render() {
+  controller.abort();
+  controller = new AbortController();
+  const { signal } = controller;
+  const [path, query] = location.hash.slice(2).split("?");
+  for (const dialog of document.querySelectorAll("dialog")) dialog.close();
+  if (path.startsWith("link/")) {
+    history.replaceState(null, "", "#/");
+    await redeemLink(path.slice("link/".length)).catch((error) => fill(document.body, signInPage(error)));
+    return;
+  }
+  const session = currentSession();
+  if (!session) {
+    fill(document.body, signInPage());
+    return;
+  }
+  const route = findRoute(session.kind, path);
+  const main = shell(session, sections[session.kind], route?.section);
+  fill(main, skeleton());
+  const view = { params: route?.params ?? [], query: new URLSearchParams(query), signal, reload: render };
+  const content = route
+    ? await route.page(view).catch((error) => failure(error, render))
+    : empty("There is no such page", "The link may be incomplete.", link("#/", "Go to the start page"));
+  if (signal.aborted) return;
+  fill(main, content);
+  document.title = `${main.querySelector("h1")?.textContent ?? "Console"} · Busbar`;
+  main.focus({ preventScroll: true });
+}
+
+applyTheme();
+loadSettings().then(
+  () => {
+    watchExpiry();
+    addEventListener("hashchange", render);
+    return render();
+  },
+  (error) =>
+    fill(
+      document.body,
+      failure(error, () => location.reload()),
+    ),
+);

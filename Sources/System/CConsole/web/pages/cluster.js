@@ -1,0 +1,88 @@
+// The operator's start page. Its parts load separately, so the members are shown even without a leader.
+import { admin } from "../api/client.js";
+import { settings } from "../api/session.js";
+import { h } from "../ui/dom.js";
+import { number, relative, sentence } from "../ui/format.js";
+import { live } from "../ui/live.js";
+import { table } from "../ui/table.js";
+import { badge, card, empty, heading, muted } from "../ui/widgets.js";
+import { problemsCard, Rates, workloadStats } from "./workload.js";
+
+/** @param {string} uri */
+const nodeName = (uri) => h("span", { title: uri }, uri.split("/").pop());
+
+/** @param {Fields} member */
+function health({ trouble, unfit, lastIndex }) {
+  const problems = trouble ?? unfit?.map((/** @type {Fields} */ one) => one.problem).join("; ");
+  if (problems) return [badge("bad", "Problem"), " ", problems];
+  return lastIndex === undefined ? badge("plain", "Unknown") : badge("good", "Healthy");
+}
+
+async function members() {
+  const cell = await admin("/cell");
+  /** @param {Fields} row */
+  const role = (row) =>
+    row.role === "active" ? badge("info", "Leader") : badge("plain", row.votes ? "Standby" : "Not voting");
+  return card(
+    ["This cell", !cell.active && badge("bad", "No leader")],
+    table(cell.members, [
+      { title: "Member", cell: (row) => h("strong", "", row.name) },
+      { title: "Role", cell: role },
+      { title: "Address", cell: (row) => h("code", "muted", row.address) },
+      { title: "Health", cell: health },
+      { title: "Lag in entries", isNumber: true, cell: (row) => number(row.missingEntries) },
+    ]),
+    muted(sentence(cell.summary)),
+  );
+}
+
+async function cells() {
+  /** @type {Record<string, Fields[]>} */
+  const { links, remoteCells, members: nodes } = await admin("/cluster");
+  /** @type {Map<string, Fields>} */
+  const byName = new Map();
+  for (const part of [...links, ...remoteCells]) byName.set(part.cell, { ...byName.get(part.cell), ...part });
+  const others = table(
+    [...byName.values()].sort((left, right) => Number(!left.trouble) - Number(!right.trouble)),
+    [
+      { title: "Cell", cell: (row) => h("strong", "", row.cell) },
+      { title: "Leader", cell: (row) => (row.leader ? nodeName(row.leader) : "–") },
+      {
+        title: "Link",
+        cell: (row) => (row.trouble ? [badge("bad", "Failing"), " ", row.trouble] : badge("good", "No failures")),
+      },
+      { title: "Waiting", isNumber: true, cell: (row) => number(row.waiting) },
+    ],
+  );
+  const gossip = table(
+    nodes.sort((left, right) => Number(left.state === "alive") - Number(right.state === "alive")),
+    [
+      { title: "Node", cell: (row) => [h("strong", "", nodeName(row.node)), h("small", "muted clamp", row.node)] },
+      { title: "State", cell: (row) => badge(row.state === "alive" ? "good" : "bad", sentence(row.state)) },
+      { title: "Version", cell: (row) => row.version },
+      { title: "Accounts", isNumber: true, cell: (row) => number(row.accountCount) },
+      { title: "Certificate expires", isNumber: true, cell: (row) => relative(row.certificateEnds) },
+    ],
+  );
+  return [
+    card("Other cells", others ?? empty("No links", "A cell appears once this one sends to it.")),
+    gossip && card("Nodes of the trust domain", gossip),
+  ];
+}
+
+/** @param {View} view */
+export async function clusterPage({ signal }) {
+  const rates = new Rates();
+  const workload = live(signal, async () => {
+    const overview = await admin("/overview", {});
+    const account = { title: "Account", cell: (/** @type {Problem} */ row) => row.account };
+    return [workloadStats([overview], rates, overview.time), problemsCard(overview.targets, [account])];
+  });
+  const alone = empty("A single node", "It has no standby. The command busbar cell invite adds members.");
+  return [
+    heading("Cluster", "The load and the members of this cell, and its links to others."),
+    workload,
+    settings.hasMembers ? live(signal, members) : card("This cell", alone),
+    settings.hasCluster && live(signal, cells, 15),
+  ];
+}

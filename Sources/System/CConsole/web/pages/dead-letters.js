@@ -1,0 +1,133 @@
+import { call } from "../api/client.js";
+import { parseObject } from "../api/http.js";
+import { LetterWalk } from "../api/letters.js";
+import { code } from "../ui/code.js";
+import { fill, h } from "../ui/dom.js";
+import { count, number, relative } from "../ui/format.js";
+import { lazy } from "../ui/live.js";
+import { href, resource } from "../ui/names.js";
+import { pager, pageSize, position, table } from "../ui/table.js";
+import {
+  actions,
+  badge,
+  button,
+  card,
+  disclosure,
+  empty,
+  facts,
+  failure,
+  heading,
+  link,
+  meter,
+  muted,
+} from "../ui/widgets.js";
+import { queueCharts, queueTable } from "./queues.js";
+import { redriveDialog } from "./redrive.js";
+
+/** Counting reads each letter, so a long queue is counted only on request. */
+const pagesCountedAtOnce = 5;
+
+/** @param {View} view */
+export async function deadLetterQueuesPage(view) {
+  const list = lazy(async () => {
+    /** @type {{ queues: QueueSize[], isCut: boolean }} */
+    const { queues, isCut } = await call("inspect", "ListDeadLetterQueues");
+    queues.sort((left, right) => (right.messages ?? 0) - (left.messages ?? 0));
+    const end = (Number(position(view).after) || 0) + pageSize;
+    return [
+      queueTable(queues.slice(end - pageSize, end), "dead-letters") ??
+        empty("No dead-letter queues", "Give each target one. Otherwise, events that cannot be delivered are lost."),
+      isCut && h("footer", "muted", "Only the first 1,000 queues by name are listed."),
+      pager(view, end < queues.length ? String(end) : undefined),
+    ];
+  });
+  return [
+    heading(
+      "Dead letters",
+      "Events that could not be delivered. Fix the cause, then redrive them.",
+      button("Refresh", view.reload),
+    ),
+    card("Dead-letter queues", list),
+  ];
+}
+
+/**
+ * @param {string} queue
+ * @param {View} view
+ */
+async function causes(queue, { signal, reload }) {
+  const walk = new LetterWalk("GetDeadLetterCauses", { queue });
+  const part = h("div", "part");
+  const countAll = button("Count all", () => {
+    countAll.disabled = true;
+    walk.run(signal, show).catch((error) => part.append(failure(error, reload)));
+  });
+  /** @param {LetterGroup} group */
+  const redrive = ({ reason, rule, target }) => redriveDialog({ queue, reason, rule, target }, reload);
+  function show() {
+    const [groups, total] = [walk.groups, walk.count()];
+    const rows = table(groups.slice(0, pageSize), [
+      { title: "Cause", cell: (group) => badge("bad", group.reason) },
+      { title: "Rule", cell: (group) => resource(group.rule) },
+      { title: "Target", cell: (group) => resource(group.target) },
+      { title: "Letters", cell: (group) => meter(group.count / total, number(group.count)) },
+      { title: "Oldest", isNumber: true, cell: (group) => relative(group.oldest) },
+      { title: "", cell: (group) => button("Redrive…", () => redrive(group)) },
+    ]);
+    fill(
+      part,
+      rows ?? empty("No dead letters", "No failed delivery of your rules or schedules was found."),
+      groups.length > pageSize && h("footer", "muted", `And ${count(groups.length - pageSize, "smaller group")}.`),
+      walk.others > 0 && h("footer", "muted", `${count(walk.others, "message")} came from other queues or accounts.`),
+      !walk.isComplete && h("footer", "actions", muted(`These are the oldest ${number(total)} letters.`), countAll),
+    );
+  }
+  await walk.run(signal, show, pagesCountedAtOnce);
+  return part;
+}
+
+/** @param {Fields} letter */
+function letterRow({ time, reason, message, rule, target, retries, event, payload }) {
+  const { id } = parseObject(event);
+  return disclosure(
+    [relative(time), badge("bad", reason), h("span", "grow muted", message)],
+    () => [
+      facts({ Error: message, Rule: resource(rule), Target: target, Retries: String(retries ?? 0) }),
+      event && code(event),
+      payload && [muted("Input of the target"), code(payload)],
+      id && actions(link(href(["events", id]), "Show its path", "button")),
+    ],
+    "row",
+  );
+}
+
+/** @param {View} view */
+export async function deadLettersPage(view) {
+  const [queue] = view.params;
+  const letters = lazy(async () => {
+    const page = await call("inspect", "PeekDeadLetters", { queue, after: position(view).after, limit: 10 });
+    return [
+      h("div", "rows", page.letters?.map(letterRow)),
+      empty("No letters", "There are none on this page."),
+      pager(view, page.isLast ? undefined : page.cursor),
+    ];
+  });
+  const controls = [
+    link(href(["queues", queue]), "Open queue", "button"),
+    button("Redrive all…", () => redriveDialog({ queue }, view.reload), "primary"),
+  ];
+  return [
+    heading(
+      queue,
+      "A redrive sends each letter to its own target again.",
+      controls,
+      link("#/dead-letters", "Dead letters"),
+    ),
+    card(
+      "By cause",
+      lazy(() => causes(queue, view)),
+    ),
+    queueCharts(queue, view),
+    card("Letters", letters),
+  ];
+}

@@ -1,0 +1,173 @@
+// Sends a test event, tails a bus, and finds an event by its ID.
+import { call } from "../api/client.js";
+import { findSample, maximumSamples, remember, samples, tail, toSample } from "../api/samples.js";
+import { now, tenant } from "../api/session.js";
+import { code, editor } from "../ui/code.js";
+import { fill, h } from "../ui/dom.js";
+import { clock, count } from "../ui/format.js";
+import { callForm, eventsCall, field, form, input, required } from "../ui/forms.js";
+import { detailOf, parseField, pretty } from "../ui/json.js";
+import { lazy, repeat } from "../ui/live.js";
+import { href } from "../ui/names.js";
+import {
+  actions,
+  badge,
+  button,
+  card,
+  disclosure,
+  empty,
+  heading,
+  link,
+  muted,
+  notice,
+  padded,
+} from "../ui/widgets.js";
+
+/** @param {Sample} sample */
+export const eventRow = ({ id, text, fields }) =>
+  disclosure(
+    [
+      h("time", "muted", clock(fields.time)),
+      h("strong", "", fields["detail-type"]),
+      muted(fields.source),
+      h("code", "grow muted", JSON.stringify(fields.detail ?? {}).slice(0, 200)),
+    ],
+    () => [code(text), fields.id && actions(link(href(["events", id]), "Show its path", "button"))],
+    "row",
+  );
+
+/**
+ * @param {string} bus
+ * @param {Sample} [former] An event to send again.
+ */
+function sendForm(bus, former) {
+  const result = h("div", "part");
+  /** @type {string[] | undefined} */
+  const resources = former?.fields.resources?.length ? former.fields.resources : undefined;
+  return callForm({
+    label: "Send event",
+    fields: [
+      former?.origin === "excerpt" &&
+        notice("info", "Check the detail", "The history keeps only the fields that rules read."),
+      h(
+        "div",
+        "pair",
+        field("Source", input("source", former?.fields.source ?? "console.test", required)),
+        field("Detail type", input("type", former?.fields["detail-type"] ?? "Test event", required)),
+      ),
+      field("Detail", editor("detail", pretty(former ? detailOf(former.text) : '{"hello":"world"}')).element),
+      result,
+    ],
+    request({ source, type, detail }) {
+      parseField("The detail", detail);
+      const entry = { EventBusName: bus, Source: source, DetailType: type, Detail: detail, Resources: resources };
+      return eventsCall("PutEvents", { Entries: [entry] });
+    },
+    done({ Entries: [{ EventId: id }] }, { source, type, detail }) {
+      const { account, region } = tenant();
+      const time = new Date(now()).toISOString().replace(/\.\d+/, "");
+      const envelope = {
+        version: "0",
+        id,
+        "detail-type": type,
+        source,
+        account,
+        time,
+        region,
+        resources: resources ?? [],
+      };
+      remember(bus, [toSample(`${JSON.stringify(envelope).slice(0, -1)},"detail":${detail}}`, "sent")]);
+      fill(result, notice("good", "Accepted", id, link(href(["events", id]), "Show its path", "button")));
+    },
+  });
+}
+
+/**
+ * @param {string} bus
+ * @param {string | undefined} pattern
+ * @param {AbortSignal} signal
+ */
+function tailCard(bus, pattern, signal) {
+  const list = h(
+    "div",
+    "rows",
+    !pattern &&
+      samples(bus)
+        .filter((one) => one.origin === "tailed")
+        .map(eventRow),
+  );
+  const state = h("span", "actions");
+  const next = tail(bus, signal, pattern);
+  let [isPaused, skipped] = [false, 0];
+  const showState = () =>
+    fill(
+      state,
+      isPaused ? badge("plain", "Paused") : badge("good", "Live"),
+      skipped > 0 && badge("warn", `${count(skipped, "event")} skipped`),
+    );
+  /** @param {boolean} value */
+  function setPaused(value) {
+    isPaused = value;
+    pause.textContent = isPaused ? "Resume" : "Pause";
+    showState();
+  }
+  const pause = button("Pause", () => setPaused(!isPaused));
+  // A row must not scroll away while someone reads it.
+  list.addEventListener("click", () => setPaused(true));
+  /** @type {Sample[]} */
+  let held = [];
+  const problem = repeat(signal, 1, async () => {
+    if (!isPaused && held.length === 0) {
+      const page = await next();
+      held = page.events;
+      skipped += page.lost;
+    }
+    if (!isPaused) list.prepend(...held.splice(0).reverse().map(eventRow));
+    while (list.children.length > maximumSamples) list.lastChild?.remove();
+    showState();
+  });
+  const waiting = empty("Waiting for events", `Events appear here as the bus ${bus} accepts them.`);
+  return card(["Tail", state], [problem, list, waiting], pause);
+}
+
+/**
+ * @param {string} bus
+ * @param {string} [pattern]
+ */
+function busChooser(bus, pattern) {
+  const names = h("datalist", { id: "buses" });
+  call("events", "ListEventBuses").then(
+    (/** @type {{ EventBuses: Fields[] }} */ page) =>
+      fill(
+        names,
+        page.EventBuses.map(({ Name }) => new Option(Name)),
+      ),
+    // Without suggestions, the name can still be typed.
+    () => names.remove(),
+  );
+  const name = input("bus", bus, { list: "buses", ...required });
+  const fields = [
+    field("Bus", [name, names]),
+    field("Tail only events that match", input("pattern", pattern, { placeholder: '{"source": ["shop"]}' })),
+  ];
+  const chooser = form(fields, { label: "Apply", style: "" }, async (values) =>
+    location.assign(href(["events"], values)),
+  );
+  name.addEventListener("change", () => chooser.requestSubmit());
+  return h("div", "inline", chooser);
+}
+
+/** @param {View} view */
+export async function eventsPage({ query, signal }) {
+  const [bus, pattern, again] = [query.get("bus") || "default", query.get("pattern") || undefined, query.get("again")];
+  const id = input("id", "", { placeholder: "Event ID", "aria-label": "Event ID", size: 36, ...required });
+  const find = form(id, { label: "Find event", style: "" }, async () =>
+    location.assign(href(["events", id.value.trim()])),
+  );
+  const send = lazy(async () => sendForm(bus, again ? await findSample(bus, again) : undefined));
+  return [
+    heading("Events", "Watch a bus, send a test event, or find out what became of one.", h("div", "inline", find)),
+    busChooser(bus, pattern),
+    h("div", "columns uneven", card(`Send to ${bus}`, padded(send)), tailCard(bus, pattern, signal)),
+  ];
+}

@@ -1,0 +1,177 @@
+// Draws accounts, buses, rules and targets. Each bus is a tree, so CSS lays it out and no lines cross.
+import { call } from "../api/client.js";
+import { parseObject } from "../api/http.js";
+import { tenant } from "../api/session.js";
+import { code } from "../ui/code.js";
+import { dialog } from "../ui/dialog.js";
+import { h } from "../ui/dom.js";
+import { count, number, sentence } from "../ui/format.js";
+import { icon } from "../ui/icons.js";
+import { lazy } from "../ui/live.js";
+import { describe, href } from "../ui/names.js";
+import { empty, link, notice } from "../ui/widgets.js";
+
+/** @typedef {import("./workload.js").Rates} Rates */
+
+const maximumSenders = 5;
+
+/**
+ * @param {{ name: string, icon: import("../ui/icons.js").IconName, url?: string }} place
+ * @param {string} note
+ * @param {string | false} [style]
+ */
+const node = (place, note, style) =>
+  h(
+    place.url ? "a" : "div",
+    { class: `node ${style || ""}`, href: place.url, title: place.name },
+    icon(place.icon),
+    h("div", "", h("strong", "", place.name), h("small", "", note)),
+  );
+
+/**
+ * @param {string} title
+ * @param {() => Content} body
+ */
+const shield = (title, body) =>
+  h("button", { class: "shield", title, "aria-label": title, onclick: () => dialog(title, body()) }, icon("shield"));
+
+/**
+ * The accounts that the policy of a bus lets put events, with their statements.
+ * @param {MapBus} bus
+ */
+function senders(bus) {
+  /** @type {Map<string, Fields[]>} */
+  const found = new Map();
+  for (const statement of [parseObject(bus.policy ?? "").Statement ?? []].flat()) {
+    const puts = [statement.Action ?? "*"].flat().some((action) => {
+      const pattern = action
+        .replace(/[^\w:*?]/g, "-")
+        .replace(/\*+/g, ".*")
+        .replaceAll("?", ".");
+      return new RegExp(`^${pattern}$`, "i").test("events:PutEvents");
+    });
+    if (statement.Effect !== "Allow" || !puts) continue;
+    for (const principal of Object.values(statement.Principal ?? "*").flat()) {
+      const name = principal === "*" ? "Any account" : describe(principal).account || principal;
+      found.set(name, [...(found.get(name) ?? []), statement]);
+    }
+  }
+  found.delete(tenant().account);
+  const shown = [...found].slice(0, maximumSenders).map(([name, statements]) =>
+    h(
+      "li",
+      "",
+      node({ name, icon: "account" }, statements.every((one) => one.Condition) ? "With conditions" : "By bus policy"),
+      shield(`Policy from ${name} to ${bus.name}`, () => statements.map((one) => code(JSON.stringify(one)))),
+    ),
+  );
+  const rest = found.size - shown.length;
+  return h(
+    "ul",
+    "senders",
+    h("li", "", node({ name: tenant().account, icon: "account" }, "This account")),
+    shown,
+    rest > 0 && h("li", "", link(href(["buses", bus.name]), count(rest, "more account"), "node more")),
+  );
+}
+
+/**
+ * @param {MapRule} rule
+ * @param {string} target
+ */
+async function linkPolicy(rule, target) {
+  const { verdict, lines, statement } = await call("inspect", "GetLinkPolicy", {
+    bus: rule.bus,
+    rule: rule.name,
+    target,
+  });
+  const tone = verdict === "allowed" ? "good" : verdict === "denied" ? "bad" : "info";
+  return [notice(tone, sentence(verdict), lines.join("\n")), statement && code(JSON.stringify(statement))];
+}
+
+/**
+ * @param {MapRule} rule
+ * @param {TenantMap} map
+ * @param {Rates} rates
+ */
+function ruleBranch(rule, map, rates) {
+  // The count restarts each minute.
+  if ((rates.last.get(rule.arn)?.time ?? 0) < map.countedSince) rates.read(rule.arn, 0, map.countedSince - 1000);
+  const rate = rates.read(rule.arn, rule.matched, map.time);
+  const targets = rule.targets.map((target) => {
+    const place = describe(target.arn);
+    const problem = map.problems.find((one) => one.rule === rule.arn && one.target === target.arn);
+    const notes = [
+      problem?.isFailing ? problem.error?.split(":")[0] : place.kind,
+      place.account !== tenant().account && place.account,
+      problem?.waiting && `${number(problem.waiting)} waiting`,
+    ];
+    return h(
+      "li",
+      problem?.isFailing ? "broken" : rate ? "flowing" : "",
+      place.account &&
+        shield(`Policy from ${rule.name} to ${place.name}`, () => lazy(() => linkPolicy(rule, target.id))),
+      node(place, notes.filter(Boolean).join(" · "), problem?.isFailing && "bad"),
+    );
+  });
+  return h(
+    "li",
+    rate ? "flowing" : "",
+    node(describe(rule.arn), rule.isEnabled ? `${number(rate)} matches/s` : "Disabled", !rule.isEnabled && "off"),
+    h("ul", "branches targets", targets),
+  );
+}
+
+/**
+ * @param {MapBus} bus
+ * @param {TenantMap} map
+ * @param {Rates} rates
+ */
+function busTree(bus, map, rates) {
+  /** @param {MapRule} rule */
+  const fails = (rule) => Number(map.problems.some((problem) => problem.isFailing && problem.rule === rule.arn));
+  const rules = map.rules.filter((rule) => rule.bus === bus.name);
+  rules.sort((left, right) => fails(right) - fails(left) || left.name.localeCompare(right.name));
+  const rest = bus.rules - rules.length;
+  const rate = rates.read(bus.arn, bus.accepted, map.time);
+  return h(
+    "div",
+    "tree",
+    senders(bus),
+    node(describe(bus.arn), rate === undefined ? count(bus.accepted, "event") : `${number(rate)} events/s`, "info"),
+    h(
+      "ul",
+      "branches rules",
+      rules.map((rule) => ruleBranch(rule, map, rates)),
+      rest > 0 && h("li", "", link(href(["buses", bus.name]), count(rest, "more rule"), "node more")),
+      bus.rules === 0 && h("li", "", link(href(["buses", bus.name, "new-rule"]), "Create a rule", "node more")),
+    ),
+  );
+}
+
+/**
+ * @param {TenantMap} map
+ * @param {Rates} rates
+ */
+export function drawMap(map, rates) {
+  if (map.buses.length === 0) return empty("No buses to show", "The map needs events:ListRules on a bus.");
+  const failing = new Set(map.problems.filter((problem) => problem.isFailing).map((problem) => problem.rule));
+  /**
+   * An order that does not change with the rates.
+   * @param {MapBus} bus
+   */
+  const rank = (bus) =>
+    map.rules.some((rule) => rule.bus === bus.name && failing.has(rule.arn)) ? 0 : bus.rules ? 1 : 2;
+  const buses = [...map.buses].sort((left, right) => rank(left) - rank(right) || left.name.localeCompare(right.name));
+  const legend = h(
+    "div",
+    "tree legend",
+    ["Accounts", "Buses", "Rules", "Targets"].map((title) => h("span", "", title)),
+  );
+  return h(
+    "div",
+    "map",
+    legend,
+    buses.map((bus) => busTree(bus, map, rates)),
+  );
+}

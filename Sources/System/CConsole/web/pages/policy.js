@@ -1,0 +1,31 @@
+// The resource policy of a bus or a queue.
+import { code, editor } from "../ui/code.js";
+import { destructive, formDialog } from "../ui/dialog.js";
+import { field } from "../ui/forms.js";
+import { compact, parseField, pretty } from "../ui/json.js";
+import { button, card, empty, padded } from "../ui/widgets.js";
+
+/**
+ * @param {string | undefined} policy
+ * @param {{ Action: string, Resource: string }} grant What the template of a new policy allows.
+ * @param {(policy: string) => Call} put With an empty text, the call removes the policy.
+ * @param {() => void} done
+ */
+export function policyCard(policy, grant, put, done) {
+  const Statement = [{ Sid: "partner", Effect: "Allow", Principal: { AWS: "ACCOUNT_ID" }, ...grant }];
+  const text = pretty(policy ?? JSON.stringify({ Version: "2012-10-17", Statement }));
+  const edit = () =>
+    formDialog("Resource policy", {
+      label: "Save policy",
+      fields: field("Policy", editor("policy", text).element, "It replaces the present policy at once."),
+      request(values) {
+        parseField("The policy", values.policy);
+        return put(compact(values.policy));
+      },
+      done,
+    });
+  return card("Policy", policy ? padded(code(policy)) : empty("No policy", "Other accounts have no access."), [
+    button(policy ? "Edit policy" : "Add policy", edit),
+    policy && destructive("Remove policy", "All that this policy allows or denies ends at once.", put(""), done),
+  ]);
+}

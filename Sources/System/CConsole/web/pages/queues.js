@@ -1,0 +1,178 @@
+import { call } from "../api/client.js";
+import { now, tenant } from "../api/session.js";
+import { maximumChart } from "../ui/chart.js";
+import { code } from "../ui/code.js";
+import { destructive, formDialog } from "../ui/dialog.js";
+import { h } from "../ui/dom.js";
+import { bytes, duration, number, relative } from "../ui/format.js";
+import { field, input, queueCall, required } from "../ui/forms.js";
+import { lazy, live } from "../ui/live.js";
+import { describe, here, href } from "../ui/names.js";
+import { pager, pageSize, position, prefixFilter, table } from "../ui/table.js";
+import { badge, button, card, disclosure, empty, facts, heading, link, stat } from "../ui/widgets.js";
+import { policyCard } from "./policy.js";
+
+const ranges = [1, 6, 24];
+
+/**
+ * @param {QueueSize[]} queues
+ * @param {string} section Where the names lead.
+ */
+export const queueTable = (queues, section) =>
+  table(queues, [
+    { title: "Name", cell: ({ queue }) => link(href([section, describe(queue).name]), describe(queue).name) },
+    { title: "Messages", isNumber: true, cell: (row) => number(row.messages) },
+    { title: "Size", isNumber: true, cell: (row) => bytes(row.bytes) },
+    { title: "Oldest", isNumber: true, cell: (row) => relative(row.oldest) },
+  ]);
+
+const createQueue = () =>
+  formDialog("New queue", {
+    label: "Create queue",
+    fields: field("Name", input("name", "", required), "A name that ends with .fifo makes a FIFO queue."),
+    request({ name }) {
+      const Attributes = name.endsWith(".fifo") ? { FifoQueue: "true", ContentBasedDeduplication: "true" } : undefined;
+      return queueCall("CreateQueue", { QueueName: name, Attributes });
+    },
+    done: (_, { name }) => location.assign(href(["queues", name])),
+  });
+
+/** @param {View} view */
+export async function queuesPage(view) {
+  const list = live(view.signal, async () => {
+    const page = await call("inspect", "ListQueueSizes", { ...position(view), limit: pageSize });
+    const none = empty("No queues found", "Create a queue, and make it the target of a rule.");
+    return [queueTable(page.queues, "queues") ?? none, pager(view, page.cursor)];
+  });
+  return [
+    heading(
+      "Queues",
+      "Messages wait here until a consumer deletes them.",
+      button("Create queue", createQueue, "primary"),
+    ),
+    card("Queues", list, prefixFilter(view)),
+  ];
+}
+
+/**
+ * The depth and the age of a queue.
+ * @param {string} name
+ * @param {View} view
+ */
+export function queueCharts(name, { query, signal }) {
+  const hours = ranges.find((range) => String(range) === query.get("hours")) ?? 1;
+  /** @param {string} MetricName */
+  const metric = (MetricName) => ({
+    Namespace: "AWS/SQS",
+    MetricName,
+    Dimensions: [{ Name: "QueueName", Value: name }],
+  });
+  const chooser = () =>
+    h(
+      "div",
+      "segments",
+      ranges.map((range) =>
+        h("a", { href: here({ hours: String(range) }), "aria-current": range === hours && "true" }, `${range} h`),
+      ),
+    );
+  return live(
+    signal,
+    async () => {
+      const [
+        attributes,
+        {
+          queues: [size],
+        },
+      ] = await Promise.all([readAttributes(name), call("inspect", "ListQueueSizes", { prefix: name, limit: 1 })]);
+      const seconds = size?.oldest ? Math.max(0, now() - size.oldest) / 1000 : 0;
+      const [depth, age] = await Promise.all([
+        maximumChart(
+          metric("ApproximateNumberOfMessagesVisible"),
+          hours,
+          Number(attributes.ApproximateNumberOfMessages),
+        ),
+        maximumChart(metric("ApproximateAgeOfOldestMessage"), hours, seconds, duration),
+      ]);
+      return h("div", "columns", card("Depth", depth, chooser()), card("Age of the oldest message", age, chooser()));
+    },
+    30,
+  );
+}
+
+/** @param {string} name */
+const queueUrl = (name) => `${location.origin}/${tenant().account}/${name}`;
+
+/**
+ * @param {string} name
+ * @returns {Promise<Record<string, string>>}
+ */
+const readAttributes = async (name) =>
+  (await call("sqs", "GetQueueAttributes", { QueueUrl: queueUrl(name), AttributeNames: ["All"] })).Attributes;
+
+/** @param {Fields} message */
+const messageRow = ({ id, time, group, attributes, isReceived, body = "This message cannot be read." }) =>
+  disclosure(
+    [relative(time), isReceived && badge("info", "In flight"), h("code", "grow muted", body.slice(0, 300))],
+    () => [facts({ "Message ID": id, "Message group": group, ...attributes }), code(body)],
+    "row",
+  );
+
+/**
+ * @param {string} queue
+ * @param {View} view
+ */
+async function messages(queue, view) {
+  const page = await call("inspect", "PeekMessages", { queue, after: position(view).after });
+  const more = page.cursor && (await call("inspect", "PeekMessages", { queue, after: page.cursor, limit: 1 })).cursor;
+  return [
+    h("div", "rows", page.messages.map(messageRow)),
+    empty("No messages", "Nothing waits here."),
+    pager(view, more && page.cursor),
+  ];
+}
+
+/** @param {View} view */
+export async function queuePage(view) {
+  const [name] = view.params;
+  const QueueUrl = queueUrl(name);
+  const { QueueArn, Policy } = await readAttributes(name);
+  const controls = [
+    button("Refresh", view.reload),
+    destructive(
+      "Purge queue",
+      `All messages in ${name} will be deleted for good.`,
+      queueCall("PurgeQueue", { QueueUrl }),
+      view.reload,
+    ),
+    destructive(
+      "Delete queue",
+      `${name} and its messages will be deleted for good.`,
+      queueCall("DeleteQueue", { QueueUrl }),
+      () => location.assign("#/queues"),
+    ),
+  ];
+  const stats = live(view.signal, async () => {
+    const present = await readAttributes(name);
+    return h(
+      "div",
+      "stats",
+      stat("Available", number(+present.ApproximateNumberOfMessages)),
+      stat("In flight", number(+present.ApproximateNumberOfMessagesNotVisible)),
+      stat("Delayed", number(+present.ApproximateNumberOfMessagesDelayed)),
+      stat("Retention", duration(+present.MessageRetentionPeriod)),
+    );
+  });
+  /** @param {string} text */
+  const put = (text) => queueCall("SetQueueAttributes", { QueueUrl, Attributes: { Policy: text } });
+  return [
+    heading(name, QueueArn, controls, link("#/queues", "Queues")),
+    stats,
+    queueCharts(name, view),
+    card(
+      "Messages",
+      lazy(() => messages(name, view)),
+      h("span", "muted", "Looking does not receive them"),
+    ),
+    policyCard(Policy, { Action: "sqs:SendMessage", Resource: QueueArn }, put, view.reload),
+  ];
+}

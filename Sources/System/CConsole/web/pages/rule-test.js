@@ -1,0 +1,147 @@
+// Tests the pattern in the editor on recent events while it is typed.
+import { call } from "../api/client.js";
+import {
+  findSample,
+  maximumSamples,
+  remember,
+  sampleArchive,
+  samples,
+  tail,
+  testPattern,
+  toSample,
+} from "../api/samples.js";
+import { code, editor } from "../ui/code.js";
+import { dialog } from "../ui/dialog.js";
+import { fill, h } from "../ui/dom.js";
+import { field, form } from "../ui/forms.js";
+import { icon } from "../ui/icons.js";
+import { compact, parseField } from "../ui/json.js";
+import { debounced, lazy, repeat } from "../ui/live.js";
+import { badge, button, card, empty, muted, notice, padded } from "../ui/widgets.js";
+
+/** @typedef {ReturnType<typeof editor>} Editor */
+
+export class PatternTest {
+  /**
+   * @param {string} bus
+   * @param {Editor} patternEditor
+   */
+  constructor(bus, patternEditor) {
+    this.bus = bus;
+    this.editor = patternEditor;
+    /**
+     * The event whose failing predicate is marked.
+     * @type {Sample | undefined}
+     */
+    this.selected = undefined;
+    this.verdict = h("div", "part");
+    this.summary = h("span");
+    this.detail = h("div", "part");
+    this.list = h("div", "samples");
+    this.update = debounced(this.list, (isCurrent) => this.run(isCurrent));
+    patternEditor.input.addEventListener("input", this.update);
+  }
+
+  get events() {
+    const { selected } = this;
+    const recent = samples(this.bus);
+    return !selected || recent.some(({ id }) => id === selected.id)
+      ? recent
+      : [selected, ...recent].slice(0, maximumSamples);
+  }
+
+  /** @param {Sample | undefined} sample */
+  select(sample) {
+    this.selected = sample;
+    this.update();
+  }
+
+  /** @param {() => boolean} isCurrent */
+  async run(isCurrent) {
+    const [events, pattern] = [this.events, compact(this.editor.input.value)];
+    const { problem, results } = pattern ? await testPattern(pattern, events) : { problem: "", results: undefined };
+    if (!isCurrent()) return undefined;
+    this.selected = this.selected ?? events[0];
+    const index = events.findIndex(({ id }) => id === this.selected?.id);
+    const result = results?.[index];
+    this.editor.mark(result?.path);
+    fill(
+      this.verdict,
+      problem && notice("warn", "The pattern is not valid", problem),
+      result &&
+        notice(
+          result.matches ? "good" : "bad",
+          `The selected event ${result.matches ? "matches" : "does not match"}`,
+          result.reason,
+        ),
+    );
+    const matching = results?.filter(({ matches }) => matches).length;
+    fill(this.summary, result && badge(matching ? "good" : "plain", `${matching} of ${events.length} match`));
+    fill(this.detail, this.selected && padded(code(this.selected.text, result?.path)));
+    if (events.length === 0)
+      return empty("No recent events", "Events appear as the bus accepts them. You can also paste one.");
+    return events.map((sample, place) => this.row(sample, results?.[place], place === index));
+  }
+
+  /**
+   * @param {Sample} sample
+   * @param {Verdict | undefined} result
+   * @param {boolean} isSelected
+   */
+  row(sample, result, isSelected) {
+    const tone = result?.matches ? "good" : "plain";
+    return h(
+      "button",
+      { "aria-pressed": String(isSelected), onclick: () => this.select(sample) },
+      h("span", `dot ${tone}`, icon(tone)),
+      h("strong", "", sample.fields["detail-type"]),
+      h("span", "grow muted", result && (result.reason ?? "matches")),
+      h("small", "", muted(sample.origin)),
+    );
+  }
+
+  paste() {
+    const fields = field("Event", editor("event", '{\n  "source": "shop",\n  "detail": {}\n}').element);
+    const element = dialog(
+      "Test with your own event",
+      form(fields, { label: "Use event" }, async ({ event }) => {
+        parseField("The event", event);
+        this.select(toSample(event, "pasted"));
+        element.close();
+      }),
+    );
+  }
+
+  async loadArchived() {
+    const { Arn } = await call("events", "DescribeEventBus", { Name: this.bus });
+    const { Archives } = await call("events", "ListArchives", { EventSourceArn: Arn, Limit: 3 });
+    for (const archive of Archives) remember(this.bus, await sampleArchive(archive.ArchiveName));
+    this.update();
+    return undefined;
+  }
+
+  /**
+   * @param {string | null} event The ID of the event to select.
+   * @param {AbortSignal} signal
+   */
+  card(event, signal) {
+    const next = tail(this.bus, signal);
+    let tailed = 0;
+    const sources = [
+      event && lazy(async () => void this.select(await findSample(this.bus, event))),
+      lazy(() => this.loadArchived()),
+      repeat(signal, 2, async () => {
+        const { events } = await next();
+        if (events.length > 0) this.update();
+        tailed += events.length;
+        return tailed < maximumSamples / 2;
+      }),
+    ];
+    this.update();
+    return card(
+      ["Recent events", this.summary],
+      [this.list, this.detail, sources],
+      button("Paste an event", () => this.paste()),
+    );
+  }
+}

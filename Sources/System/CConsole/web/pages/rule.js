@@ -1,0 +1,100 @@
+// Creates or edits a rule.
+import { call } from "../api/client.js";
+import { editor } from "../ui/code.js";
+import { confirm, destructive } from "../ui/dialog.js";
+import { h } from "../ui/dom.js";
+import { callForm, eventsCall, field, input, required, select } from "../ui/forms.js";
+import { compact, parseField, pretty } from "../ui/json.js";
+import { href } from "../ui/names.js";
+import { card, failure, heading, link, notice, padded, toast } from "../ui/widgets.js";
+import { changeReport } from "./rule-change.js";
+import { PatternTest } from "./rule-test.js";
+import { targetsCard } from "./targets.js";
+
+/**
+ * PutRule would silently replace a rule of the same name.
+ * @param {string} bus
+ * @param {string} name
+ */
+async function requireUnused(bus, name) {
+  const { Rules } = await call("events", "ListRules", { EventBusName: bus, NamePrefix: name, Limit: 1 });
+  if (Rules[0]?.Name === name) throw new Error(`The bus already has a rule ${name}.`);
+}
+
+/**
+ * @param {View} view
+ * @param {Fields} rule Empty for a new one.
+ * @param {PatternTest} test
+ */
+function ruleForm({ params: [bus, name], reload }, rule, test) {
+  const states = { [rule.State?.startsWith("ENABLED") ? rule.State : "ENABLED"]: "Enabled", DISABLED: "Disabled" };
+  /** @param {Record<string, string>} values */
+  function definition({ Name, State, Description, pattern, schedule }) {
+    if (pattern.trim()) parseField("The pattern", pattern);
+    return {
+      Name,
+      State,
+      EventBusName: bus,
+      RoleArn: rule.RoleArn,
+      Description: Description || undefined,
+      EventPattern: compact(pattern) || undefined,
+      ScheduleExpression: schedule || undefined,
+    };
+  }
+  return callForm({
+    label: "Review and save",
+    fields: [
+      h(
+        "div",
+        "pair",
+        field("Name", input("Name", name, { readonly: Boolean(name), ...required })),
+        field("State", select("State", states, rule.State)),
+      ),
+      field("Description", input("Description", rule.Description)),
+      bus === "default" &&
+        field("Schedule", input("schedule", rule.ScheduleExpression, { placeholder: "Optional: rate(5 minutes)" })),
+      field("Event pattern", test.editor.element),
+      test.verdict,
+    ],
+    request: (values) => eventsCall("PutRule", definition(values)),
+    async review(values) {
+      if (!name) await requireUnused(bus, values.Name);
+      const report = await changeReport(rule, definition(values), test.events).catch((error) => failure(error));
+      return confirm(`Save ${values.Name}?`, report, "Save rule");
+    },
+    done(_, { Name }) {
+      toast("The rule is saved");
+      if (name) reload();
+      else location.assign(href(["buses", bus, "rules", Name]));
+    },
+  });
+}
+
+/** @param {View} view */
+export async function rulePage(view) {
+  const [bus, name] = view.params;
+  const address = { Name: name, EventBusName: bus };
+  const rule = name ? await call("events", "DescribeRule", address) : {};
+  const test = new PatternTest(
+    bus,
+    editor("pattern", pretty(name ? (rule.EventPattern ?? "") : '{"source":["shop"]}')),
+  );
+  const event = view.query.get("event");
+  const controls = [
+    event && link(href(["events"], { bus, again: event }), "Send the event again", "button"),
+    name &&
+      destructive(
+        "Delete rule",
+        `${name} will match no more events. Remove its targets first.`,
+        eventsCall("DeleteRule", address),
+        () => location.assign(href(["buses", bus])),
+      ),
+  ];
+  const parents = [link("#/buses", "Buses"), link(href(["buses", bus]), bus)];
+  return [
+    heading(name ?? "New rule", rule.Arn ?? "Add targets after saving.", controls, parents),
+    rule.ManagedBy && notice("info", "A service manages this rule", "Change the archive that it belongs to instead."),
+    h("div", "columns", card("Definition", padded(ruleForm(view, rule, test))), test.card(event, view.signal)),
+    name && targetsCard(bus, name, () => test.selected),
+  ];
+}

@@ -1,0 +1,168 @@
+// The path of one event through buses, rules, attempts and other cells.
+import { call } from "../api/client.js";
+import { code } from "../ui/code.js";
+import { fill, h } from "../ui/dom.js";
+import { clock, count, date, sentence } from "../ui/format.js";
+import { icon } from "../ui/icons.js";
+import { repeat } from "../ui/live.js";
+import { describe, href, resource } from "../ui/names.js";
+import { badge, button, card, disclosure, facts, heading, link, muted, notice, padded } from "../ui/widgets.js";
+
+const arrived = ["consumed", "received", "inQueue", "delivered"];
+const pending = ["underWay", "targetFailing", "throttled", "cellAway", "nodeProblem"];
+const shownRules = 8;
+
+/** @type {Record<string, [Tone, string]>} */
+const outcomes = {
+  matched: ["good", "Matched"],
+  unmatched: ["plain", "Did not match"],
+  disabled: ["warn", "Disabled"],
+  delivered: ["good", "Delivered"],
+  waiting: ["warn", "Waiting"],
+  deadLettered: ["bad", "Dead-lettered"],
+  dropped: ["bad", "Lost"],
+  discarded: ["warn", "Discarded"],
+  unknown: ["plain", "No outcome yet"],
+};
+
+/**
+ * @param {Tone} tone
+ * @param {Content} title
+ * @param {Content[]} body
+ */
+const step = (tone, title, ...body) =>
+  h("li", "", h("span", `dot ${tone}`, icon(tone)), h("div", "", h("div", "actions", title), body));
+
+/** @param {string} time ISO 8601 with milliseconds. */
+const instant = (time) => h("time", { class: "muted", title: time }, clock(time) + time.slice(19, 23));
+
+/** @param {string[]} [lines] */
+const otherCell = (lines) => lines && [muted("Beyond this point"), code(lines.join("\n"))];
+
+/** @param {Fields} target */
+function targetStep(target) {
+  /**
+   * Each begins with its time, if it has one.
+   * @type {string[]}
+   */
+  const notes = [
+    ...target.attempts.map(
+      (/** @type {Fields} */ { time, error, milliseconds }, /** @type {number} */ index) =>
+        `${time} Attempt ${index + 1} ${error ? "failed" : "succeeded"} after ${milliseconds} ms. ${error ?? ""}`,
+    ),
+    ...target.received.map((/** @type {string} */ time) => `${time} A consumer received the message`),
+    target.deleted && `${target.deleted} A consumer deleted the message`,
+    target.nextAttempt && `${target.nextAttempt} Next attempt`,
+    ...target.notes,
+  ];
+  const entries = notes.filter(Boolean).map((note) => note.match(/^(?:(\d\S+Z) )?(.*)$/s) ?? []);
+  entries.sort((left, right) => (left[1] ?? "z").localeCompare(right[1] ?? "z"));
+  const [tone, label] = outcomes[target.outcome];
+  const { kind, account } = describe(target.arn);
+  return step(
+    tone,
+    [account && muted(kind), resource(target.arn), badge(tone, label)],
+    entries.map(([, time, text]) => h("p", "entry", time && instant(time), sentence(text))),
+    otherCell(target.otherCell),
+  );
+}
+
+/**
+ * @param {Fields} rule
+ * @param {string} bus
+ * @param {string} id
+ */
+function ruleStep(rule, bus, id) {
+  const [tone, label] = outcomes[rule.outcome];
+  const { name, url } = describe(bus);
+  const title = url ? link(href(["buses", name, "rules", rule.name], { event: id }), rule.name) : rule.name;
+  return step(
+    tone,
+    [muted("Rule"), title, badge(tone, label)],
+    rule.reasons.map((/** @type {string} */ reason) => h("code", "reason", reason)),
+    h("ol", "timeline", rule.targets.map(targetStep)),
+  );
+}
+
+/**
+ * @param {Fields} arrival
+ * @param {Fields} story
+ */
+function arrivalStep(arrival, story) {
+  const blamed = story.cause.text.match(/rule (\S+)/i)?.[1];
+  /** @param {Fields} rule */
+  const rank = (rule) => (rule.name === blamed ? 0 : rule.outcome === "matched" ? 1 : 2);
+  const rules = [...arrival.rules].sort((left, right) => rank(left) - rank(right));
+  const rest = rules.splice(Math.max(shownRules, rules.filter((rule) => rank(rule) < 2).length));
+  /** @param {Fields[]} some */
+  const list = (some) =>
+    h(
+      "ol",
+      "timeline",
+      some.map((rule) => ruleStep(rule, arrival.bus, story.id)),
+    );
+  return step(
+    "info",
+    [muted("Bus"), resource(arrival.bus), arrival.time && instant(arrival.time)],
+    h("p", "entry muted", `From ${arrival.sender}`),
+    arrival.refusal && h("p", "entry", sentence(arrival.refusal)),
+    arrival.newID && h("p", "entry", `In this region, its ID is ${arrival.newID}`),
+    otherCell(arrival.otherCell),
+    list(rules),
+    rest.length > 0 && disclosure(`${count(rest.length, "more rule")} did not match`, () => list(rest)),
+  );
+}
+
+/** @param {Fields} story */
+function storyView(story) {
+  const { kind, text, advice } = story.cause;
+  const isOpen = kind === "elsewhere" || kind === "unknown";
+  const tone = arrived.includes(kind) ? "good" : pending.includes(kind) ? "warn" : isOpen ? "info" : "bad";
+  const [first] = story.buses;
+  const bus = first && describe(first.bus);
+  const again = bus?.url && link(href(["events"], { bus: bus.name, again: story.id }), "Send again", "button");
+  const steps = story.buses.map((/** @type {Fields} */ arrival) => arrivalStep(arrival, story));
+  return [
+    notice(tone, text, sentence(advice)),
+    story.notes.map((/** @type {string} */ note) => notice("info", note)),
+    first &&
+      h(
+        "div",
+        "columns with-aside",
+        card("Timeline", padded(h("ol", "timeline", steps))),
+        card(
+          "Event",
+          padded(
+            facts({
+              Source: first.event.source,
+              Type: first.event["detail-type"],
+              Accepted: first.time && date(first.time),
+            }),
+            code(JSON.stringify(first.event)),
+            h("small", "muted", "The history keeps only the fields that rules read."),
+          ),
+          again,
+        ),
+      ),
+  ];
+}
+
+/** @param {View} view */
+export async function timelinePage({ params: [id], signal, reload }) {
+  const load = () => call("inspect", "ExplainEvent", { id }, signal);
+  let story = await load();
+  const content = h("div", "part", storyView(story));
+  // A search of the history is costly, so only a delivery under way is followed, and only briefly.
+  let rounds = 10;
+  const problem = repeat(signal, 2, async () => {
+    if (story.cause.kind !== "underWay" || rounds-- === 0) return false;
+    story = await load();
+    fill(content, storyView(story));
+    return true;
+  });
+  return [
+    heading("Path of an event", h("code", "", id), button("Refresh", reload), link("#/events", "Events")),
+    problem,
+    content,
+  ];
+}

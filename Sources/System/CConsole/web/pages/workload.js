@@ -1,0 +1,76 @@
+// Rates and failing targets, which tenants and operators see alike.
+import { dialog } from "../ui/dialog.js";
+import { h } from "../ui/dom.js";
+import { number, relative } from "../ui/format.js";
+import { resource } from "../ui/names.js";
+import { table } from "../ui/table.js";
+import { badge, button, card, stat } from "../ui/widgets.js";
+
+/** Turns counters into rates per second, from one reading to the next. */
+export class Rates {
+  constructor() {
+    /** @type {Map<string, { value: number, time: number }>} */
+    this.last = new Map();
+  }
+
+  /**
+   * Undefined at the first reading.
+   * @param {string} key
+   * @param {number} value
+   * @param {number} time
+   */
+  read(key, value, time) {
+    const last = this.last.get(key);
+    this.last.set(key, { value, time });
+    return last && Math.max(0, (1000 * (value - last.value)) / Math.max(1, time - last.time));
+  }
+}
+
+/**
+ * @param {(Workload & { name?: string })[]} parts
+ * @param {Rates} rates
+ * @param {number} time
+ */
+export function workloadStats(parts, rates, time) {
+  /** @param {keyof Workload} name */
+  const total = (name) => parts.reduce((sum, part) => sum + part[name], 0);
+  /**
+   * @param {string} label
+   * @param {keyof Workload} name
+   */
+  function flow(label, name) {
+    const known = parts.flatMap((part) => rates.read(`${name} ${part.name}`, part[name], time) ?? []);
+    const rate = known.length > 0 ? known.reduce((sum, one) => sum + one) : undefined;
+    const note = `${number(total(name))} since the node started`;
+    return stat(label, [number(rate), h("small", "muted", " /s")], note, name === "failed" && Boolean(rate) && "bad");
+  }
+  const given = `${number(total("deadLettered"))} dead-lettered, ${number(total("lost"))} lost`;
+  return h(
+    "div",
+    "stats",
+    flow("Events in", "accepted"),
+    flow("Delivered", "delivered"),
+    flow("Failed attempts", "failed"),
+    stat("Waiting", number(total("waiting")), given),
+  );
+}
+
+/**
+ * @param {Problem[]} problems
+ * @param {Column<Problem>[]} [leading] Further columns.
+ */
+export function problemsCard(problems, leading = []) {
+  const failing = problems.filter((problem) => problem.isFailing);
+  /** @type {Column<Problem>[]} */
+  const columns = [
+    ...leading,
+    { title: "Rule", cell: (row) => resource(row.rule) },
+    { title: "Target", cell: (row) => resource(row.target) },
+    { title: "Last error", cell: (row) => h("span", { class: "clamp", title: row.error }, row.error) },
+    { title: "Failures", isNumber: true, cell: (row) => number(row.failures) },
+    { title: "When", isNumber: true, cell: (row) => relative(row.failedAt) },
+  ];
+  const all = failing.length > 5 && button("Show all", () => dialog("Failing targets", table(failing, columns)));
+  const title = ["Needs attention", badge("bad", `${failing.length} failing`)];
+  return failing.length > 0 && card(title, table(failing.slice(0, 5), columns), all);
+}

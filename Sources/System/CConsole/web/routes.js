@@ -1,0 +1,59 @@
+// The URL of each page, and the sections of the navigation.
+import { archivesPage } from "./pages/archives.js";
+import { busesPage, busPage } from "./pages/buses.js";
+import { clusterPage } from "./pages/cluster.js";
+import { deadLetterQueuesPage, deadLettersPage } from "./pages/dead-letters.js";
+import { eventsPage } from "./pages/events.js";
+import { certificatesPage, doctorPage, edgesPage, tenantsPage } from "./pages/operator.js";
+import { overviewPage } from "./pages/overview.js";
+import { queuePage, queuesPage } from "./pages/queues.js";
+import { rulePage } from "./pages/rule.js";
+import { schedulesPage } from "./pages/schedules.js";
+import { sourcePage, sourcesPage } from "./pages/sources.js";
+import { timelinePage } from "./pages/timeline.js";
+
+/** @type {Record<Session["kind"], Section[]>} */
+export const sections = {
+  tenant: [
+    { title: "Overview", icon: "map", pages: { "": overviewPage } },
+    { title: "Events", icon: "pulse", pages: { events: eventsPage, "events/*": timelinePage } },
+    {
+      title: "Buses and rules",
+      icon: "bus",
+      pages: { buses: busesPage, "buses/*": busPage, "buses/*/new-rule": rulePage, "buses/*/rules/*": rulePage },
+    },
+    { title: "Queues", icon: "queue", pages: { queues: queuesPage, "queues/*": queuePage } },
+    {
+      title: "Dead letters",
+      icon: "letter",
+      pages: { "dead-letters": deadLetterQueuesPage, "dead-letters/*": deadLettersPage },
+    },
+    { title: "Schedules", icon: "clock", pages: { schedules: schedulesPage } },
+    { title: "Archives", icon: "archive", pages: { archives: archivesPage } },
+    { title: "Sources", icon: "source", pages: { sources: sourcesPage, "sources/*": sourcePage } },
+  ],
+  operator: [
+    { title: "Cluster", icon: "map", pages: { "": clusterPage } },
+    { title: "Tenants", icon: "account", pages: { tenants: tenantsPage } },
+    { title: "Edges", icon: "source", pages: { edges: edgesPage } },
+    { title: "Certificates", icon: "shield", pages: { certificates: certificatesPage } },
+    { title: "Doctor", icon: "pulse", pages: { doctor: doctorPage } },
+  ],
+};
+
+/**
+ * @param {Session["kind"]} kind
+ * @param {string} path
+ */
+export function findRoute(kind, path) {
+  for (const section of sections[kind]) {
+    for (const [pattern, page] of Object.entries(section.pages)) {
+      const match = path.match(`^${pattern.replaceAll("*", "([^/]+)")}$`);
+      if (!match) continue;
+      // Unlike decodeURIComponent, this accepts a damaged escape.
+      const params = match.slice(1).map((part) => new URLSearchParams(`p=${part}`).get("p") ?? "");
+      return { section, page, params };
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,115 @@
+// The types that several modules share. This file is not served.
+
+type Content = Node | string | number | false | null | undefined | Content[];
+type Tone = "good" | "warn" | "bad" | "info" | "plain";
+/** The fields of a request or a response that the AWS or admin API defines. */
+// biome-ignore lint/suspicious/noExplicitAny: the APIs define these shapes
+type Fields = Record<string, any>;
+
+interface View {
+  params: string[];
+  query: URLSearchParams;
+  /** Aborts when the user leaves the page. */
+  signal: AbortSignal;
+  reload(): void;
+}
+
+interface Section {
+  title: string;
+  icon: import("./ui/icons.js").IconName;
+  /** By path, with `*` for a parameter. The navigation links to the first. */
+  pages: Record<string, (view: View) => Promise<Content>>;
+}
+
+interface Signer {
+  keyId: string;
+  token: string;
+  /** SigV4 date keys by UTC day. */
+  dateKeys: Record<string, number[]>;
+}
+
+type Session = { user: string; expires: number } & (
+  | { kind: "tenant"; account: string; region: string; signer: Signer }
+  | { kind: "operator"; id: string }
+);
+
+interface Call {
+  service: import("./api/client.js").Service;
+  operation: string;
+  input: Fields;
+}
+
+interface Column<Row> {
+  title: string;
+  cell(row: Row): Content;
+  isNumber?: boolean;
+}
+
+interface Sample {
+  id: string;
+  /** The event as received. Parsing would round large numbers. */
+  text: string;
+  fields: Fields;
+  origin: "tailed" | "archived" | "sent" | "excerpt" | "pasted";
+}
+
+interface Verdict {
+  matches: boolean;
+  path?: string;
+  reason?: string;
+}
+
+type Workload = Record<"accepted" | "delivered" | "failed" | "deadLettered" | "lost" | "waiting", number>;
+
+interface Problem {
+  account: string;
+  rule: string;
+  target: string;
+  waiting: number;
+  isFailing: boolean;
+  error?: string;
+  failures?: number;
+  failedAt?: number;
+}
+
+interface MapBus extends Workload {
+  name: string;
+  arn: string;
+  rules: number;
+  unmatched: number;
+  policy?: string;
+}
+
+interface MapRule {
+  name: string;
+  bus: string;
+  arn: string;
+  isEnabled: boolean;
+  matched: number;
+  targets: { id: string; arn: string }[];
+}
+
+interface TenantMap {
+  time: number;
+  countedSince: number;
+  buses: MapBus[];
+  hasMoreBuses: boolean;
+  rules: MapRule[];
+  problems: Problem[];
+}
+
+interface QueueSize {
+  queue: string;
+  messages?: number;
+  bytes?: number;
+  oldest?: number;
+}
+
+interface LetterGroup {
+  reason: string;
+  rule: string;
+  target: string;
+  count: number;
+  oldest: number;
+  obstacle?: string;
+}

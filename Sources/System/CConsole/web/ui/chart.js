@@ -1,0 +1,65 @@
+// Charts of CloudWatch metrics.
+import { call } from "../api/client.js";
+import { now } from "../api/session.js";
+import { h, svg } from "./dom.js";
+import { clock, number } from "./format.js";
+
+const steps = 60;
+
+/**
+ * @param {{ Namespace: string, MetricName: string, Dimensions?: Fields[] }} metric
+ * @param {number} hours
+ * @param {number} present The value now; the metric itself is measured only once a minute.
+ * @param {(value: number) => string} [format]
+ */
+export async function maximumChart(metric, hours, present, format = number) {
+  const Period = (hours * 3600) / steps;
+  const StartTime = (Math.floor(now() / 1000 / Period) - steps + 1) * Period;
+  const range = { StartTime, EndTime: StartTime + steps * Period, Period, Statistics: ["Maximum"] };
+  const { Datapoints = [] } = await call("monitoring", "GetMetricStatistics", { ...metric, ...range });
+  const values = [...Array(steps).fill(0), present];
+  for (const point of Datapoints) values[Math.floor((point.Timestamp - StartTime) / Period)] = point.Maximum;
+  return chart(
+    values,
+    (step) => (step < steps ? clock((StartTime + step * Period) * 1000).slice(0, 5) : "now"),
+    format,
+  );
+}
+
+/**
+ * @param {number[]} values
+ * @param {(step: number) => string} time
+ * @param {(value: number) => string} format
+ */
+function chart(values, time, format) {
+  const peak = Math.max(...values);
+  const unit = 2 * 10 ** Math.floor(Math.log10(Math.max(1, peak / 2)));
+  const top = (Math.floor(peak / unit) + 1) * unit;
+  const line = values.map((value, step) => `${step},${100 - (100 * value) / top}`).join(" ");
+  const label = `Now ${format(values[steps])}, at most ${format(peak)}`;
+  const hints = values.map((value, step) =>
+    svg("rect", { x: step - 0.5, width: 1, height: 100 }, svg("title", {}, `${time(step)}: ${format(value)}`)),
+  );
+  return h(
+    "div",
+    "chart",
+    h(
+      "div",
+      "y",
+      [top, top / 2, 0].map((value) => h("span", "", format(value))),
+    ),
+    svg(
+      "svg",
+      { viewBox: `0 0 ${steps} 100`, preserveAspectRatio: "none", role: "img", "aria-label": label },
+      svg("path", { d: `M0 0H${steps}M0 50H${steps}M0 100H${steps}` }),
+      svg("polygon", { points: `0,100 ${line} ${steps},100` }),
+      svg("polyline", { points: line }),
+      hints,
+    ),
+    h(
+      "div",
+      "x",
+      [0, 1, 2, 3, 4].map((quarter) => h("span", "", time((quarter * steps) / 4))),
+    ),
+  );
+}

@@ -1,0 +1,120 @@
+import { call } from "../api/client.js";
+import { code } from "./code.js";
+import { command } from "./command.js";
+import { fill, h } from "./dom.js";
+import { actions, button, failure, toast } from "./widgets.js";
+
+/** @typedef {Record<string, string>} Values */
+
+/**
+ * @param {string} label
+ * @param {Content} control
+ * @param {string} [hint]
+ */
+export const field = (label, control, hint) =>
+  h("label", "field", h("span", "", label), control, hint && h("small", "muted", hint));
+
+/**
+ * @param {string} name
+ * @param {string} [value]
+ * @param {Fields} [attributes]
+ */
+export const input = (name, value, attributes) =>
+  h("input", { name, value, autocomplete: "off", spellcheck: "false", ...attributes });
+
+export const required = { required: true };
+
+/**
+ * @param {string} name
+ * @param {string[] | Values} options Values, or labels by value.
+ * @param {string} [chosen]
+ */
+export function select(name, options, chosen) {
+  const entries = Array.isArray(options) ? options.map((value) => [value, value]) : Object.entries(options);
+  return h(
+    "select",
+    { name },
+    entries.map(([value, label]) => new Option(label, value, false, value === chosen)),
+  );
+}
+
+/** @param {HTMLFormElement} element */
+export const valuesOf = (element) => /** @type {Values} */ (Object.fromEntries(new FormData(element)));
+
+/**
+ * A form that shows its failure and keeps what was typed.
+ * @param {Content} fields
+ * @param {{ label: string, style?: string, extra?: Content }} submit
+ * @param {(values: Values) => Promise<unknown>} run
+ */
+export function form(fields, { label, style = "primary", extra }, run) {
+  const problem = h("div", "part");
+  const submit = h("button", `button ${style}`, label);
+  const element = h("form", "stack", fields, problem, actions(submit, extra));
+  element.addEventListener("submit", async (event) => {
+    event.preventDefault();
+    submit.disabled = true;
+    fill(problem);
+    await run(valuesOf(element)).catch((error) => fill(problem, failure(error)));
+    submit.disabled = false;
+  });
+  return element;
+}
+
+/**
+ * @typedef {object} CallForm
+ * @property {string} label
+ * @property {string} [style]
+ * @property {Content} fields
+ * @property {(values: Values) => Call} request
+ * @property {(values: Values) => Promise<boolean>} [review] Decides whether the call is made.
+ * @property {(output: Fields, values: Values) => void} done
+ */
+
+/**
+ * A form that makes one call, and can show it as an `aws` command.
+ * @param {CallForm} options
+ */
+export function callForm({ label, style, fields, request, review, done }) {
+  const shown = h("div", { class: "stack", hidden: true });
+  const toggle = button(
+    "Show aws command",
+    () => {
+      shown.hidden = !shown.hidden;
+      toggle.textContent = `${shown.hidden ? "Show" : "Hide"} aws command`;
+      showCommand();
+    },
+    "quiet",
+  );
+  const element = form(fields, { label, style, extra: toggle }, async (values) => {
+    const planned = request(values);
+    if (!review || (await review(values))) done(await call(planned.service, planned.operation, planned.input), values);
+  });
+  function showCommand() {
+    if (shown.hidden) return;
+    try {
+      const text = command(request(valuesOf(element)));
+      const copy = () => navigator.clipboard.writeText(text).then(() => toast("Copied"));
+      fill(shown, code(text), actions(button("Copy", copy)));
+    } catch (error) {
+      fill(shown, failure(error));
+    }
+  }
+  element.addEventListener("input", showCommand);
+  element.append(shown);
+  return element;
+}
+
+/**
+ * @param {string} operation
+ * @param {Fields} fields
+ * @returns {Call}
+ */
+export const eventsCall = (operation, fields) => ({ service: "events", operation, input: fields });
+
+/**
+ * @param {string} operation
+ * @param {Fields} fields
+ * @returns {Call}
+ */
+export const queueCall = (operation, fields) => ({ service: "sqs", operation, input: fields });

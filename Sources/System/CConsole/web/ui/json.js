@@ -1,0 +1,91 @@
+// Works on JSON as text, so that large numbers, repeated keys and unfinished drafts stay as they are.
+
+const tokenPattern = /"[^"\\\n]*(?:\\.[^"\\\n]*)*"?|[{}[\]:,]|\s+|[^\s"{}[\]:,]+/g;
+
+/**
+ * Splits a text, and gives each token the dotted path of its field. `$or` is no part of a path.
+ * @param {string} text
+ */
+export function tokenize(text) {
+  /** @type {string[]} */
+  const parts = text.match(tokenPattern) ?? [];
+  /**
+   * The present key of each open object or array.
+   * @type {string[]}
+   */
+  const keys = [];
+  return parts.map((part, index) => {
+    const isKey = part[0] === '"' && (parts[index + 1]?.trim() || parts[index + 2]) === ":";
+    if (part === "{" || part === "[") keys.push("");
+    if (part === "}" || part === "]") keys.pop();
+    if (keys.length > 0 && (isKey || part === ",")) keys[keys.length - 1] = isKey ? part.slice(1, -1) : "";
+    const kind = isKey ? "key" : part[0] === '"' ? "string" : /^[\w-]/.test(part) ? "literal" : "";
+    return {
+      text: part,
+      kind,
+      path: keys
+        .slice(0, 32)
+        .filter((key) => key && key !== "$or")
+        .join("."),
+    };
+  });
+}
+
+/**
+ * Indents objects, and keeps lists of plain values on one line. Other text is unchanged.
+ * @param {string} text
+ */
+export function pretty(text) {
+  try {
+    JSON.parse(text);
+  } catch {
+    return text;
+  }
+  const parts = Array.from(text.match(tokenPattern) ?? []).filter((part) => part.trim());
+  /** @type {string[]} */
+  const open = [];
+  let depth = 0;
+  const newline = () => `\n${"  ".repeat(Math.min(depth, 20))}`;
+  const spaced = parts.map((part, index) => {
+    if (part === "{" || part === "[") open.push(part);
+    if (part === "}" || part === "]") open.pop();
+    depth += Number(part === "{") - Number(part === "}");
+    if (part === "{" && parts[index + 1] !== "}") return part + newline();
+    if (part === "}" && parts[index - 1] !== "{") return newline() + part;
+    if (part === ",") return part + (open.at(-1) === "{" ? newline() : " ");
+    return part === ":" ? ": " : part;
+  });
+  return spaced.join("");
+}
+
+/**
+ * Removes the white space between tokens, which counts against size limits.
+ * @param {string} text
+ */
+export const compact = (text) => text.replace(tokenPattern, (part) => (part.trim() ? part : ""));
+
+/**
+ * The text of an event's `detail`.
+ * @param {string} event
+ */
+export function detailOf(event) {
+  const tokens = tokenize(compact(event)).filter(({ path }) => path === "detail" || path.startsWith("detail."));
+  return (
+    tokens
+      .slice(2)
+      .map((token) => token.text)
+      .join("") || "{}"
+  );
+}
+
+/**
+ * @param {string} label
+ * @param {string} text
+ */
+export function parseField(label, text) {
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    throw new Error(`${label} is not valid JSON: ${/** @type {Error} */ (error).message}`);
+  }
+}

@@ -1,0 +1,76 @@
+// Parts of a page that load or refresh by themselves. A failure stays inside its part.
+import { isDenied } from "../api/http.js";
+import { fill, h, refill } from "./dom.js";
+import { failure, skeleton } from "./widgets.js";
+
+/** @param {() => Promise<Content>} load */
+export function lazy(load) {
+  const part = h("div", "part", skeleton());
+  /** @returns {Promise<void>} */
+  const run = () =>
+    load()
+      .catch((error) => failure(error, run))
+      .then((content) => fill(part, content));
+  run();
+  return part;
+}
+
+/**
+ * Repeats a step until it returns false or is denied. A hidden tab sends nothing.
+ * @param {AbortSignal} signal
+ * @param {number} seconds The pause between steps.
+ * @param {() => Promise<boolean | void>} step
+ * @returns The place where failures appear.
+ */
+export function repeat(signal, seconds, step) {
+  const problem = h("div", "part");
+  async function run(isFirst = false) {
+    if (signal.aborted) return;
+    try {
+      if (isFirst || !document.hidden) {
+        const goesOn = await step();
+        fill(problem);
+        if (goesOn === false) return;
+      }
+      setTimeout(run, seconds * 1000);
+    } catch (error) {
+      if (!signal.aborted) fill(problem, failure(error));
+      if (!isDenied(error)) setTimeout(run, Math.max(5, seconds) * 1000);
+    }
+  }
+  run(true);
+  return problem;
+}
+
+/**
+ * After a failure, the last content stays.
+ * @param {AbortSignal} signal
+ * @param {() => Promise<Content>} load
+ */
+export function live(signal, load, seconds = 5) {
+  const placeholder = skeleton();
+  const part = h("div", "part", placeholder);
+  const problem = repeat(signal, seconds, async () => {
+    const selection = getSelection();
+    if (selection?.type === "Range" && part.contains(selection.anchorNode)) return;
+    refill(part, await load().finally(() => placeholder.remove()));
+  });
+  return [problem, part];
+}
+
+/**
+ * Returns a trigger that shows the result of `load` once typing pauses, and drops outdated results.
+ * @param {Element} part
+ * @param {(isCurrent: () => boolean) => Promise<Content>} load
+ */
+export function debounced(part, load) {
+  let latest = 0;
+  return () => {
+    clearTimeout(latest);
+    const timer = setTimeout(async () => {
+      const content = await load(() => timer === latest).catch((error) => failure(error));
+      if (timer === latest) refill(part, content);
+    }, 150);
+    latest = timer;
+  };
+}

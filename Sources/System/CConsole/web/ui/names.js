@@ -1,0 +1,51 @@
+// The URLs of pages, and short names for ARNs.
+import { currentSession } from "../api/session.js";
+import { h } from "./dom.js";
+
+/**
+ * @param {string[]} parts
+ * @param {Record<string, string | undefined>} [query]
+ */
+export function href(parts, query = {}) {
+  const search = new URLSearchParams(Object.entries(query).flatMap(([key, value]) => (value ? [[key, value]] : [])));
+  return `#/${parts.map(encodeURIComponent).join("/")}${String(search) && `?${search}`}`;
+}
+
+/**
+ * The present page with another query.
+ * @param {Record<string, string | undefined>} query
+ */
+export const here = (query) => (location.hash.split("?")[0] || "#/") + href([], query).slice(2);
+
+/**
+ * @param {string} arn
+ * @returns {{ name: string, kind: string, account: string, icon: import("./icons.js").IconName, url?: string }}
+ */
+export function describe(arn) {
+  const [, , service, region, account = "", ...rest] = arn.split(":");
+  const session = currentSession();
+  const isOwn = session?.kind === "tenant" && session.account === account && session.region === region;
+  const [type, ...path] = rest.join("/").split("/");
+  const name = path.join("/") || type || arn;
+  /** @param {string[]} parts */
+  const page = (...parts) => (isOwn ? href(parts) : undefined);
+  if (service === "sqs") return { name, account, kind: "Queue", icon: "queue", url: page("queues", name) };
+  if (type === "event-bus") return { name, account, kind: "Bus", icon: "bus", url: page("buses", name) };
+  if (type === "rule") {
+    const rule = path.pop() ?? "";
+    const url = page("buses", path.join("/") || "default", "rules", rule);
+    return { name: rule, account, kind: "Rule", icon: "rule", url };
+  }
+  if (service === "events" && !account) return { name: "Archive", account, kind: "Managed", icon: "archive" };
+  if (type === "api-destination") return { name: path[0], account, kind: "API destination", icon: "target" };
+  return { name, account, kind: service === "lambda" ? "Function" : service, icon: "target" };
+}
+
+/**
+ * The short name, as a link if the console has a page for it.
+ * @param {string} arn
+ */
+export function resource(arn) {
+  const { name, url } = describe(arn);
+  return h(url ? "a" : "span", { href: url, title: arn }, name);
+}

@@ -1,0 +1,34 @@
+import ArgumentParser
+import EventModel
+import Foundation
+import InspectionAPI
+import NodeSettings
+
+/// Lets a command ask with a tenant's access key instead of at the admin address.
+struct TenantOptions: ParsableArguments {
+    @Option(help: "The URL of a node's API listener, to ask about your own account with an access key.")
+    var endpoint: String?
+    @Option(help: "The profile with the access key.")
+    var profile: String?
+    @Option(help: "The region, with --profile or --endpoint.")
+    var region: String?
+
+    /// Nil if the command asks at the admin address.
+    func calls(beside node: AdminOptions) throws -> SignedCalls? {
+        guard endpoint != nil || profile != nil else {
+            guard region == nil else { throw ValidationError("--region needs --profile or --endpoint.") }
+            return nil
+        }
+        guard node.admin == nil, node.config == nil else {
+            throw ValidationError("Use either --profile and --endpoint, or --admin and --config.")
+        }
+        let choice = AWSSettings.Choice(
+            profile: profile,
+            region: region,
+            endpoint: endpoint,
+            authority: node.credentials.ca
+        )
+        let settings = try AWSSettings(choice, environment: ProcessInfo.processInfo.environment, service: "EVENTBRIDGE")
+        return SignedCalls(settings, service: InspectionService.name, targetPrefix: InspectionService.targetPrefix)
+    }
+}

@@ -1,0 +1,31 @@
+import AWSWire
+import ArgumentParser
+import EventModel
+import InspectionAPI
+import Router
+import SansIO
+
+/// Sends the requests of `busbar dlq` to the admin address, or as the signed operations that correspond to them.
+enum LetterClient {
+    case admin(AdminClient)
+    case tenant(SignedCalls)
+
+    init(_ node: AdminOptions, _ tenant: TenantOptions) throws {
+        self = try tenant.calls(beside: node).map(Self.tenant) ?? .admin(node.client())
+    }
+
+    func send(_ body: JSONObject = [:]) throws -> JSONObject {
+        switch self {
+        case .admin(let client): return try client.post("/dead-letters", body)
+        case .tenant(var calls):
+            guard body["account"] == nil else {
+                throw ValidationError("An access key shows its own account: omit --account.")
+            }
+            var input = body
+            input["action"] = nil
+            input["before"] = body["before"]?.integer.map { Timestamp(milliseconds: Int64(max(0, $0))).jsonSeconds }
+            let action = body["action"]?.string.flatMap(LetterRequest.Action.init)
+            return try calls.call(action?.operation ?? "ListDeadLetterQueues", input)
+        }
+    }
+}
