@@ -83,6 +83,13 @@ class Run:
             checks = {"runner tests": [sys.executable, "-B", "-m", "unittest", "discover", "-b", "-s", "Tests/Runner"]}
             if self.step("install_python_tools", "lint"):
                 checks |= {name: [f"{TOOLS}/lint/bin/{name}", *words] for name, words in lint.commands(ROOT).items()}
+            if self.step("install_web_linters"):
+                web, biome = "Sources/System/CConsole/web", f"{TOOLS}/biome/bin/biome"
+                checks["tsc"] = ["node", f"{TOOLS}/typescript/usr/share/nodejs/typescript/lib/tsc.js", "--project", web]
+                if os.path.exists(biome):
+                    checks["biome"] = ["env", "-C", web, biome, "ci", "--error-on-warnings"]
+                else:
+                    self.report.results.append(Result("biome", "skipped", reason="install micromamba to get Biome"))
             for name, words in checks.items():
                 if self.command(name, *words):
                     self.report.results.append(Result(name, "passed"))
@@ -127,6 +134,7 @@ class Run:
             self.step("install_promtool")
             if self.options.long:
                 self.step("install_minio")
+                self.step("install_packages", "chromium")
             self.step("install_tinyproxy")
         upgrades = any(test == END_TO_END or "UpgradedFromTheLastRelease" in test for test in tests)
         if self.options.long and upgrades and not self.environment.get("BUSBAR_FORMER_BINARY"):

@@ -43,7 +43,7 @@ def parse(arguments: list[str], root: Path) -> Options:
     )
     for flag, text in {
         "--long": "add long repetitions, heavy external programs, the upgrade test, and the benchmark and fuzz builds",
-        "--lint": "only check the Python and shell files",
+        "--lint": "only check the Python, shell and JavaScript files",
         "--skip-build": "run the tests that were built last",
     }.items():
         parser.add_argument(flag, action="store_true", help=text)

@@ -41,6 +41,16 @@ install_minio() {
     "$client" create --yes --quiet --prefix "$tools/minio" --override-channels --channel conda-forge minio-server=2025.01.20.14.49.07
 }
 
+# Debian 12's ESLint predates the console's syntax. Without a client for conda-forge, Biome's check is reported as skipped.
+install_web_linters() {
+    local client
+    command -v node >/dev/null || install_packages nodejs
+    [ -d "$tools/typescript" ] || unpack_packages typescript node-typescript
+    if [ -x "$tools/biome/bin/biome" ]; then return; fi
+    client=$(command -v micromamba || command -v mamba || command -v conda) || return 0
+    "$client" create --yes --quiet --prefix "$tools/biome" --override-channels --channel conda-forge biome=2.4.10
+}
+
 install_tinyproxy() {
     [ -x "$tools/tinyproxy/usr/bin/tinyproxy" ] || unpack_packages tinyproxy tinyproxy-bin
 }

@@ -1,0 +1,17 @@
+import TestSupport
+import Testing
+
+extension ClientTests {
+    @Suite struct ConsoleTests {
+        private static let nodes = ["west/west-1=*"]
+
+        @Test func tenantsAreIsolatedAndSessionsAreLimited() async throws {
+            expectSuccess(try await runWithCluster("console_api.py", Self.nodes))
+        }
+
+        @Test(.enabled(if: TestScale.isLong, "runs with deploy/test --long"))
+        func chromiumFindsAndFixesALostEvent() async throws {
+            expectSuccess(try await runWithCluster("console_browser.py", Self.nodes, within: 600))
+        }
+    }
+}

@@ -1,0 +1,217 @@
+"""The console in Chromium. With BUSBAR_SCREENSHOTS=DIRECTORY, it also saves each page at three widths in both themes."""
+
+import by_hand  # noqa: F401
+
+# isort: split
+import atexit
+import json
+import os
+import re
+import shlex
+import subprocess
+
+import cluster
+import harness
+from browser import Browser
+from cell_members import ACCOUNT, Cell
+from console_scene import TOKEN, Tenant, policy, start_node
+from harness import A, B, bus_arn, check, equal, part, queue_arn
+
+MARKUP = "<img/src=x><b>bold</b><script>alert(1)</script>"
+
+
+def tour(*paths):
+    """Visits pages with all rows open, and returns their texts. None may fail, contain injected elements or overflow."""
+    texts = []
+    for path in paths:
+        browser.go(path)
+        browser.evaluate("document.querySelectorAll('details').forEach(e => e.open = true)")
+        for width in (360, 2560, 1440):
+            for theme in ("dark", "light") if "BUSBAR_SCREENSHOTS" in os.environ else ():
+                browser.resize(width, theme=theme)
+                browser.screenshot(f"{os.environ['BUSBAR_SCREENSHOTS']}/{re.sub('[^a-z]+', '-', path) or 'start'}-{width}-{theme}.png")
+            browser.resize(width)
+            check(browser.evaluate("document.documentElement.scrollWidth") <= width, path, "overflows at", width)
+        equal(browser.evaluate("document.querySelectorAll('main :is(img, b, script)').length"), 0, path)
+        texts.append(browser.text())
+        check("That did not work" not in texts[-1], path, texts[-1])
+        equal(browser.errors, [], path)
+    return texts
+
+
+def expect_refusals():
+    """Chromium logs each refused request."""
+    browser.settle()
+    check(browser.errors and all("status of 40" in error for error in browser.errors), browser.errors)
+    browser.errors.clear()
+
+
+def stored():
+    return browser.evaluate("indexedDB.databases().then(all => JSON.stringify([all, localStorage, sessionStorage, document.cookie]))")
+
+
+node = start_node()
+a, b, browser = Tenant(node, A), Tenant(node, B), Browser()
+
+part("I published it, and nothing arrived")
+a.rule("shipped", {"source": ["shop"], "detail": {"state": ["shiped"]}}, a.queue("orders"))
+event = a.put("shop", state="shipped")
+a.sign_in(browser)
+check(a.key[1] not in stored())
+browser.click("Events")
+browser.type(id=event)
+browser.click("Find event")
+browser.see('detail.state must be "shiped", but is "shipped"')
+browser.click("shipped")
+browser.see("The selected event does not match")
+equal(browser.evaluate("[...document.querySelectorAll('.editor mark')].map(e => e.textContent).join('')"), '"state": ["shiped"]')
+browser.type(pattern='{"source": ["shop"], "detail": {"state": ["shipped"]}}')
+browser.see("The selected event matches")
+browser.click("Review and save")
+browser.see("Would now match")
+browser.click("Save rule")
+browser.see("The rule is saved")
+browser.click("Send the event again")
+browser.click("Send event")
+a.await_depth("orders", 1)
+browser.click("Show its path")
+browser.see("Delivered")
+browser.click("orders")
+browser.see('"shipped"')
+browser.see("Looking does not receive them")
+
+part("redrive a dead letter")
+a.rule("invoices", {"source": ["billing"]}, queue_arn(A, "invoices"), dead=a.queue("dead"))
+a.put("billing")
+a.await_depth("dead", 1)
+browser.click("Queues")
+browser.click("Create queue")
+browser.type(name="invoices")
+browser.click("Create queue")
+browser.see("No messages")
+browser.click("Dead letters")
+browser.click("dead")
+browser.click("Redrive…")
+browser.see("Dry run: 1 letter would be sent")
+equal(a.depth("dead"), 1)
+browser.click("Redrive 1 letter")
+browser.see("1 letter sent")
+a.await_depth("invoices", 1)
+browser.click("Close")
+browser.see("No dead letters")
+
+part("create a bus, a policy, a rule and a target")
+browser.go("buses")
+browser.click("Create bus")
+browser.type(name="marked", description=f"it's $HOME {MARKUP}")
+browser.click("Show aws command")
+equal(shlex.split(browser.wait("document.querySelector('dialog pre')?.textContent"))[-1], f"it's $HOME {MARKUP}")
+browser.click("Create bus")
+browser.click("Add policy")
+grant = {"Sid": "b", "Effect": "Allow", "Principal": {"AWS": B}, "Action": "events:PutEvents", "Resource": bus_arn(A, "marked")}
+browser.type(policy=policy(grant | {"Condition": {"StringEquals": {"events:source": MARKUP}}}))
+browser.click("Save policy")
+browser.see("Edit policy")
+browser.click("Create rule")
+browser.type(Name="marked", Description=MARKUP, pattern=json.dumps({"source": [MARKUP]}))
+browser.click("Review and save")
+browser.click("Save rule")
+browser.click("Add target")
+browser.type(id="1", arn=queue_arn(A, MARKUP), letters=queue_arn(A, "dead"))
+browser.evaluate("{ const e = document.querySelector('[name=kind]'); e.value = 'InputTransformer'; e.dispatchEvent(new Event('input')) }")
+browser.type(template='{"origin": <source>}')
+browser.see('"origin": "shop"')
+browser.click("Save target")
+browser.see("Edit target")
+
+part("markup stays text")
+a("events:CreateArchive", ArchiveName="all", EventSourceArn=bus_arn(A, "marked"))
+a("sources:CreateSource", Name="hook", Kind="bearer")
+a.schedule("yearly", "cron(0 0 1 1 ? *)", queue_arn(A, MARKUP))
+browser.go("events?bus=marked")
+browser.see("Live")
+marked = a.put(MARKUP, MARKUP, "marked", **{MARKUP: MARKUP})
+browser.see(MARKUP)
+a.await_depth("dead", 1)
+pages = ["", "events?bus=marked", f"events/{marked}", "buses", "buses/marked", "buses/marked/rules/marked", "queues/dead"]
+for text in tour(*pages, "dead-letters/dead", "schedules"):
+    check(MARKUP.partition("/")[2] in text, text)
+tour("queues", "dead-letters", "sources", "sources/hook", "buses/marked/new-rule", MARKUP, "archives")
+browser.click("Sample")
+browser.see(MARKUP)
+
+part("a destructive action asks first")
+browser.go("queues/orders")
+browser.click("Purge queue")
+browser.see("for good")
+equal(a.depth("orders"), 1)
+browser.click("Purge queue")
+browser.see("No messages")
+
+part("another tenant, with temporary credentials, sees none of this")
+browser.sign_out()
+iam, trust = b.client("iam"), policy({"Effect": "Allow", "Principal": {"AWS": B}, "Action": "sts:AssumeRole"})
+role = iam.create_role(RoleName="staff", AssumeRolePolicyDocument=trust)["Role"]["Arn"]
+iam.put_role_policy(RoleName="staff", PolicyName="p", PolicyDocument=policy({"Effect": "Allow", "Action": "*", "Resource": "*"}))
+session = b.client("sts").assume_role(RoleArn=role, RoleSessionName="bo")["Credentials"]
+Tenant(node, B, [session[name] for name in ("AccessKeyId", "SecretAccessKey", "SessionToken")]).sign_in(browser)
+for text in tour("", "events", f"events/{marked}", "buses", "queues", "dead-letters", "schedules", "archives", "sources"):
+    check(not any(word in text for word in (A, "marked", "invoices", "bold")), text)
+
+part("a read-only user changes nothing")
+browser.sign_out()
+a.reader().sign_in(browser)
+for path, *labels in (
+    ("queues/invoices", "Delete queue", "Delete queue"),
+    ("dead-letters/dead", "Redrive…", "Redrive 1 letter"),
+    ("buses/default/rules/shipped", "Remove target", "Remove target"),
+):
+    browser.go(path)
+    for label in labels:
+        browser.click(label)
+    browser.see("Your policies do not allow this")
+equal((a.depth("invoices"), a.depth("dead"), len(a("events:ListTargetsByRule", Rule="shipped")["Targets"])), (1, 1, 1))
+browser.go("buses")
+expect_refusals()
+
+part("a session expires, and an insecure address offers none")
+browser.evaluate("{ const now = Date.now; Date.now = () => now() + 3_600_000 }")
+browser.see("Your session has ended")
+check("dateKeys" not in stored())
+equal(browser.errors, [])
+browser.open(f"http://insecure.test:{node.ports['api']}/console/")
+browser.see("This address is not secure")
+browser.errors = [error for error in browser.errors if "Cross-Origin-Opener-Policy" not in error]
+
+part("an operator")
+browser.sign_in(node.admin_url, token=TOKEN)
+check(TOKEN not in stored())
+check(A in tour("tenants", "", "edges", "certificates", "doctor")[0])
+node.stop()
+
+part("the link of a development node")
+words = [cluster.BUSBAR, "dev", "--data", f"{harness.WORK}/dev", "--port", "0", "--log", "error"]
+development = subprocess.Popen(words, stdout=subprocess.PIPE, text=True)
+atexit.register(development.kill)
+browser.open(next(line.split()[-1] for line in development.stdout if "/console/" in line))
+browser.see(f"Account {A}")
+browser.sign_out()
+browser.click("I am an operator")
+browser.click("Sign in")
+browser.see("A single node")
+tour("", "edges", "tenants", "certificates", "doctor")
+development.terminate()
+
+part("a standby serves both consoles")
+cell = Cell()
+cluster.issue(cell.members)
+for member in cell.members:
+    member.extra["console"] = {}
+cell.start()
+standby = cell.others(cell.await_active())[0]
+Tenant(standby, ACCOUNT).sign_in(browser)
+check("Create a rule" in tour("", "queues", "schedules")[0])
+browser.sign_in(standby.admin_url)
+check("Leader" in tour("", "tenants", "edges", "certificates", "doctor")[0])
+browser.close()
+cell.kill()
