@@ -2,7 +2,7 @@ import AWSWire
 import Authorization
 import Router
 
-/// What a caller may do besides the operation itself. No inspection gets around a Deny of the ordinary API.
+/// What a caller may do besides the operation itself.
 struct CallerAccess {
     let call: APICall
     let router: EventRouter

@@ -9,6 +9,9 @@ import StorePorts
 
 /// The events of the history and of archives.
 extension InspectionService {
+    /// All accounts share the thread that reads the history.
+    private static let maximumSearches: Int = 4
+
     func explainEvent(_ account: AccountID, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
         var input = ConstraintChecker(call.input)
         let id = input.string("id", required: true) ?? ""
@@ -29,7 +32,12 @@ extension InspectionService {
                 resource.account == account ? ["busbar:ExplainEvent", "events:ListRules"] : ["events:DescribeRule"]
             return actions.allSatisfy { access.allows($0, on: resource) } && !access.hidesFields(on: resource)
         }
-        router.story(of: id, for: reader) { story in
+        guard searches[account, default: 0] < Self.maximumSearches else {
+            throw AWSError(.throttling, "An account can explain \(Self.maximumSearches) events at a time.")
+        }
+        searches[account, default: 0] += 1
+        router.story(of: id, for: reader) { [self] story in
+            searches[account] = searches[account].flatMap { $0 > 1 ? $0 - 1 : nil }
             var output = story.json
             output["lines"] = .array(story.lines.map(JSONValue.string))
             respond(.success(output))

@@ -23,6 +23,8 @@ package final class InspectionService: APIService {
     typealias Respond = (APIResult) -> Void
 
     let router: EventRouter
+    /// The searches of the history that each account has under way.
+    var searches: [AccountID: Int] = [:]
 
     private init(router: EventRouter) { self.router = router }
 

@@ -57,6 +57,7 @@ private struct TenantMap {
             "time": .integer(router.now.milliseconds), "countedSince": .integer(activity.since.milliseconds),
             "buses": .array(buses.map { json(of: $0) }), "hasMoreBuses": .bool(names.count > Self.maximumBuses),
             "rules": .array(rules.compactMap { json(of: $0.rule, on: $0.bus) }),
+            "hasMoreProblems": .bool(overview.otherTargets > 0 || problems.count < overview.targets.count),
             "problems": .array(problems.map { .object($0.json(router)) }),
         ]
     }

@@ -1,3 +1,4 @@
+import Authorization
 import EventModel
 import Router
 
@@ -13,6 +14,12 @@ package struct StoryReader {
     }
 
     fileprivate func owns(_ arn: String) -> Bool { ARN(arn)?.account == account.description }
+
+    /// An event tells its receiver the sending account, but not its user or rule, nor who has assumed a role.
+    fileprivate func name(ofSender sender: String) -> String {
+        guard owns(sender) else { return ARN(sender).map { "account \($0.account)" } ?? sender }
+        return RoleSession.parse(label: sender).map { "\($0.role) as \($0.name)" } ?? sender
+    }
 }
 
 extension EventRouter {
@@ -31,9 +38,8 @@ extension EventRouter {
             follower.suggests = { $0.account == reader.account && reader.sees($0.arn) }
             follower.complete(local) { story, _ in
                 var story = story
-                // An event tells its receiver the sending account, but not the user or the rule.
-                for (index, arrival) in story.arrivals.enumerated() where !reader.owns(arrival.sender) {
-                    if let sender = ARN(arrival.sender) { story.arrivals[index].sender = "account \(sender.account)" }
+                for (index, arrival) in story.arrivals.enumerated() {
+                    story.arrivals[index].sender = reader.name(ofSender: arrival.sender)
                 }
                 completion(story)
             }

@@ -28,6 +28,7 @@ def core_percent(pid: int, seconds: float) -> float:
     def used() -> int:
         return sum(int(task.read_text().split()[0]) for task in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat"))
 
+    time.sleep(2)  # An overview takes its second reading early.
     # The node measures all queues at the start of each minute, with or without a console.
     second = time.time() % 60
     if second < 2 or second + seconds > 60:

@@ -33,7 +33,7 @@ def configure(node):
 
 
 def start_node(**extra):
-    node = configure(cluster.Node("west", "west-1", [harness.A, harness.B], extra=extra))
+    node = configure(cluster.Node("main", "main-1", [harness.A, harness.B], extra=extra))
     cluster.issue([node])
     return node.start()
 

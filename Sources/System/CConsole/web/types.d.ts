@@ -96,6 +96,7 @@ interface TenantMap {
   hasMoreBuses: boolean;
   rules: MapRule[];
   problems: Problem[];
+  hasMoreProblems: boolean;
 }
 
 interface QueueSize {

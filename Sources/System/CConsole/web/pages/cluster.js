@@ -6,7 +6,7 @@ import { number, relative, sentence } from "../ui/format.js";
 import { live } from "../ui/live.js";
 import { table } from "../ui/table.js";
 import { badge, card, empty, heading, muted } from "../ui/widgets.js";
-import { problemsCard, Rates, workloadStats } from "./workload.js";
+import { problemsCard, Rates, ratePauses, workloadStats } from "./workload.js";
 
 /** @param {string} uri */
 const nodeName = (uri) => h("span", { title: uri }, uri.split("/").pop());
@@ -19,7 +19,9 @@ function health({ trouble, unfit, lastIndex }) {
 }
 
 async function members() {
-  const cell = await admin("/cell");
+  const own = await admin("/cell");
+  // Only the leader knows the lag of each member. During a failover, this member's view has to do.
+  const cell = own.active && own.role !== "active" ? await admin("/cell/members").catch(() => own) : own;
   /** @param {Fields} row */
   const role = (row) =>
     row.role === "active" ? badge("info", "Leader") : badge("plain", row.votes ? "Standby" : "Not voting");
@@ -32,7 +34,7 @@ async function members() {
       { title: "Health", cell: health },
       { title: "Lag in entries", isNumber: true, cell: (row) => number(row.missingEntries) },
     ]),
-    muted(sentence(cell.summary)),
+    muted(cell.summary),
   );
 }
 
@@ -42,6 +44,11 @@ async function cells() {
   /** @type {Map<string, Fields>} */
   const byName = new Map();
   for (const part of [...links, ...remoteCells]) byName.set(part.cell, { ...byName.get(part.cell), ...part });
+  // Of each cell, only the leader gossips.
+  for (const [name, cell] of byName) {
+    const prefix = `spiffe://${name.replace("/", "/cell/")}/`;
+    cell.leader ??= nodes.find(({ node, state }) => state === "alive" && node.startsWith(prefix))?.node;
+  }
   const others = table(
     [...byName.values()].sort((left, right) => Number(!left.trouble) - Number(!right.trouble)),
     [
@@ -73,11 +80,15 @@ async function cells() {
 /** @param {View} view */
 export async function clusterPage({ signal }) {
   const rates = new Rates();
-  const workload = live(signal, async () => {
-    const overview = await admin("/overview", {});
-    const account = { title: "Account", cell: (/** @type {Problem} */ row) => row.account };
-    return [workloadStats([overview], rates, overview.time), problemsCard(overview.targets, [account])];
-  });
+  const workload = live(
+    signal,
+    async () => {
+      const overview = await admin("/overview", {});
+      const account = { title: "Account", cell: (/** @type {Problem} */ row) => row.account };
+      return [workloadStats([overview], rates, overview.time), problemsCard(overview.targets, [account])];
+    },
+    ratePauses,
+  );
   const alone = empty("A single node", "It has no standby. The command busbar cell invite adds members.");
   return [
     heading("Cluster", "The load and the members of this cell, and its links to others."),

@@ -106,10 +106,12 @@ export async function deadLettersPage(view) {
   const [queue] = view.params;
   const letters = lazy(async () => {
     const page = await call("inspect", "PeekDeadLetters", { queue, after: position(view).after, limit: 10 });
+    const isLast =
+      page.isLast || (await call("inspect", "PeekDeadLetters", { queue, after: page.cursor, limit: 1 })).isLast;
     return [
       h("div", "rows", page.letters?.map(letterRow)),
       empty("No letters", "There are none on this page."),
-      pager(view, page.isLast ? undefined : page.cursor),
+      pager(view, isLast ? undefined : page.cursor),
     ];
   });
   const controls = [

@@ -23,15 +23,20 @@ import {
   padded,
 } from "../ui/widgets.js";
 
+/**
+ * One line about an event, or the start of any other payload.
+ * @param {string} text
+ * @param {Fields} fields
+ */
+export function summary(text, { source, "detail-type": type }) {
+  if (typeof source !== "string" || typeof type !== "string") return h("code", "grow muted", text.slice(0, 300));
+  return [h("strong", "", type), muted(source), h("code", "grow muted", detailOf(text.slice(0, 2000)))];
+}
+
 /** @param {Sample} sample */
 export const eventRow = ({ id, text, fields }) =>
   disclosure(
-    [
-      h("time", "muted", clock(fields.time)),
-      h("strong", "", fields["detail-type"]),
-      muted(fields.source),
-      h("code", "grow muted", JSON.stringify(fields.detail ?? {}).slice(0, 200)),
-    ],
+    [h("time", "muted", clock(fields.time)), summary(text, fields)],
     () => [code(text), fields.id && actions(link(href(["events", id]), "Show its path", "button"))],
     "row",
   );

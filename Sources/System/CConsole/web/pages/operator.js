@@ -92,7 +92,7 @@ export async function certificatesPage() {
     async () =>
       table((await admin("/certificates")).certificates, [
         { title: "Name", cell: (row) => row.name },
-        { title: "Kind", cell: (row) => badge("plain", sentence(row.kind)) },
+        { title: "Kind", cell: (row) => badge("plain", sentence(row.kind.replace(/[A-Z]/g, " $&").toLowerCase())) },
         { title: "Lifetime used", cell: lifetime },
         {
           title: "Expires",
@@ -113,9 +113,12 @@ export async function doctorPage({ reload }) {
     /** @type {{ findings: Fields[], nodes: string[] }} */
     const { findings, nodes } = await admin("/doctor");
     if (findings.length === 0) return notice("good", "No problems found", `Checked: ${nodes.join(", ")}.`);
-    return findings.map(({ severity, check, subject, problem, remedy }) =>
-      notice(severity === "error" ? "bad" : "warn", `${subject}: ${problem}`, sentence(remedy), badge("plain", check)),
-    );
+    const rows = table(findings, [
+      { title: "Severity", cell: (row) => badge(row.severity === "error" ? "bad" : "warn", sentence(row.severity)) },
+      { title: "Subject", cell: (row) => [h("strong", "", row.subject), h("p", "muted", row.check)] },
+      { title: "Finding", cell: (row) => [row.problem, h("p", "muted", sentence(row.remedy))] },
+    ]);
+    return card(count(findings.length, "finding"), rows, muted(`Checked ${count(nodes.length, "node")}`));
   });
   return [
     heading("Doctor", "What is wrong with this cell, and what to do about it.", button("Check again", reload)),

@@ -4,7 +4,7 @@ import { live } from "../ui/live.js";
 import { href } from "../ui/names.js";
 import { badge, card, heading, link, muted } from "../ui/widgets.js";
 import { drawMap } from "./map.js";
-import { problemsCard, Rates, workloadStats } from "./workload.js";
+import { problemsCard, Rates, ratePauses, workloadStats } from "./workload.js";
 
 /** @param {View} view */
 export async function overviewPage({ query, signal }) {
@@ -18,14 +18,18 @@ export async function overviewPage({ query, signal }) {
       const problems = problemsCard(map.problems);
       const hint = map.hasMoreBuses
         ? link("#/buses", "Only 100 buses count here. List all")
-        : muted("Select a shield to see the policy behind a link");
+        : muted("Each shield shows the policy of its link");
       return [
         workloadStats(map.buses, rates, map.time),
         problems,
-        card(["Map", !problems && badge("good", "No target is failing")], drawMap(map, rates), hint),
+        card(
+          ["Map", !problems && !map.hasMoreProblems && badge("good", "No target is failing")],
+          drawMap(map, rates),
+          hint,
+        ),
       ];
     },
-    3,
+    ratePauses,
   );
   const controls = [
     bus && link("#/", "All buses", "button"),

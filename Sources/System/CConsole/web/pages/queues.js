@@ -1,4 +1,5 @@
 import { call } from "../api/client.js";
+import { parseObject } from "../api/http.js";
 import { now, tenant } from "../api/session.js";
 import { maximumChart } from "../ui/chart.js";
 import { code } from "../ui/code.js";
@@ -10,6 +11,7 @@ import { lazy, live } from "../ui/live.js";
 import { describe, here, href } from "../ui/names.js";
 import { pager, pageSize, position, prefixFilter, table } from "../ui/table.js";
 import { badge, button, card, disclosure, empty, facts, heading, link, stat } from "../ui/widgets.js";
+import { summary } from "./events.js";
 import { policyCard } from "./policy.js";
 
 const ranges = [1, 6, 24];
@@ -93,7 +95,7 @@ export function queueCharts(name, { query, signal }) {
         ),
         maximumChart(metric("ApproximateAgeOfOldestMessage"), hours, seconds, duration),
       ]);
-      return h("div", "columns", card("Depth", depth, chooser()), card("Age of the oldest message", age, chooser()));
+      return h("div", "columns", card("Depth", depth, chooser()), card("Oldest message", age, chooser()));
     },
     30,
   );
@@ -112,7 +114,7 @@ const readAttributes = async (name) =>
 /** @param {Fields} message */
 const messageRow = ({ id, time, group, attributes, isReceived, body = "This message cannot be read." }) =>
   disclosure(
-    [relative(time), isReceived && badge("info", "In flight"), h("code", "grow muted", body.slice(0, 300))],
+    [relative(time), isReceived && badge("info", "In flight"), summary(body, parseObject(body))],
     () => [facts({ "Message ID": id, "Message group": group, ...attributes }), code(body)],
     "row",
   );

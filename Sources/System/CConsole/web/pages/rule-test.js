@@ -61,7 +61,8 @@ export class PatternTest {
     const [events, pattern] = [this.events, compact(this.editor.input.value)];
     const { problem, results } = pattern ? await testPattern(pattern, events) : { problem: "", results: undefined };
     if (!isCurrent()) return undefined;
-    this.selected = this.selected ?? events[0];
+    // The whole event replaces an excerpt once it is known.
+    this.selected = events.find(({ id }) => id === this.selected?.id) ?? events[0];
     const index = events.findIndex(({ id }) => id === this.selected?.id);
     const result = results?.[index];
     this.editor.mark(result?.path);

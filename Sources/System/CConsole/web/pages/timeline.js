@@ -1,5 +1,6 @@
 // The path of one event through buses, rules, attempts and other cells.
 import { call } from "../api/client.js";
+import { tenant } from "../api/session.js";
 import { code } from "../ui/code.js";
 import { fill, h } from "../ui/dom.js";
 import { clock, count, date, sentence } from "../ui/format.js";
@@ -36,6 +37,12 @@ const step = (tone, title, ...body) =>
 /** @param {string} time ISO 8601 with milliseconds. */
 const instant = (time) => h("time", { class: "muted", title: time }, clock(time) + time.slice(19, 23));
 
+/** @param {string} arn */
+function owner(arn) {
+  const { account } = describe(arn);
+  return account && account !== tenant().account && muted(`of ${account}`);
+}
+
 /** @param {string[]} [lines] */
 const otherCell = (lines) => lines && [muted("Beyond this point"), code(lines.join("\n"))];
 
@@ -61,7 +68,7 @@ function targetStep(target) {
   const { kind, account } = describe(target.arn);
   return step(
     tone,
-    [account && muted(kind), resource(target.arn), badge(tone, label)],
+    [account && muted(kind), resource(target.arn), owner(target.arn), badge(tone, label)],
     entries.map(([, time, text]) => h("p", "entry", time && instant(time), sentence(text))),
     otherCell(target.otherCell),
   );
@@ -103,7 +110,7 @@ function arrivalStep(arrival, story) {
     );
   return step(
     "info",
-    [muted("Bus"), resource(arrival.bus), arrival.time && instant(arrival.time)],
+    [muted("Bus"), resource(arrival.bus), owner(arrival.bus), arrival.time && instant(arrival.time)],
     h("p", "entry muted", `From ${arrival.sender}`),
     arrival.refusal && h("p", "entry", sentence(arrival.refusal)),
     arrival.newID && h("p", "entry", `In this region, its ID is ${arrival.newID}`),

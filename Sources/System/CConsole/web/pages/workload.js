@@ -6,6 +6,9 @@ import { resource } from "../ui/names.js";
 import { table } from "../ui/table.js";
 import { badge, button, card, stat } from "../ui/widgets.js";
 
+/** A rate needs two readings, so the second comes soon. */
+export const ratePauses = [1, 5];
+
 /** Turns counters into rates per second, from one reading to the next. */
 export class Rates {
   constructor() {

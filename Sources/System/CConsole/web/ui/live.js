@@ -18,27 +18,29 @@ export function lazy(load) {
 /**
  * Repeats a step until it returns false or is denied. A hidden tab sends nothing.
  * @param {AbortSignal} signal
- * @param {number} seconds The pause between steps.
+ * @param {number | number[]} seconds The pause between steps. Of several, the last one repeats.
  * @param {() => Promise<boolean | void>} step
  * @returns The place where failures appear.
  */
 export function repeat(signal, seconds, step) {
   const problem = h("div", "part");
-  async function run(isFirst = false) {
+  const pauses = [seconds].flat();
+  async function run(round = 0) {
     if (signal.aborted) return;
+    const pause = pauses[Math.min(round, pauses.length - 1)];
     try {
-      if (isFirst || !document.hidden) {
+      if (round === 0 || !document.hidden) {
         const goesOn = await step();
         fill(problem);
         if (goesOn === false) return;
       }
-      setTimeout(run, seconds * 1000);
+      setTimeout(run, pause * 1000, round + 1);
     } catch (error) {
       if (!signal.aborted) fill(problem, failure(error));
-      if (!isDenied(error)) setTimeout(run, Math.max(5, seconds) * 1000);
+      if (!isDenied(error)) setTimeout(run, Math.max(5, pause) * 1000, round + 1);
     }
   }
-  run(true);
+  run();
   return problem;
 }
 
@@ -46,6 +48,7 @@ export function repeat(signal, seconds, step) {
  * After a failure, the last content stays.
  * @param {AbortSignal} signal
  * @param {() => Promise<Content>} load
+ * @param {number | number[]} seconds
  */
 export function live(signal, load, seconds = 5) {
   const placeholder = skeleton();
