@@ -16,7 +16,9 @@ extension EmbeddedStore {
             { () throws(StoreError) in
                 var blocks: [PackedBlock] = []
                 for block in ArchiveBlock.blocks(of: write.events, firstSequence: first) {
-                    blocks.append(try PackedBlock(block))
+                    var packed = try PackedBlock(block)
+                    try packed.encrypt(for: write)
+                    blocks.append(packed)
                 }
                 return blocks
             },
@@ -132,7 +134,7 @@ extension PackedPage {
     func expand(_ reading: ArchiveReading) -> ArchivePage {
         var page = ArchivePage(events: [], cursor: cursor, damage: damage)
         for (place, row) in blocks {
-            guard let events = PackedBlock.events(of: row) else {
+            guard let events = PackedBlock.events(of: row, at: place, for: reading) else {
                 page.damage.append(ArchiveWalk.report(reading.archive, from: place.minute, to: place.minute))
                 continue
             }

@@ -168,7 +168,8 @@ extension EmbeddedStore {
     /// what moves.
     func relievePressure() {
         guard !isSpilling, !isRecovering else { return }
-        guard isSpillDue || journal.isUnderPressure(from: table.oldestSegment) else { return }
+        guard isSpillDue || table.oldestSegment < firstKeptSegment || journal.isUnderPressure(from: table.oldestSegment)
+        else { return }
         guard monotonicNanoseconds() >= nextSpill else { return }
         // The operations of others wait for this one, so it is short.
         guard let oldest = table.oldestUnresolved(limit: 1024, bytes: Self.spillBytes),

@@ -112,7 +112,13 @@ extension EmbeddedStore {
         let (configuration, files, space) = (journal.configuration, journal.files, journal.space)
         let scrubber = Scrubber(configuration, integrity, journal.watermark)
         let queue = RocksQueue()
-        let janitor = Janitor(configuration: configuration, queue: queue, journal: journal, space: space)
+        let janitor = Janitor(
+            configuration: configuration,
+            queue: queue,
+            journal: journal,
+            space: space,
+            purge: integrity.purge
+        )
         let engine = try RocksEngine(
             path: directory.rocks,
             configuration: configuration,

@@ -76,6 +76,8 @@ public final class EmbeddedStore: StorePort {
     var latestSpilled: UInt64
     var isSpilling = false
     var isSpillDue = false
+    /// Deliveries in earlier segments spill even if the journal has room.
+    var firstKeptSegment: UInt64 = 0
     /// When moving deliveries to RocksDB is tried again after a failure.
     var nextSpill: UInt64 = 0
     var isRecovering = false

@@ -1,4 +1,5 @@
 import COpenSSL
+import SansIO
 
 /// A key for AES-256-GCM with nonces that the caller chooses (NIST SP 800-38D).
 ///
@@ -104,5 +105,63 @@ public final class AEADKey {
             message = []
         }
         return works
+    }
+}
+
+extension AEADKey: PreparedKey {
+    /// Encrypts without allocating.
+    public func encrypt(
+        _ plaintext: UnsafeRawBufferPointer,
+        nonce: UnsafeRawBufferPointer,
+        associated: UnsafeRawBufferPointer,
+        into output: UnsafeMutableRawBufferPointer
+    ) -> Bool {
+        precondition(output.count == plaintext.count + Self.tagBytes, "the output has the wrong size")
+        let tag = output.baseAddress?.advanced(by: plaintext.count)
+        var count: Int32 = 0
+        let succeeded =
+            Self.process(plaintext, nonce, associated, into: output, with: sealing)
+            && EVP_EncryptFinal_ex(sealing, tag, &count) == 1
+            && EVP_CIPHER_CTX_ctrl(sealing, EVP_CTRL_AEAD_GET_TAG, Int32(Self.tagBytes), tag) == 1
+        if !succeeded { ERR_clear_error() }
+        return succeeded
+    }
+
+    /// Decrypts without allocating.
+    public func decrypt(
+        _ ciphertext: UnsafeRawBufferPointer,
+        nonce: UnsafeRawBufferPointer,
+        associated: UnsafeRawBufferPointer,
+        into output: UnsafeMutableRawBufferPointer
+    ) -> Bool {
+        precondition(ciphertext.count == output.count + Self.tagBytes, "the output has the wrong size")
+        // OpenSSL only reads the tag, and GCM's final step writes nothing.
+        let tag = UnsafeMutableRawPointer(mutating: ciphertext.baseAddress?.advanced(by: output.count))
+        let text = UnsafeRawBufferPointer(rebasing: ciphertext[..<output.count])
+        var (count, unused): (Int32, UInt8) = (0, 0)
+        let succeeded =
+            Self.process(text, nonce, associated, into: output, with: opening)
+            && EVP_CIPHER_CTX_ctrl(opening, EVP_CTRL_AEAD_SET_TAG, Int32(Self.tagBytes), tag) == 1
+            && EVP_DecryptFinal_ex(opening, &unused, &count) == 1
+        if !succeeded { ERR_clear_error() }
+        return succeeded
+    }
+
+    private static func process(
+        _ input: UnsafeRawBufferPointer,
+        _ nonce: UnsafeRawBufferPointer,
+        _ associated: UnsafeRawBufferPointer,
+        into output: UnsafeMutableRawBufferPointer,
+        with state: OpaquePointer
+    ) -> Bool {
+        precondition(nonce.count == nonceBytes, "a nonce has 12 bytes")
+        var count: Int32 = 0
+        // -1 keeps the direction.
+        guard EVP_CipherInit_ex(state, nil, nil, nil, nonce.baseAddress, -1) == 1,
+            associated.isEmpty
+                || EVP_CipherUpdate(state, nil, &count, associated.baseAddress, Int32(associated.count)) == 1
+        else { return false }
+        return input.isEmpty
+            || EVP_CipherUpdate(state, output.baseAddress, &count, input.baseAddress, Int32(input.count)) == 1
     }
 }

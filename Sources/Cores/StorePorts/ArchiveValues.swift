@@ -50,6 +50,8 @@ public struct ArchiveWrite: Sendable, Equatable {
     /// True when completion must wait for the disk, as for imported events; false when the deliveries' intake records or parked
     /// rows still protect the events until the store synchronises.
     public var durable: Bool
+    /// Encrypts the blocks after they are compressed.
+    package var cipher: BlockCipher?
 
     /// Creates a write.
     public init(
@@ -83,6 +85,8 @@ public struct ArchiveReading: Sendable, Equatable {
     public var day: Int64?
     /// The page ends soon after its events have so many bytes together: with the block of events that reaches this size.
     public var bytes: Int
+    /// Decrypts the blocks.
+    package var cipher: BlockCipher?
 
     /// Creates a reading.
     public init(

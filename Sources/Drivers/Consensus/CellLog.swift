@@ -72,6 +72,14 @@ public final class CellLog {
     /// The size of all files, without what was written ahead.
     var byteCount: Int { index.files.reduce(0) { $0 + $1.end } }
 
+    /// Makes the next entry begin a new file, and returns the number of that file.
+    package func closeFile() -> UInt32 {
+        isFileClosed = true
+        return nextFile
+    }
+
+    package func hasFile(before number: UInt32) -> Bool { index.files.first.map { $0.number < number } ?? false }
+
     /// How many places and terms are in memory.
     var indexSize: Int { index.places.count + index.runs.count }
 

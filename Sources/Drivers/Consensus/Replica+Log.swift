@@ -158,7 +158,7 @@ extension Replica {
     public var hasRoomForLog: Bool { log.byteCount <= mostBytes }
 
     private func firstKept(upTo index: UInt64) -> UInt64 {
-        let usual = sizes.first(keeping: min(settings.keptBytes, mostBytes), upTo: index)
+        let usual = max(min(firstWanted, index), sizes.first(keeping: min(settings.keptBytes, mostBytes), upTo: index))
         let needed = max(firstNeeded(before: usual), sizes.first(keeping: mostBytes, upTo: index))
         return max(log.firstIndex, min(usual, needed, index + 1))
     }

@@ -90,6 +90,8 @@ public final class Replica {
     var sizes = LogSizes()
     /// The last entry that another member has, or will have from its checkpoint. It needs those that follow.
     var keptAfter: UInt64?
+    /// Earlier entries go as soon as the store has them on disk, however short the log is.
+    package var firstWanted: UInt64 = 0
     /// Whether another member gets a checkpoint.
     var isGivingCheckpoint = false
 

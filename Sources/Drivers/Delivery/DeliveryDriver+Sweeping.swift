@@ -128,11 +128,11 @@ extension DeliveryDriver {
         }
     }
 
-    /// Ends those of a batch that were given up, or grew too old, as when the process was not running; returns the others.
+    /// Ends those of a batch that were given up or erased, or grew too old, as when the process was not running; returns the others.
     func buryOld(_ batch: [ParkedDelivery], on queue: TargetQueue) -> [ParkedDelivery] {
         let now = clock.now
         let isTimely = batch.map { delivery in
-            guard DeadLetter(parked: delivery) == nil else { return false }
+            guard DeadLetter(parked: delivery) == nil, !StoredPayload.isErased(delivery.event) else { return false }
             let policy = dispatcher.retryPolicy(of: queue.target, acceptedAt: delivery.acceptedAt)
             return policy.map { now <= $0.deadline(acceptedAt: delivery.acceptedAt) } ?? true
         }

@@ -75,6 +75,7 @@ package final class CellDriver {
     private var submissions: CellSubmissions?
     private var reach = LogReach()
     private let room: CellRoom
+    private var purge: LogPurge = LogPurge()
 
     private static let tickInterval = Duration.milliseconds(100)
     private static let ticksPerSecond: UInt64 = 10
@@ -482,6 +483,9 @@ package final class CellDriver {
         fitness.exchange()
         let persistBytes = persistBytes(replica)
         applier?.persistBytes = persistBytes
+        if let port = ports.purge, let cellLog, purge.advance(port, replica, cellLog, others: fitness.others) {
+            if phase == .active { persistence?.look(after: 0) } else if isStandingBy { applier?.persist() }
+        }
         replaceStore()
         if phase == .active {
             invitations.goOn(replica)

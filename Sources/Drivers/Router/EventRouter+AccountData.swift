@@ -1,3 +1,4 @@
+import Encryption
 import EventModel
 import SansIO
 import ServiceKit
@@ -14,11 +15,13 @@ package protocol MigrationPort: AnyObject {
 extension EventRouter {
     /// What a ``ResourceTable`` of this node needs.
     package var resourceStorage: ResourceStorage { context.resourceStorage }
+    package var encryption: EncryptedStore { context.encryption }
+    package var keyRing: KeyRing { context.keyRing }
 
-    /// Metrics precede the services that count them, so that they are removed after those.
+    /// Data keys and metrics precede the services that use them, so that they are removed after those.
     func addCoreServices() {
         let services: [any DurableService] = [
-            CatalogData(context, targets), MetricData(metrics), QueueData(context),
+            keyRing.service, CatalogData(context, targets), MetricData(metrics), QueueData(context),
             DuplicateWindowData(context), ScheduleData(context, ruleSchedules, scheduledTargets),
             DeliveryData(context, targets), RemoteTargetSupport(context),
         ]

@@ -1,4 +1,5 @@
 import Delivery
+import Encryption
 import EventModel
 import SansIO
 import ServiceKit
@@ -29,13 +30,20 @@ extension EventRouter {
             case .success(let damage):
                 report.damage = damage
                 report.recoveredRecords = recovered.count
-                context.marks.load { [self] result in
+                loadPrerequisites { [self] result in
                     if case .failure(let error) = result { return completion(.failure(error)) }
-                    credentialSealer.load(candidate: secureRandom(32)) { [self] result in
-                        if case .failure(let error) = result { return completion(.failure(error)) }
-                        load(recovered, report, completion: completion)
-                    }
+                    load(recovered, report, completion: completion)
                 }
+            }
+        }
+    }
+
+    private func loadPrerequisites(completion: @escaping StoreCompletion<Void>) {
+        encryption.load { [self] result in
+            guard case .success = result else { return completion(result) }
+            context.marks.load { [self] result in
+                if case .failure(let error) = result { return completion(.failure(error)) }
+                credentialSealer.load(candidate: secureRandom(32), completion: completion)
             }
         }
     }
@@ -49,6 +57,8 @@ extension EventRouter {
         durableServices.load { [self] result in
             guard case .success(let unreadable) = result else { return completion(result.map { _ in report }) }
             report.unreadableEntries = unreadable
+            var recovered = recovered
+            report.damage += encryption.decrypt(recovered: &recovered)
             startSchedules(recovered) { [self] result in
                 guard case .success(let unreadable) = result else { return completion(result.map { _ in report }) }
                 report.unreadableEntries += unreadable
@@ -86,6 +96,7 @@ extension EventRouter {
             context.isServing = true
             for service in durableServices.all { service.start() }
             migration?.resume()
+            encryption.resume()
             completion(.success(report))
         }
     }

@@ -5,14 +5,6 @@ import Router
 import SansIO
 import StorePorts
 
-extension TargetRevision {
-    /// The name of the rule of accepted invocations. No rule can have it.
-    static let invocationRule = "lambda:Invoke"
-
-    /// Whether the deliveries are invocations that a caller of Invoke left to this cell, and not events of a rule.
-    var isInvocation: Bool { rule == Self.invocationRule }
-}
-
 /// Invocations that callers leave to this cell: Invoke with the type `Event`.
 ///
 /// Each function has a target revision of its own for them, so that they wait, are retried and move like the deliveries of rules.

@@ -105,7 +105,7 @@ extension MemoryStoreState {
             change(Message?.none, at: key, in: queue)
             change(message, at: key, in: redrive.deadLetterQueue)
             receiving.receipt.redriven.append(key)
-            receiving.movedBytes += message.content.count
+            receiving.movedBytes += message.content.plaintextCount
             return
         }
         if row.firstReceivedAt == nil { message.earlierReceipts = row.receiveCount }
@@ -177,7 +177,7 @@ extension MemoryStoreState {
         let rows = queues[queue]?.rows.first(limit, beyond: isBeyond) { _, _ in true } ?? []
         var size: UInt64 = 0
         let fitting = rows.prefix { _, row in
-            size += UInt64(row.content.count)
+            size += UInt64(row.content.plaintextCount)
             return size <= bytes
         }
         return rows.prefix(max(1, fitting.count)).map { key, row in

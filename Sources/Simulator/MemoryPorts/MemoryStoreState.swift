@@ -115,7 +115,8 @@ struct MemoryStoreState {
     @discardableResult
     private mutating func place(_ message: Message?, at key: MessageKey, in queue: UInt64) -> Message? {
         let before = queues[queue, default: RowsByTime()].set(message, for: key)
-        messageBytes[queue, default: 0] += (message?.content.count ?? 0) - (before?.content.count ?? 0)
+        messageBytes[queue, default: 0] +=
+            (message?.content.plaintextCount ?? 0) - (before?.content.plaintextCount ?? 0)
         changedQueues.insert(queue)
         followGroup(key, from: before, to: message, in: queue)
         return before
@@ -148,6 +149,35 @@ struct MemoryStoreState {
         notes.append(.archived(archive, place, before))
     }
 
+    /// Visits every value, and replaces those for which `body` returns bytes.
+    mutating func rewrite(_ body: (ValueLocation, [UInt8]) -> [UInt8]?) {
+        for (sequence, var record) in intake.first(.max) {
+            record.event =
+                body(.intake(target: record.targets.first ?? 0, acceptedAt: record.acceptedAt), record.event)
+                ?? record.event
+            change(record, at: sequence)
+        }
+        for target in parked.keys.sorted() {
+            for (event, var row) in parked[target]?.rows.first(.max) ?? [] {
+                let ref = DeliveryRef(event: event, target: target)
+                row.event = body(.parked(ref), row.event) ?? row.event
+                if !row.state.isEmpty { row.state = body(.retryState(ref), row.state) ?? row.state }
+                change(row, at: ref)
+            }
+        }
+        for queue in queues.keys.sorted() {
+            for (key, var message) in queues[queue]?.rows.first(.max) ?? [] {
+                guard let content = body(.message(queue: queue, key), message.content) else { continue }
+                message.content = content
+                change(message, at: key, in: queue)
+            }
+        }
+        for (key, var entry) in configuration.first(.max) {
+            entry.value = body(.configuration(entry.key), entry.value) ?? entry.value
+            notes.append(.entry(key, configuration.set(entry, for: key)))
+        }
+    }
+
     mutating func purge(_ queue: UInt64) {
         groups[queue] = nil
         deduplications[queue] = nil
@@ -158,7 +188,7 @@ struct MemoryStoreState {
 
     private mutating func countMessages(of queue: UInt64) {
         var bytes = 0
-        queues[queue]?.rows.visit { bytes += $1.content.count }
+        queues[queue]?.rows.visit { bytes += $1.content.plaintextCount }
         messageBytes[queue] = bytes
         changedQueues.insert(queue)
     }
@@ -264,7 +294,7 @@ extension MemoryStoreState {
     var backlogs: [TargetBacklog] {
         parked.keys.sorted().compactMap { target in
             guard let rows = parked[target], let next = rows.earliestTime else { return nil }
-            let bytes = rows.rows.first(.max).reduce(UInt64(0)) { $0 + UInt64($1.value.event.count) }
+            let bytes = rows.rows.first(.max).reduce(UInt64(0)) { $0 + UInt64($1.value.event.plaintextCount) }
             let size = BacklogSize(count: UInt64(rows.count), bytes: bytes)
             return TargetBacklog(target: target, size: size, nextDue: next)
         }
@@ -279,7 +309,7 @@ extension MemoryStoreState {
     mutating func expire(_ target: UInt64, acceptedBefore: Timestamp) -> BacklogSize {
         let old = oldest(target, acceptedBefore: acceptedBefore, limit: .max)
         finish(old.map(\.ref))
-        return BacklogSize(count: UInt64(old.count), bytes: old.reduce(0) { $0 + UInt64($1.event.count) })
+        return BacklogSize(count: UInt64(old.count), bytes: old.reduce(0) { $0 + UInt64($1.event.plaintextCount) })
     }
 
     mutating func drop(_ target: UInt64) -> UInt64 {
@@ -295,7 +325,7 @@ extension [ParkedDelivery] {
     func within(_ bytes: UInt64) -> [ParkedDelivery] {
         var size: UInt64 = 0
         let fitting = prefix { delivery in
-            size += UInt64(delivery.event.count)
+            size += UInt64(delivery.event.plaintextCount)
             return size <= bytes
         }
         return Array(prefix(Swift.max(1, fitting.count)))
@@ -330,7 +360,7 @@ extension MemoryStoreState {
     }
 
     private static func size(of event: [UInt8]) -> BacklogSize {
-        BacklogSize(count: 1, bytes: UInt64(event.count))
+        BacklogSize(count: 1, bytes: UInt64(event.plaintextCount))
     }
 }
 

@@ -69,7 +69,7 @@ public final class StandbyStore {
         let database = try floor.open(directory.rocks, configuration, integrity: integrity, hasLog: false)
         batch = database.makeBatch()
         let space = SpaceGuard(path: directory.path, minimum: configuration.minimumFreeBytes, files: files)
-        janitor = Janitor(configuration: configuration, space: space)
+        janitor = Janitor(configuration: configuration, space: space, purge: integrity.purge)
         scrubber = Scrubber(configuration, integrity, watermark)
         self.database = database
         janitor.attach(database.space)

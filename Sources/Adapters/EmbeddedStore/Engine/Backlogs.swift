@@ -39,7 +39,7 @@ struct Backlogs {
         let rows = database.rows(.payload, from: RowKey(target), before: RowKey(target, .max, .max))
         var bytes: UInt64 = 0
         while rows.isValid {
-            bytes += UInt64(rows.value.count)
+            bytes += UInt64(rows.value.plaintextCount)
             rows.next()
         }
         try rows.check()

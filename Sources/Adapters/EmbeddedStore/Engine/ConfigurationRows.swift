@@ -92,7 +92,7 @@ extension RocksDatabase {
         var size = 0
         while rows.isValid, entries.count < limit, size < bytes {
             let entry = try Self.entry(String(decoding: rows.key, as: UTF8.self), rows.value)
-            size += entry.value.count
+            size += entry.value.plaintextCount
             entries.append(entry)
             rows.next()
         }

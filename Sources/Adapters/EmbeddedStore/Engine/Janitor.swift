@@ -47,6 +47,7 @@ final class Janitor: Sendable {
     private let queue: RocksQueue?
     private let journal: Journal?
     private let space: SpaceGuard
+    private let purge: FilePurge
     private let delay: UInt64
     private let memtableBytes: UInt64
 
@@ -61,8 +62,10 @@ final class Janitor: Sendable {
         configuration: EmbeddedStoreConfiguration,
         queue: RocksQueue? = nil,
         journal: Journal? = nil,
-        space: SpaceGuard
+        space: SpaceGuard,
+        purge: PurgeProgress
     ) {
+        self.purge = FilePurge(directory: configuration.directory, progress: purge)
         self.queue = queue
         self.journal = journal
         self.space = space
@@ -120,6 +123,7 @@ final class Janitor: Sendable {
         let pause = min(max(delay, Self.pauses.lowerBound), Self.pauses.upperBound)
         var next = monotonicNanoseconds() + pause
         while waits(until: next) {
+            purgeIfRequested()
             let begun = monotonicNanoseconds()
             work(now: begun)
             let end = monotonicNanoseconds()
@@ -132,6 +136,18 @@ final class Janitor: Sendable {
         defer { shared.unlock() }
         while !shared.guarded.pointee.isEnding, monotonicNanoseconds() < time { shared.wait(until: time) }
         return !shared.guarded.pointee.isEnding
+    }
+
+    private func purgeIfRequested() {
+        let rocks = shared.withLock { state in
+            state.isWorking = state.rocks != nil
+            return state.rocks
+        }
+        if let rocks { purge.runIfRequested(on: rocks) }
+        shared.withLock { state in
+            state.isWorking = false
+            shared.signal()
+        }
     }
 
     private func work(now: UInt64) {

@@ -94,7 +94,7 @@ struct QueueStates {
         for family in [RowFamily.line, .content] {
             let rows = database.rows(family, from: RowKey(queue), before: RowKey(queue, .max, .max, .max))
             while rows.isValid {
-                bytes += UInt64(rows.value.count)
+                bytes += UInt64(rows.value.plaintextCount)
                 rows.next()
             }
             try rows.check()
@@ -132,11 +132,11 @@ struct QueueStates {
                     let message = messages[index]
                     if state.count == 0 { state.begin(at: message.key) }
                     state.count += 1
-                    state.bytes += UInt64(message.content.count)
+                    state.bytes += UInt64(message.content.plaintextCount)
                     state.newest = message.key
                     state.line.firstSent = min(state.line.firstSent, message.sentAt.ordered)
                     state.line.newestSent = message.sentAt.ordered
-                    state.line.unwritten.append((message.key, message.sentAt, message.content.count))
+                    state.line.unwritten.append((message.key, message.sentAt, message.content.plaintextCount))
                     index += 1
                 } while index < messages.count && Self.isInLine(messages[index], state)
             }

@@ -24,9 +24,9 @@ extension RocksEngine {
     func park(_ ref: DeliveryRef, _ row: ParkedRow, event: UnsafeRawBufferPointer) throws(StoreError) {
         if !backlogs.isLater(ref.target, event: ref.event), let old = try parkedRow(ref) {
             batch.remove(.due, RowKey(ref.target, old.due.ordered, ref.event))
-            backlogs.replace(ref.target, bytes: try eventBytes(ref, old), by: UInt64(event.count))
+            backlogs.replace(ref.target, bytes: try eventBytes(ref, old), by: UInt64(event.plaintextCount))
         } else {
-            backlogs.add(ref.target, bytes: UInt64(event.count))
+            backlogs.add(ref.target, bytes: UInt64(event.plaintextCount))
         }
         batch.put(.payload, RowKey(ref.target, ref.event), event)
         file(ref, row)
@@ -39,7 +39,7 @@ extension RocksEngine {
                 attempts: delivery.attempts,
                 acceptedAt: delivery.acceptedAt,
                 state: delivery.state,
-                eventBytes: UInt32(clamping: delivery.event.count)
+                eventBytes: UInt32(clamping: delivery.event.plaintextCount)
             )
             var outcome: Result<Void, StoreError> = .success(())
             delivery.event.withUnsafeBytes { bytes in
@@ -71,7 +71,7 @@ extension RocksEngine {
     /// The size of a delivery's event. Rows of earlier releases do not contain it, so it is read from the event.
     private func eventBytes(_ ref: DeliveryRef, _ row: ParkedRow) throws(StoreError) -> UInt64 {
         if let bytes = row.eventBytes { return UInt64(bytes) }
-        return try database.read(.payload, RowKey(ref.target, ref.event)) { UInt64($0.count) } ?? 0
+        return try database.read(.payload, RowKey(ref.target, ref.event)) { UInt64($0.plaintextCount) } ?? 0
     }
 
     private func remove(_ ref: DeliveryRef, due: Timestamp) {

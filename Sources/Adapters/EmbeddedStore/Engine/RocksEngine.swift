@@ -40,6 +40,8 @@ final class RocksEngine {
     var groups: QueueGroups
     var spilled: SpilledIntake
     var archived: ArchivedDeliveries
+    /// Counts the unencrypted messages that moved to a dead-letter queue, which a conversion could miss.
+    var plaintextRedrives: UInt64 = 0
 
     /// Why RocksDB must be reopened before it is used, or nil.
     private var breakage: StoreError?

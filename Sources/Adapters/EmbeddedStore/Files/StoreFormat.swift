@@ -6,20 +6,22 @@ import StorePorts
 /// corruption (docs/internals/store-formats.md).
 enum StoreFormat {
     /// The newest format that this version writes.
-    static let current: Int = 2
+    static let current: Int = 3
     /// The contents of the file for that format.
     static let text: String = "\(prefix)\(current)\n"
     /// The contents for a new store. During a rolling upgrade, members of the earlier release must be able to install its checkpoints.
     static let initialText: String = "\(prefix)1\n"
     private static let prefix: String = "busbar embedded store, format "
 
-    static func isReadable(_ contents: String) -> Bool { contents == text || contents == initialText }
+    static func isReadable(_ contents: String) -> Bool { (1...current).contains { contents == "\(prefix)\($0)\n" } }
 
     /// Durably raises the format of a store, if changes of `logFormat` need that. Call it before writing them.
     static func raise(in directory: String, for logFormat: UInt8) throws(StoreError) {
         guard logFormat >= StoreMark.formatWithIAM else { return }
         let path = directory + "/format"
-        if SmallFile.text(at: path) != text { try SmallFile.write(Array(text.utf8), to: path) }
+        let needed = logFormat >= StoreMark.formatWithEncryption ? 3 : 2
+        guard SmallFile.text(at: path).flatMap(number) ?? 0 < needed else { return }
+        try SmallFile.write(Array("\(prefix)\(needed)\n".utf8), to: path)
     }
 
     /// The number in the contents of a file; nil for any other text.

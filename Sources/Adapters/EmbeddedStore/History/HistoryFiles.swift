@@ -40,6 +40,7 @@ public final class HistoryFiles: Sendable {
         var bytes = 0
         var isBusy = true
         var isClosing = false
+        var cipher: BlockCipher?
     }
 
     private let waiting = Monitor(Waiting())
@@ -79,6 +80,9 @@ public final class HistoryFiles: Sendable {
         waiting.signal()
     }
 
+    /// Encrypts all blocks that are not written yet. Searches return them as they are stored; see ``EncryptedHistoryBlock``.
+    package func encrypt(with cipher: BlockCipher) { waiting.withLock { $0.cipher = cipher } }
+
     /// Writes what waits, and ends the thread.
     public func close() {
         waiting.withLock { $0.isClosing = true }
@@ -117,6 +121,9 @@ public final class HistoryFiles: Sendable {
         for line in lines { line.withLock { $0.open() } }
         var check = monotonicNanoseconds() + pause
         while let blocks = take(waiting, until: check) {
+            if let cipher = waiting.withLock({ $0.cipher }) {
+                for line in lines { line.withLock { $0.encrypt(with: cipher) } }
+            }
             for (part, block) in blocks { lines[part.rawValue].withLock { $0.write(block) } }
             guard monotonicNanoseconds() >= check else { continue }
             // A standby writes nothing, and others need its disk too.

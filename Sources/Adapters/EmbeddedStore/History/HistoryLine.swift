@@ -13,6 +13,7 @@ struct HistoryLine {
     private var complete: [HistoryIndex] = []
     private var growing: GrowingHistoryFile?
     private var next = 1
+    private var cipher: BlockCipher?
     private let packer = HistoryPacker()
 
     init(
@@ -23,7 +24,7 @@ struct HistoryLine {
     ) {
         self.settings = settings
         self.files = files
-        self.keys = keys
+        self.keys = EncryptedHistoryBlock.keys(or: keys)
         prefix = "\(part)-"
         // Troubles are rare, and are wanted for longer.
         let quarter = settings.maximumBytes / 4
@@ -59,9 +60,19 @@ struct HistoryLine {
         return names.filter { $0.hasPrefix(prefix) }.compactMap { Int($0.dropFirst(prefix.count)) }.sorted()
     }
 
+    /// Encrypts all later blocks, and deletes the unencrypted files.
+    mutating func encrypt(with cipher: BlockCipher) {
+        guard self.cipher == nil else { return }
+        self.cipher = cipher
+        if let path = growing?.path, EncryptedHistoryBlock.isPlaintext(path) { completeGrowing() }
+        while let oldest = complete.first, EncryptedHistoryBlock.isPlaintext(oldest.path) { remove() }
+    }
+
     /// Writes a block. Without room, the oldest files go, and at last the block is dropped.
     mutating func write(_ block: [UInt8]) {
-        guard makeRoom() else { return }
+        let stored =
+            if let cipher { EncryptedHistoryBlock.encrypt(block, with: cipher, packer, keys) } else { Optional(block) }
+        guard makeRoom(), let block = stored else { return }
         if growing == nil {
             growing = GrowingHistoryFile(creating: path(next))
             next += 1

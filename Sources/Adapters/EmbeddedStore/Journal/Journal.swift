@@ -49,6 +49,10 @@ final class Journal: Sendable {
         /// True while a backup reads the live segments. Released files are then removed, because a file that is used again
         /// would change under the backup.
         var isCopied = false
+        /// While it is set, released files are removed too.
+        var retirement: Retirement?
+        /// Whether the thread must begin a new segment.
+        var wantsSegment: Bool = false
         var isMaking = false
         /// True while the journal's thread waits for the file that is being made.
         var awaitsFile = false
@@ -252,7 +256,7 @@ final class Journal: Sendable {
             while state.live.count > 1, let first = state.live.first, first.number < oldest {
                 state.live.removeFirst()
                 state.free.append(first.file)
-                let isUseful = first.file.byteCount == segmentBytes && !state.isCopied
+                let isUseful = first.file.byteCount == segmentBytes && !state.isCopied && state.retirement == nil
                 let kept = isUseful ? max(2, fileLimit / 4) : 0
                 let excess = max(0, state.free.count - kept)
                 surplus += state.free.prefix(excess)
@@ -318,6 +322,7 @@ final class Journal: Sendable {
         /// The number of the last of the notes; nil if the group has none.
         var lastNote: UInt64?
         var reserveBelow: UInt64?
+        var beginsSegment: Bool = false
         var hasShortTurns = false
     }
 
@@ -347,6 +352,7 @@ final class Journal: Sendable {
             let isKicked = state.pointee.isKicked && state.pointee.pendingFrames > 0
             if isKicked || reserve || notesDue || (closing && state.pointee.pendingFrames > 0) { return take(at: now) }
             if closing { return nil }
+            if state.pointee.wantsSegment { return take(at: now) }
             if isOverdue, mayNote {
                 state.pointee.isIdle = true
                 shared.wait(until: isReserveWanted ? state.pointee.reserveRetry : nil)
@@ -374,6 +380,7 @@ final class Journal: Sendable {
         state.pointee.spare = nil
         state.pointee.pendingFrames = 0
         state.pointee.isKicked = false
+        swap(&group.beginsSegment, &state.pointee.wantsSegment)
         group.hasShortTurns = state.pointee.hasShortTurns
         if state.pointee.ending != nil || now >= state.pointee.noteRetry {
             swap(&group.notes, &state.pointee.notes)

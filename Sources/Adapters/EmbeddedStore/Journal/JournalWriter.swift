@@ -37,6 +37,7 @@ final class JournalWriter {
                 ThreadTurns.set(areShort: hasShortTurns)
             }
             if let limit = group.reserveBelow { reserve(below: limit) }
+            if group.beginsSegment { beginRequestedSegment() }
             if group.frames > 0 || !group.notes.isEmpty { commit(group) }
             used = group.buffer
         }
@@ -46,6 +47,12 @@ final class JournalWriter {
         }
         maker?.join()
         gate.postJournalEnded()
+    }
+
+    /// After a failure, the retirement asks again.
+    private func beginRequestedSegment() {
+        guard (try? makeRoom(for: JournalFormat.largestSegmentBytes, isForNotes: false)) != nil else { return }
+        journal.noteRequested(segment: nextSegment - 1)
     }
 
     /// Reserves sequences. A failure is retried later, while half a block is left.

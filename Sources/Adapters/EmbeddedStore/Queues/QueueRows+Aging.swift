@@ -41,7 +41,7 @@ extension RocksEngine {
             let key = RowKey.message(of: rows.key)
             let message = QueuedKey(queue: queue, key: key)
             let sentAt = Timestamp(ordered: RowKey.word(3, of: rows.key))
-            let unread = MessageRow(unreadSentAt: sentAt, contentBytes: rows.value.count)
+            let unread = MessageRow(unreadSentAt: sentAt, contentBytes: rows.value.plaintextCount)
             try remove(message, key < line.unread ? try messageRow(message) ?? unread : unread)
             removed += 1
             rows.next()

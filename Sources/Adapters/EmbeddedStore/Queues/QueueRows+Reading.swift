@@ -23,7 +23,7 @@ extension RocksEngine {
                 line.isValid && (!others.isValid || RowKey.message(of: line.key) < RowKey.message(of: others.key))
             let rows = isNextInLine ? line : others
             let key = RowKey.message(of: rows.key)
-            size += UInt64(rows.value.count)
+            size += UInt64(rows.value.plaintextCount)
             if !found.isEmpty, size > bytes { break }
             guard let row = try messageRow(QueuedKey(queue: queue, key: key), inLine: isNextInLine ? line : nil) else {
                 throw StoreError(.corrupt, "message \(key.major) of queue \(queue) has no row")

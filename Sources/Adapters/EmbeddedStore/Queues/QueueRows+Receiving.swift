@@ -173,7 +173,12 @@ extension RocksEngine {
         let message = QueuedKey(queue: receiving.queue, key: head.key)
         if let sentAt = head.unreadSentAt {
             let content = walk.content
-            try take(message, MessageRow(unreadSentAt: sentAt, contentBytes: content.count), content, &receiving)
+            try take(
+                message,
+                MessageRow(unreadSentAt: sentAt, contentBytes: content.plaintextCount),
+                content,
+                &receiving
+            )
             queues.advance(receiving.queue, unread: head.key.successor)
         } else {
             let (row, content) = try read(message)
@@ -193,7 +198,7 @@ extension RocksEngine {
         guard let content else {
             throw StoreError(.corrupt, "message \(message.key.major) of queue \(message.queue) has no content")
         }
-        row.contentBytes = UInt32(clamping: content.count)
+        row.contentBytes = UInt32(clamping: content.plaintextCount)
         return (row, content)
     }
 
@@ -209,7 +214,7 @@ extension RocksEngine {
         {
             try move(message, row, content, to: redrive.deadLetterQueue)
             receiving.receipt.redriven.append(message.key)
-            receiving.movedBytes += content.count
+            receiving.movedBytes += content.plaintextCount
             return
         }
         var changed = row
@@ -238,6 +243,7 @@ extension RocksEngine {
         to deadLetterQueue: UInt64
     ) throws(StoreError) {
         try remove(message, row)
+        if !content.withUnsafeBytes(StoredPayload.isEncrypted) { plaintextRedrives += 1 }
         var moved = row
         moved.visibleAt = .ready
         moved.firstReceivedAt = nil

@@ -19,7 +19,7 @@ extension RocksEngine {
         try rows.check()
         guard rows.isValid else { return nil }
         let sentAt = Timestamp(ordered: RowKey.word(3, of: rows.key))
-        return MessageRow(unreadSentAt: sentAt, contentBytes: rows.value.count)
+        return MessageRow(unreadSentAt: sentAt, contentBytes: rows.value.plaintextCount)
     }
 
     /// The state of a message that a send may replace. One in a corrupt block is lost, so it counts as absent.
@@ -33,8 +33,8 @@ extension RocksEngine {
         if let bytes = row.contentBytes { return UInt64(bytes) }
         let bytes =
             row.isInLine
-            ? try database.read(.line, message.line(sentAt: row.sentAt)) { $0.count }
-            : try database.read(.content, message.row) { $0.count }
+            ? try database.read(.line, message.line(sentAt: row.sentAt)) { $0.plaintextCount }
+            : try database.read(.content, message.row) { $0.plaintextCount }
         return UInt64(bytes ?? 0)
     }
 
@@ -90,16 +90,16 @@ extension RocksEngine {
 
     func add(_ message: QueuedKey, _ row: MessageRow, content: UnsafeRawBufferPointer) throws(StoreError) {
         var row = row
-        row.contentBytes = UInt32(clamping: content.count)
+        row.contentBytes = UInt32(clamping: content.plaintextCount)
         // Most new keys are higher than all others, and need no lookup.
         let isNewest = queues[message.queue].newest.map { $0 < message.key } ?? false
         let old = isNewest ? nil : try readableRow(message)
         if let old {
-            queues.replace(message.queue, bytes: try contentBytes(message, old), by: content.count)
+            queues.replace(message.queue, bytes: try contentBytes(message, old), by: content.plaintextCount)
             try unfile(message, old)
             removeContent(message, old)
         } else {
-            queues.add(message, bytes: content.count)
+            queues.add(message, bytes: content.plaintextCount)
         }
         batch.put(
             .age,

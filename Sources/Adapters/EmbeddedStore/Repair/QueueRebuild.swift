@@ -68,7 +68,7 @@ final class QueueRebuild {
 
     private func newState(of content: UnsafeRawBufferPointer, sentAt: Timestamp) -> MessageRow {
         var row = MessageRow(visibleAt: .ready, receiveCount: 0, firstReceivedAt: nil, sentAt: sentAt)
-        row.contentBytes = UInt32(clamping: content.count)
+        row.contentBytes = UInt32(clamping: content.plaintextCount)
         row.group = context.catalog.group(of: Array(content), in: queue)
         return row
     }
@@ -78,18 +78,21 @@ final class QueueRebuild {
         let found = try state(of: key) ?? (mayLackStates ? newState(of: content, sentAt: context.now) : nil)
         guard let row = found, !row.isInLine else { return batch.remove(.content, rowKey) }
         batch.put(.age, RowKey(queue, row.sentAt.ordered, key.major, key.minor), [])
-        keep(key, row, bytes: content.count)
+        keep(key, row, bytes: content.plaintextCount)
     }
 
     private func indexLine(_ rowKey: UnsafeRawBufferPointer, _ content: UnsafeRawBufferPointer) throws(StoreError) {
         let key = RowKey.message(of: rowKey)
         if let row = try state(of: key) {
-            return row.isInLine ? keep(key, row, bytes: content.count) : batch.remove(.line, rowKey)
+            return row.isInLine ? keep(key, row, bytes: content.plaintextCount) : batch.remove(.line, rowKey)
         }
         guard !wasEmpty, key >= unread || mayLackStates else { return batch.remove(.line, rowKey) }
-        var row = MessageRow(unreadSentAt: Timestamp(ordered: RowKey.word(3, of: rowKey)), contentBytes: content.count)
+        var row = MessageRow(
+            unreadSentAt: Timestamp(ordered: RowKey.word(3, of: rowKey)),
+            contentBytes: content.plaintextCount
+        )
         if key < unread { (row.receiveCount, row.firstReceivedAt) = (1, row.sentAt) }
-        keep(key, row, bytes: content.count)
+        keep(key, row, bytes: content.plaintextCount)
     }
 
     private func keep(_ key: MessageKey, _ row: MessageRow, bytes: Int) {

@@ -96,7 +96,7 @@ struct RowRebuild {
             guard let row = try deliveryState(RowKey(key), event) else { return }
             batch.put(.due, RowKey(target, row.due.ordered, RowKey.word(1, of: key)), [])
             tally.kept += 1
-            tally.bytes += UInt64(event.count)
+            tally.bytes += UInt64(event.plaintextCount)
         }
         CountRows.write(Backlogs.kind, target, tally.kept, tally.bytes, to: batch)
         return tally
@@ -125,7 +125,7 @@ struct RowRebuild {
             attempts: 0,
             acceptedAt: now,
             state: [],
-            eventBytes: UInt32(clamping: event.count)
+            eventBytes: UInt32(clamping: event.plaintextCount)
         )
         batch.put(.parked, key, row.encoded)
         return row

@@ -14,7 +14,9 @@ struct PackedBlock: Sendable {
     var row: [UInt8]
 
     static let version: UInt8 = 1
-    private static let headBytes = 13
+    /// The compressed part is encrypted with a ``BlockCipher``.
+    static let encryptedVersion: UInt8 = 2
+    static let headBytes = 13
     /// What each event has besides its envelope: its time, and the size of its envelope.
     private static let eventBytes = 12
     /// The quickest of zstd's ordinary levels.
@@ -50,6 +52,28 @@ struct PackedBlock: Sendable {
         _ = reader.take(UInt8.self)
         eventCount = Int(reader.take(UInt32.self) ?? 0)
         (minute, sequence, row) = (place.minute, place.sequence, Array(stored))
+    }
+
+    mutating func encrypt(for write: ArchiveWrite) throws(StoreError) {
+        guard let cipher = write.cipher else { return }
+        let context = ArchiveCursor(minute: minute, day: write.day, sequence: sequence).context(in: write.archive)
+        let body = try cipher.encrypt(Array(row[Self.headBytes...]), context: context)
+        row.replaceSubrange(Self.headBytes..., with: body)
+        row[0] = Self.encryptedVersion
+    }
+
+    /// The events of a row that may be encrypted: none if its key was deleted, and nil if it is damaged.
+    static func events(of row: [UInt8], at place: ArchiveCursor, for reading: ArchiveReading) -> [ArchivedEvent]? {
+        guard let cipher = reading.cipher else { return events(of: row) }
+        guard row.first == encryptedVersion, row.count > headBytes else {
+            return cipher.acceptsPlaintext ? events(of: row) : nil
+        }
+        do {
+            let body = try cipher.decrypt(Array(row[headBytes...]), context: place.context(in: reading.archive))
+            return events(of: [version] + Array(row[1..<headBytes]) + body)
+        } catch {
+            return error == .erased ? [] : nil
+        }
     }
 
     private static func plain(_ events: [ArchivedEvent], bytes: Int) -> [UInt8] {

@@ -98,6 +98,43 @@ struct RocksSpace {
         }
     }
 
+    /// Replaces every table of a family, which drops all overwritten and deleted values.
+    func rewrite(_ family: RowFamily) throws(StoreError) {
+        guard !suspended.withLock({ $0.contains(family) }) else {
+            throw StoreError(.corrupt, "a table of \(family.name) is corrupt; repair the store")
+        }
+        let former = Set(files().filter { $0.family == family }.map(\.number))
+        let options = rocksdb_compactoptions_create()
+        defer { rocksdb_compactoptions_destroy(options) }
+        rocksdb_compactoptions_set_exclusive_manual_compaction(options, 0)
+        // `BottommostLevelCompaction::kForceOptimized`
+        rocksdb_compactoptions_set_bottommost_level_compaction(options, 3)
+        rocksdb_compact_range_cf_opt(database, handles[family.rawValue], options, nil, 0, nil, 0)
+        guard former.isDisjoint(with: files().map(\.number)) else {
+            throw StoreError(.failed, "the compaction of \(family.name) did not finish")
+        }
+    }
+
+    /// The value of a configuration row, without its revision.
+    func configurationValue(_ key: String) throws(StoreError) -> [UInt8]? {
+        let options = rocksdb_readoptions_create()
+        defer { rocksdb_readoptions_destroy(options) }
+        var message: UnsafeMutablePointer<CChar>?
+        var count = 0
+        let row = rocksdb_get_cf(
+            database,
+            options,
+            handles[RowFamily.configuration.rawValue],
+            key,
+            key.utf8.count,
+            &count,
+            &message
+        )
+        defer { rocksdb_free(row) }
+        if let error = RocksDatabase.takeError(message, "cannot read \(key)") { throw error }
+        return row.map { Array(UnsafeRawBufferPointer(start: $0, count: count).dropFirst(MemoryLayout<UInt64>.size)) }
+    }
+
     /// The number of flushes and compactions that failed.
     var failures: UInt64 {
         var count: UInt64 = 0

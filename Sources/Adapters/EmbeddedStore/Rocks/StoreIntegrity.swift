@@ -65,6 +65,8 @@ public final class StoreIntegrity: Sendable {
     }
 
     let shared: Monitor<Shared> = Monitor(Shared())
+    /// Like the findings, it outlives a change of role.
+    package let purge: PurgeProgress = PurgeProgress()
     /// Orders the writes of the file, so that readers of the status never wait for the disk.
     private let saving: Monitor<Void> = Monitor(())
     private let path: String

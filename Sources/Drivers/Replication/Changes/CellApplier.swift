@@ -193,7 +193,7 @@ package final class CellApplier {
         }
     }
 
-    private func persist() {
+    func persist() {
         guard !isPersisting, !isOver, appliedIndex > persistedIndex else { return }
         isPersisting = true
         bytesSincePersisted = 0

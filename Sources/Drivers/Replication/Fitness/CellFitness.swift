@@ -15,6 +15,7 @@ final class CellFitness {
     private let setup: MemberSetup
     private let clock: any ClockPort
     private let channels: CellChannels
+    private let purge: (any PurgePort)?
     private let cellClock: CellClock
     private var walls: WallClocks
     /// The problems that the rest of the process has reported.
@@ -25,6 +26,7 @@ final class CellFitness {
     init(_ setup: MemberSetup, ports: MemberPorts, channels: CellChannels) {
         (self.setup, clock, self.channels) = (setup, ports.clock, channels)
         cellClock = CellClock(clock: ports.clock, file: ports.disk.openClockRecord())
+        purge = ports.purge
         walls = WallClocks(clock: ports.clock)
     }
 
@@ -114,6 +116,9 @@ final class CellFitness {
         walls.keep(members)
         cellClock.keep(members)
         cellClock.save()
+        if let request = purge?.requested, request != 0 {
+            purge?.note(waitingFor: others.filter { reports[$0.id]?.purged != request }.map(\.name), for: request)
+        }
         broadcast()
     }
 
@@ -161,7 +166,8 @@ final class CellFitness {
             penalty: penalty,
             problems: problems,
             reading: cellClock.reading,
-            isPreferred: isPreferred
+            isPreferred: isPreferred,
+            purged: purge?.completed ?? 0
         )
     }
 

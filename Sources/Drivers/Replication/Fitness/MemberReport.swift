@@ -18,10 +18,13 @@ struct MemberReport: Equatable {
     var reading: ClockReading?
     /// Whether the sender is its own ``CellSettings/preferredLeader``.
     var isPreferred: Bool = false
+    /// See ``PurgePort/completed``.
+    var purged: UInt64 = 0
 
     /// Reports share the channels of Raft. To versions without reports, this is a message of an unknown kind, which they ignore.
     private static let prefix: [UInt8] = [0, 0, 0, 0, 0x46]
     private static let preferredTag: UInt8 = 0x50
+    private static let purgedTag: UInt8 = 0x51
     private static let maximumTextBytes: Int = 1024
 
     /// A later version may append fields.
@@ -39,6 +42,10 @@ struct MemberReport: Equatable {
         }
         reading?.encode(into: &bytes)
         if isPreferred { bytes.append(Self.preferredTag) }
+        if purged != 0 {
+            bytes.append(Self.purgedTag)
+            bytes.appendInteger(purged)
+        }
         return bytes
     }
 }
@@ -63,7 +70,10 @@ extension MemberReport {
             guard let found = ClockReading(from: &reader) else { return nil }
             reading = found
         }
-        isPreferred = reader.byte() == Self.preferredTag
+        var tag = reader.byte()
+        isPreferred = tag == Self.preferredTag
+        if isPreferred { tag = reader.byte() }
+        if tag == Self.purgedTag { purged = reader.integer(UInt64.self) ?? 0 }
     }
 
     private static func text(_ reader: inout ByteReader) -> String? {

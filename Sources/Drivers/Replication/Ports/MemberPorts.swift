@@ -20,6 +20,8 @@ package struct MemberPorts {
     let standby: any StandbyPort
     let integrity: any IntegrityPort
     let host: any MemberHostPort
+    /// Nil for a store without files.
+    let purge: (any PurgePort)?
 
     package init(
         clock: any ClockPort,
@@ -27,8 +29,10 @@ package struct MemberPorts {
         disk: any MemberDiskPort,
         standby: any StandbyPort,
         integrity: any IntegrityPort,
-        host: any MemberHostPort
+        host: any MemberHostPort,
+        purge: (any PurgePort)? = nil
     ) {
+        self.purge = purge
         self.clock = clock
         self.links = links
         self.disk = disk

@@ -110,3 +110,11 @@ public struct TargetRevision: Sendable, Equatable {
     /// The ARN of the rule, or of the group whose schedules have the target.
     public var ruleARN: String { scheduleGroup.map { bus.groupARN($0) } ?? bus.ruleARN(rule) }
 }
+
+extension TargetRevision {
+    /// The name of the rule of accepted invocations. No rule can have it.
+    package static let invocationRule: String = "lambda:Invoke"
+
+    /// Whether the deliveries are invocations that a caller of Invoke left to this cell, and not events of a rule.
+    package var isInvocation: Bool { rule == Self.invocationRule }
+}

@@ -1,3 +1,4 @@
+import Encryption
 import EventModel
 import SansIO
 import StorePorts
@@ -64,7 +65,7 @@ public struct CatalogState {
     /// What the catalog contains for schedules.
     var schedules = CatalogSchedules()
     /// The accounts that own the storage of services.
-    package var storageOwners: [StorePlace: AccountID] = [:]
+    package var storageOwners: [StorePlace: KeyedResource] = [:]
     /// The key prefixes of all entities and registered records.
     private(set) var prefixes: [String] = CatalogDelta.prefixes
     private var recordTypes: [any CatalogRecord.Type] = []

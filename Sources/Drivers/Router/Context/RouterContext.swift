@@ -2,6 +2,7 @@ import Accounting
 import Authorization
 import Cluster
 import Delivery
+import Encryption
 import EventModel
 import PeerProtocol
 import Queues
@@ -21,6 +22,9 @@ package final class RouterContext {
     package let ledger: AccountLedger
     let decider: PolicyDecider
     package let store: any StorePort
+    /// The same store, for its keys and its conversion.
+    package let encryption: EncryptedStore
+    package private(set) lazy var keyRing: KeyRing = KeyRing(encryption, sharing: resourceStorage)
     /// The time by which everything here waits and is stored. Callers and people get ``ClockPort/wallTime(of:)``.
     package let clock: SteadyClock
     let marks: ClockMarks
@@ -92,7 +96,9 @@ package final class RouterContext {
         settings: RouterSettings,
         zones: any TimeZones
     ) {
+        let store = EncryptedStore(store, clock: clock)
         self.store = store
+        encryption = store
         let clock = SteadyClock(clock)
         self.clock = clock
         marks = ClockMarks(store: store, clock: clock)
@@ -131,6 +137,7 @@ package final class RouterContext {
             guard bytes > budget.bytes(of: key) else { return nil }
             return CatalogBudget.refusal(ofRecord: bytes) ?? budget.refusal(of: [(key, bytes)], for: account)
         }
+        store.resource = { [weak self] in self?.resource(of: $0) }
         store.payer = { [weak self] in self?.owner(of: $0)?.number }
         clock.onStep = { [weak self] in
             self?.notice(.clockSet(by: $0))
@@ -161,7 +168,7 @@ extension RouterContext {
         switch place {
         case .queue(let number): queues.owner(of: number)
         case .target(let key): catalog.state.revision(key)?.bus.account
-        default: catalog.state.storageOwners[place]
+        default: catalog.state.storageOwners[place]?.account
         }
     }
 }

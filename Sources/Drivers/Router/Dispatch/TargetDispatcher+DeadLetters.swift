@@ -14,12 +14,19 @@ extension TargetDispatcher {
         target: UInt64,
         completion: @escaping ([DeadLetterOutcome]) -> Void
     ) {
-        deadLetter(letters, target: target, limit: nil) { [self] outcomes in
+        let isErased = letters.map { StoredPayload.isErased($0.attempt.event) }
+        let intact = zip(letters, isErased).compactMap { $1 ? nil : $0 }
+        let finish = { [self] (sent: [DeadLetterOutcome]) in
+            var sent = sent[...]
+            let outcomes: [DeadLetterOutcome] = isErased.compactMap {
+                $0 ? .refused("the event was erased with its key") : sent.popFirst()
+            }
             context.history?.note(outcomes, of: letters, to: self.target(target)?.target.deadLetterQueue) {
                 place(target)
             }
             completion(outcomes)
         }
+        if intact.isEmpty { finish([]) } else { deadLetter(intact, target: target, limit: nil, completion: finish) }
     }
 
     /// Why the dead-letter queue of a target would not take a delivery that fails now; nil if it would.

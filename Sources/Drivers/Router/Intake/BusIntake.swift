@@ -1,6 +1,7 @@
 import Accounting
 import Delivery
 import EventModel
+import EventPattern
 import PeerProtocol
 import SansIO
 import StorePorts
@@ -196,6 +197,11 @@ package final class BusIntake {
 
     private func match(_ event: ArrivingEvent, by path: IntakePath, _ place: IntakePlace) -> BusMatcher.Outcome {
         guard let history = context.history else {
+            return place.matcher.match(event.bytes, from: event.start, only: path.rules)
+        }
+        if context.hasCustomerKey(bus: path.bus) {
+            // The history outlives the deletion of a key, so it gets only the metadata.
+            history.latest.write(beginningOf: event.bytes[event.start...])
             return place.matcher.match(event.bytes, from: event.start, only: path.rules)
         }
         return place.matcher.match(event.bytes, from: event.start, only: path.rules, excerpt: &history.latest)

@@ -14,13 +14,16 @@ extension CellSetup {
             disk: MemberFiles(directory, eventLoop: cellLoop),
             standby: standby,
             integrity: integrity,
-            host: ProcessHost(log: log)
+            host: ProcessHost(log: log),
+            purge: integrity.purge
         )
         return CellDriver(member, ports: ports, seed: .random(in: .min ... .max))
     }
 }
 
 extension CommitQueue: CommitQueuePort {}
+
+extension PurgeProgress: PurgePort {}
 
 extension StoreIntegrity: IntegrityPort {}
 

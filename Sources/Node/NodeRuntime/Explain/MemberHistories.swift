@@ -21,6 +21,8 @@ final class MemberHistories {
     /// How long a member that did not answer is not asked again. One question of a user becomes several here.
     private static let rest = Duration.seconds(2)
 
+    /// Decrypts the blocks of a response. Standbys have no key.
+    var decrypt: (HistoryFindings, @escaping (HistoryFindings) -> Void) -> Void = { $1($0) }
     private let links: any PeerLinkPort
     private let clock: any ClockPort
     private let others: () -> [Other]
@@ -78,7 +80,7 @@ final class MemberHistories {
                 let findings = HistoryFindings(decoding: reply.body)
             {
                 resting[other.name] = nil
-                return completion(findings)
+                return decrypt(findings, completion)
             }
             _ = clock.schedule(after: Self.pause) { [weak self] in
                 guard let self else { return completion(nil) }

@@ -5,6 +5,7 @@ import Archiving
 import Authorization
 import Cluster
 import EmbeddedStore
+import Encryption
 import EventModel
 import Explain
 import Functions
@@ -129,6 +130,7 @@ final class NodeCore {
         }
         router.moves.join(cluster, keeper: movingIdentities, log: log)
         front.isPaused = { [router] in router.catalog.state.paused.contains($0) }
+        connectEncryption(isInCell: changes != nil)
         connectAdmin()
         connectObservers(board)
         _ = admit(AccountTables(configuration.accounts, quotas: configuration.accountQuotas))
@@ -136,6 +138,13 @@ final class NodeCore {
 
     /// The handler of the API listeners.
     var api: any HTTPRequestHandler { gateway?.entrance ?? front }
+
+    private func connectEncryption(isInCell: Bool) {
+        router.encryption.cipher = OpenSSLCipher()
+        router.encryption.sharesCiphertext = isInCell
+        router.encryption.onHistoryKey = { [history] in history?.encrypt(with: $0) }
+        router.encryption.onCorruption = { [store] in store.report($0) }
+    }
 
     private func connectAdmin() {
         admin.questions = PolicyEndpoints(router: router)

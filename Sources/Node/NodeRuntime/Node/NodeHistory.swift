@@ -10,6 +10,7 @@ final class NodeHistory: HistoryPort {
     var others: MemberHistories?
     private let files: HistoryFiles
     private let side: any SidePort
+    private var cipher: BlockCipher?
     private var isClosed = false
 
     /// Opens the history of a store; nil if it is to have no room.
@@ -25,11 +26,23 @@ final class NodeHistory: HistoryPort {
         files = try HistoryFiles(settings) { HistoryKey.visit($0, $1) }
     }
 
+    func encrypt(with cipher: BlockCipher) {
+        self.cipher = cipher
+        files.encrypt(with: cipher)
+        others?.decrypt = { [side] findings, completion in
+            side.run {
+                EncryptedHistoryBlock.decrypt(findings, with: cipher)
+            } then: {
+                completion($0)
+            }
+        }
+    }
+
     func add(_ block: [UInt8], to part: HistoryPart) { files.add(block, to: part) }
 
     func find(_ keys: Set<UInt32>, in part: HistoryPart, completion: @escaping (HistoryFindings) -> Void) {
-        side.run { [files] in
-            files.find(keys, in: part)
+        side.run { [files, cipher] in
+            EncryptedHistoryBlock.decrypt(files.find(keys, in: part), with: cipher)
         } then: { [others] found in
             guard let others else { return completion(found) }
             others.complete(found, MemberHistoryQuestion(keys, in: part), completion: completion)

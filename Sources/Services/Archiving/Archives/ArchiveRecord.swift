@@ -1,3 +1,4 @@
+import Encryption
 import EventModel
 import Router
 import StorePorts
@@ -17,7 +18,14 @@ struct ArchiveRecord: CatalogRecord {
     func apply(to state: inout CatalogState) {
         if let former = state.archives[address] { state.storageOwners[.archive(former.number)] = nil }
         state.update(ArchiveSection.self) { $0.archives[address] = archive }
-        if let archive { state.storageOwners[.archive(archive.number)] = address.account }
+        if let archive {
+            state.storageOwners[.archive(archive.number)] = KeyedResource(
+                .archive,
+                region: address.region,
+                account: address.account,
+                name: address.name
+            )
+        }
     }
 }
 
@@ -68,7 +76,7 @@ extension CatalogState {
     var deletedArchives: Set<UInt64> { section(ArchiveSection.self).deleted }
 
     /// The owner of the archive with a number; nil once it is deleted.
-    func owner(ofArchive number: UInt64) -> AccountID? { storageOwners[.archive(number)] }
+    func owner(ofArchive number: UInt64) -> AccountID? { storageOwners[.archive(number)]?.account }
 }
 
 extension CatalogDelta {

@@ -1,0 +1,109 @@
+import SansIO
+import StorePorts
+
+/// The operations of ``StorePort`` that write values.
+extension EncryptedStore {
+    package func append(
+        _ records: [IntakeRecord],
+        settling: [DeliveryRef],
+        completion: @escaping StoreCompletion<[UInt64]>
+    ) {
+        guard isEnabled else { return base.append(records, settling: settling, completion: counting(completion)) }
+        attempt(completion) { () throws(StoreError) in
+            var encrypted = records
+            var last: (target: UInt64, key: DataKeyID) = (0, .node)
+            for index in records.indices {
+                // All targets of a record belong to one bus.
+                let target = records[index].targets.first ?? 0
+                if target != last.target { last = (target, currentKey(of: .target(target))) }
+                let location = ValueLocation.intake(target: target, acceptedAt: records[index].acceptedAt)
+                encrypted[index].event = try encrypt(records[index].event, at: location, under: last.key)
+            }
+            guard sharesCiphertext else { return base.append(encrypted, settling: settling, completion: completion) }
+            base.append(encrypted, settling: settling) { [weak self, encrypted] result in
+                if let first = try? result.get().first { self?.recent.add(records, as: encrypted, from: first) }
+                completion(result)
+            }
+        }
+    }
+
+    package func park(_ deliveries: [ParkedDelivery], completion: @escaping StoreCompletion<Void>) {
+        guard isEnabled else { return base.park(deliveries, completion: counting(completion)) }
+        attempt(completion) { () throws(StoreError) in
+            var encrypted = deliveries
+            for (index, delivery) in deliveries.enumerated() {
+                encrypted[index].event = try encrypt(
+                    delivery.event,
+                    at: .parked(delivery.ref),
+                    event: delivery.ref.event
+                )
+                if !delivery.state.isEmpty {
+                    encrypted[index].state = try encrypt(delivery.state, at: .retryState(delivery.ref))
+                }
+            }
+            base.park(encrypted, completion: completion)
+        }
+    }
+
+    package func reschedule(_ changes: [Reschedule], completion: @escaping StoreCompletion<Void>) {
+        guard isEnabled else { return base.reschedule(changes, completion: counting(completion)) }
+        attempt(completion) { () throws(StoreError) in
+            var encrypted = changes
+            for (index, change) in changes.enumerated() where !change.state.isEmpty {
+                encrypted[index].state = try encrypt(change.state, at: .retryState(change.parked.ref))
+            }
+            base.reschedule(encrypted, completion: completion)
+        }
+    }
+
+    package func send(_ send: QueueSend, completion: @escaping StoreCompletion<[RepeatedMessage]>) {
+        guard isEnabled else { return base.send(send, completion: counting(completion)) }
+        attempt(completion) { () throws(StoreError) in
+            var encrypted = send
+            let id = currentKey(of: .queue(send.queue))
+            for index in send.messages.indices {
+                let (key, content) = (send.messages[index].key, send.messages[index].content)
+                encrypted.messages[index].content = try encrypt(
+                    content,
+                    at: .message(queue: send.queue, key),
+                    under: id,
+                    event: key.major
+                )
+            }
+            base.send(encrypted, completion: completion)
+        }
+    }
+
+    package func archive(_ write: ArchiveWrite, completion: @escaping StoreCompletion<Void>) {
+        guard isEnabled else { return base.archive(write, completion: counting(completion)) }
+        attempt(completion) { () throws(StoreError) in
+            var write = write
+            write.cipher = try blockCipher(of: write.archive)
+            base.archive(write, completion: completion)
+        }
+    }
+
+    package func configure(_ changes: [ConfigurationChange], completion: @escaping StoreCompletion<Void>) {
+        guard isEnabled else { return base.configure(changes, completion: counting(completion, isPayload: false)) }
+        attempt(completion) { () throws(StoreError) in
+            var encrypted = changes
+            for (index, change) in changes.enumerated() {
+                guard let value = change.value, !PlaintextRows.contains(change.key) else { continue }
+                encrypted[index].value = try encrypt(value, at: .configuration(change.key))
+            }
+            base.configure(encrypted, completion: completion)
+        }
+    }
+
+    /// Counts an operation without a key until it completes.
+    func counting<Value>(_ completion: @escaping StoreCompletion<Value>, isPayload: Bool = true) -> StoreCompletion<
+        Value
+    > {
+        plaintextOperations += 1
+        if isPayload { isNew = false }
+        return { [weak self] result in
+            self?.plaintextOperations -= 1
+            completion(result)
+        }
+    }
+}

@@ -1,0 +1,77 @@
+import SansIO
+import StorePorts
+
+/// A message or a parked event that ends with the ciphertext that its event has in the journal. The log of a cell replaces those
+/// bytes by a reference, so an event is still replicated only once.
+///
+/// After the marker and the size come an encrypted head and the encrypted event. The head contains the event's time of acceptance
+/// (8 bytes), how many of its first bytes to skip (4), its tag, and the bytes that precede the shared ones.
+extension ValueCipher {
+    /// Fewer shared bytes are not worth a second decryption.
+    private static let minimumShared: Int = 256
+
+    /// Nil if the value has too little of the event, or if either has a customer key or another account.
+    func encrypt(
+        _ plaintext: [UInt8],
+        at location: ValueLocation,
+        under id: DataKeyID,
+        sharing event: RecentAppends.Event
+    ) throws(CipherFailure) -> [UInt8]? {
+        guard let other = event.ciphertext.withUnsafeBytes({ CiphertextHeader($0) })?.key,
+            !id.isStored, !other.isStored, id.account == other.account
+        else { return nil }
+        let shared = Self.commonSuffix(plaintext, event.plaintext)
+        guard shared >= max(Self.minimumShared, event.plaintext.count / 4 * 3) else { return nil }
+        var head: [UInt8] = []
+        head.reserveCapacity(12 + CipherSize.tag + plaintext.count - shared)
+        head.appendInteger(event.acceptedAt.milliseconds)
+        head.appendInteger(UInt32(event.plaintext.count - shared))
+        head += event.ciphertext.suffix(CipherSize.tag)
+        head += plaintext.dropLast(shared)
+        var value: [UInt8] = []
+        value.reserveCapacity(StoredPayload.prefixBytes + head.count + StoredPayload.overhead + event.ciphertext.count)
+        value.appendInteger(StoredPayload.Marker.composite.rawValue)
+        value.appendInteger(UInt32(plaintext.count))
+        value += try encrypt(head, at: location, under: id, isHead: true)
+        value += event.ciphertext
+        return value
+    }
+
+    func decrypt(composite value: [UInt8], at location: ValueLocation) throws(CipherFailure) -> (
+        bytes: [UInt8], key: DataKeyID
+    ) {
+        let parts = value.dropFirst(StoredPayload.prefixBytes)
+        guard let header = parts.withUnsafeBytes({ CiphertextHeader($0) }) else { throw .notAuthentic }
+        let size = header.count + StoredPayload.overhead
+        let head = try decrypt(single: parts.prefix(size), at: location, isHead: true).bytes
+        var reader = ByteReader(head)
+        guard let time = reader.integer(Int64.self), let skipped = reader.integer(UInt32.self),
+            let tag = reader.range(CipherSize.tag), head[tag] == value.suffix(CipherSize.tag)
+        else { throw .notAuthentic }
+        let origin = ValueLocation.intake(target: 0, acceptedAt: Timestamp(milliseconds: time))
+        let event = try decrypt(single: parts.dropFirst(size), at: origin).bytes
+        var plaintext: [UInt8] = []
+        plaintext.reserveCapacity(value.plaintextCount)
+        plaintext += head[reader.position...]
+        plaintext += event.dropFirst(Int(skipped))
+        guard plaintext.count == value.plaintextCount else { throw .notAuthentic }
+        return (plaintext, header.key)
+    }
+
+    /// The length of the common suffix, rounded down to whole words.
+    private static func commonSuffix(_ left: [UInt8], _ right: [UInt8]) -> Int {
+        left.withUnsafeBytes { left in
+            right.withUnsafeBytes { right in
+                let limit = min(left.count, right.count)
+                var count = 8
+                while count <= limit,
+                    left.loadUnaligned(fromByteOffset: left.count &- count, as: UInt64.self)
+                        == right.loadUnaligned(fromByteOffset: right.count &- count, as: UInt64.self)
+                {
+                    count &+= 8
+                }
+                return count - 8
+            }
+        }
+    }
+}

@@ -1,0 +1,132 @@
+import SansIO
+import StorePorts
+
+/// Encrypts and decrypts single values under the keys of one store.
+///
+/// A data key encrypts nothing itself. A writer draws a random salt, derives a subkey from it, and counts nonces in memory. No
+/// counter is ever resumed, so a crash, a restore or a failover cannot repeat a nonce.
+final class ValueCipher {
+    private final class Subkey {
+        let id: DataKeyID
+        let salt: WordPair
+        let key: any PreparedKey
+        var counter: UInt32 = 0
+        var bytes: Int = 0
+
+        init(id: DataKeyID, salt: WordPair, key: any PreparedKey) { (self.id, self.salt, self.key) = (id, salt, key) }
+
+        /// Far below the limits of AES-GCM for one key.
+        var isUsable: Bool { counter < 1 << 28 && bytes < 1 << 36 }
+    }
+
+    let cipher: any CipherPort
+    /// Unwraps the keys of the ``KeyRing``.
+    var storedKey: (DataKeyID) throws(CipherFailure) -> [UInt8] = { _ throws(CipherFailure) in throw .noKey }
+    private let storeKey: [UInt8]
+    private var writers: [DataKeyID: Subkey] = [:]
+    private var readers: [DataKeyID: [WordPair: Subkey]] = [:]
+    private var cachedCount: Int = 0
+    /// The values of a batch nearly always share their key.
+    private var lastWriter: Subkey?
+    private var lastReader: Subkey?
+
+    /// A subkey takes about 2 KB. At this limit the cache starts again.
+    private static let maximumCached: Int = 8_192
+
+    init(_ cipher: any CipherPort, storeKey: [UInt8]) {
+        self.cipher = cipher
+        self.storeKey = storeKey
+    }
+
+    func forget(_ id: DataKeyID) {
+        cachedCount -= readers.removeValue(forKey: id)?.count ?? 0
+        (writers[id], lastWriter, lastReader) = (nil, nil, nil)
+    }
+
+    func dataKey(_ id: DataKeyID) throws(CipherFailure) -> [UInt8] {
+        if id.isStored { return try storedKey(id) }
+        return try derive(try derive(storeKey, "busbar account key", [id.account]), "busbar data key", [id.number])
+    }
+
+    func encrypt(_ plaintext: [UInt8], at location: ValueLocation, under id: DataKeyID, isHead: Bool = false)
+        throws(CipherFailure) -> [UInt8]
+    {
+        let subkey = try writer(id)
+        let header = CiphertextHeader(count: plaintext.count, key: id, salt: subkey.salt, counter: subkey.counter)
+        subkey.counter += 1
+        subkey.bytes += plaintext.count
+        let size = plaintext.count + StoredPayload.overhead
+        let value = [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
+            let bytes = UnsafeMutableRawBufferPointer(buffer)
+            header.write(to: bytes)
+            let output = UnsafeMutableRawBufferPointer(rebasing: bytes[CiphertextHeader.byteCount..<size])
+            let succeeded = header.authenticate(at: location, isHead: isHead) { nonce, associated in
+                plaintext.withUnsafeBytes { subkey.key.encrypt($0, nonce: nonce, associated: associated, into: output) }
+            }
+            count = succeeded ? size : 0
+        }
+        guard !value.isEmpty else { throw .noKey }
+        return value
+    }
+
+    /// Returns the plaintext, and the data key so that the caller can check its owner.
+    func decrypt(_ value: [UInt8], at location: ValueLocation) throws(CipherFailure) -> (bytes: [UInt8], key: DataKeyID)
+    {
+        if value.withUnsafeBytes(StoredPayload.marker) == .composite {
+            return try decrypt(composite: value, at: location)
+        }
+        return try decrypt(single: value[...], at: location)
+    }
+
+    func decrypt(single value: ArraySlice<UInt8>, at location: ValueLocation, isHead: Bool = false)
+        throws(CipherFailure) -> (bytes: [UInt8], key: DataKeyID)
+    {
+        guard let header = value.withUnsafeBytes({ CiphertextHeader($0) }),
+            value.count == header.count + StoredPayload.overhead
+        else { throw .notAuthentic }
+        let subkey = try reader(header.key, salt: header.salt)
+        var succeeded = false
+        let plaintext = [UInt8](unsafeUninitializedCapacity: header.count) { buffer, count in
+            let output = UnsafeMutableRawBufferPointer(start: buffer.baseAddress, count: header.count)
+            succeeded = header.authenticate(at: location, isHead: isHead) { nonce, associated in
+                value.withUnsafeBytes { bytes in
+                    let text = UnsafeRawBufferPointer(rebasing: bytes[CiphertextHeader.byteCount...])
+                    return subkey.key.decrypt(text, nonce: nonce, associated: associated, into: output)
+                }
+            }
+            count = succeeded ? header.count : 0
+        }
+        guard succeeded else { throw .notAuthentic }
+        return (plaintext, header.key)
+    }
+
+    private func writer(_ id: DataKeyID) throws(CipherFailure) -> Subkey {
+        if lastWriter?.id != id { lastWriter = writers[id] }
+        if let lastWriter, lastWriter.isUsable { return lastWriter }
+        guard let random = cipher.randomBytes(16) else { throw .noKey }
+        let subkey = try reader(id, salt: random.withUnsafeBytes { WordPair($0.integer(at: 0), $0.integer(at: 8)) })
+        (writers[id], lastWriter) = (subkey, subkey)
+        return subkey
+    }
+
+    private func reader(_ id: DataKeyID, salt: WordPair) throws(CipherFailure) -> Subkey {
+        if let lastReader, lastReader.id == id, lastReader.salt == salt { return lastReader }
+        lastReader = readers[id]?[salt]
+        if let lastReader { return lastReader }
+        guard let key = cipher.prepare(try derive(try dataKey(id), "busbar subkey", [salt.high, salt.low])) else {
+            throw .noKey
+        }
+        if cachedCount >= Self.maximumCached { (writers, readers, cachedCount) = ([:], [:], 0) }
+        let subkey = Subkey(id: id, salt: salt, key: key)
+        readers[id, default: [:]][salt] = subkey
+        cachedCount += 1
+        return subkey
+    }
+
+    private func derive(_ key: [UInt8], _ label: String, _ numbers: [UInt64]) throws(CipherFailure) -> [UInt8] {
+        var context = Array(label.utf8)
+        for number in numbers { context.appendInteger(number) }
+        guard let derived = cipher.derive(from: key, context: context) else { throw .noKey }
+        return derived
+    }
+}

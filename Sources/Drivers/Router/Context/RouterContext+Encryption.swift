@@ -1,0 +1,34 @@
+import Encryption
+import EventModel
+import Queues
+import StorePorts
+
+extension RouterContext {
+    /// The resource under whose data key a place is stored; nil for what belongs to the node, or to nobody any more.
+    func resource(of place: StorePlace) -> KeyedResource? {
+        switch place {
+        case .queue(let number):
+            return queues.key(of: number).map {
+                KeyedResource(.queue, region: $0.region, account: $0.account, name: $0.name)
+            }
+        case .target(let key):
+            guard let revision = catalog.state.revision(key) else { return nil }
+            // Schedules and invocations are only counted on the default bus. They do not depend on its key.
+            let isOnBus = revision.scheduleGroup == nil && !revision.isInvocation
+            return KeyedResource(
+                .bus,
+                region: revision.bus.region,
+                account: revision.bus.account,
+                name: isOnBus ? revision.bus.name : ""
+            )
+        default: return catalog.state.storageOwners[place]
+        }
+    }
+
+    /// Whether a bus is bound to a customer key.
+    func hasCustomerKey(bus arn: String) -> Bool {
+        guard keyRing.hasBindings, let bus = BusAddress(arn: arn) else { return false }
+        return keyRing.customerKey(of: KeyedResource(.bus, region: bus.region, account: bus.account, name: bus.name))
+            != nil
+    }
+}
