@@ -178,7 +178,7 @@ let modules: [Target] = [
         .node,
         "NodeRuntime",
         [
-            "AccountMigration", "CConsole", "Compression", "Monitoring", "NodeSettings", "ServiceRegistry",
+            "AccountMigration", "CConsole", "Compression", "Monitoring", "RootKeys", "ServiceRegistry",
             lifecycle("ServiceLifecycle"), lifecycle("UnixSignals"),
         ]
     ),
@@ -190,6 +190,7 @@ let modules: [Target] = [
             "Transport", "Yams", logging,
         ]
     ),
+    library(.node, "RootKeys", ["ClientCredentials"]),
     program(["CAllocator", "FunctionHost", "NodeRuntime", "Simulation", argumentParser]),
 ]
 

@@ -14,7 +14,7 @@ struct BusbarCommand: AsyncParsableCommand {
             PrincipalCommand.self,
             KeyCommand.self, IAMCommand.self,
             VersionCommand.self, SimulateCommand.self, BenchCommand.self, BackupCommand.self, RestoreCommand.self,
-            StoreCommand.self,
+            StoreCommand.self, EncryptionCommand.self,
             DrainCommand.self, DoctorCommand.self, JoinCommand.self, EdgeCommand.self,
             TenantCommand.self, FunctionCommand.self, ScheduleCommand.self, SourceCommand.self,
             ReplayCommand.self, ArchiveCommand.self, DeadLetterCommand.self, TailCommand.self, TopCommand.self,

@@ -73,9 +73,10 @@ struct CorruptibleStore {
     }
 
     struct Catalog: RepairCatalog {
+        func prepare(reading read: (String) throws(StoreError) -> ConfigurationEntry?) -> [ConfigurationEntry] { [] }
         func add(_ entry: ConfigurationEntry) {}
         func name(of place: StorePlace) -> String? { "\(place)" }
-        func group(of content: [UInt8], in queue: UInt64) -> MessageGroup? {
+        func group(of content: [UInt8], key: MessageKey, in queue: UInt64) -> MessageGroup? {
             queue == CorruptibleStore.ordered ? MessageGroup(number: UInt64(content[0]), isOrdered: true) : nil
         }
     }

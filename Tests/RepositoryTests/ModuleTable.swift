@@ -54,6 +54,7 @@ enum ModuleTable {
         "Compression": ["CZlib"],
         "NodeSettings": process.union(["Yams"]),
         "ClientCredentials": process,
+        "RootKeys": process,
         "FunctionHost": process,
         "NodeRuntime": process.union(["CConsole", "ServiceLifecycle", "UnixSignals"]),
         "busbar": process.union(["ArgumentParser", "ServiceLifecycle", "UnixSignals", "Yams"]),

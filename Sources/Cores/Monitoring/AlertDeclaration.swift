@@ -43,7 +43,8 @@ public struct AlertDeclaration: Sendable {
 
     /// All alerts, the most general ones first.
     public static let declared: [AlertDeclaration] =
-        nodeAlerts + eventAlerts + accountAlerts + certificateAlerts + fleetAlerts + cellAlerts + peerAlerts
+        nodeAlerts + eventAlerts + accountAlerts + certificateAlerts + fleetAlerts + encryptionAlerts + cellAlerts
+        + peerAlerts
 
     /// The row of this alert in the documentation.
     public var row: String {

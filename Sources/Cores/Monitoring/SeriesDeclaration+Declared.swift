@@ -3,7 +3,8 @@ import Metrics
 extension SeriesDeclaration {
     /// All series of `/metrics`.
     public static let declared: [SeriesDeclaration] =
-        eventSeries + fleetSeries + tenantSeries + storeSeries + listenerSeries + peerSeries + gatewaySeries
+        eventSeries + fleetSeries + encryptionSeries + tenantSeries + storeSeries + listenerSeries + peerSeries
+        + gatewaySeries
         + membershipSeries
 
     /// The declaration of a series of `/metrics`; nil for an unknown name.

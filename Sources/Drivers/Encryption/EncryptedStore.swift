@@ -32,7 +32,7 @@ package final class EncryptedStore {
     private let changes: SerialChanges = SerialChanges()
 
     /// Its value is encrypted, so it also proves that the store key is the right one.
-    private static let stateKey: String = "encryption/state"
+    package static let stateKey: String = "encryption/state"
     /// The catalog writes this row at its first start.
     private static let firstRow: String = "meta/epoch"
 

@@ -253,13 +253,17 @@ package final class CellDriver {
         applier.finish(with: .prepareTakeover) { [weak self] applied in
             guard let self else { return }
             // The last entries may have revealed a problem.
-            guard fitness.penalty > penalty, !isStopping, let heir = succession.fitter else {
-                onEvent?(.takeOver(term: term, applied: applied))
-                return
-            }
-            logHandOver(to: heir)
-            handOver(to: heir.id) { [weak self] _ in self?.restart(.handedOver) }
+            if fitness.penalty > penalty, abandonTakeover() { return }
+            onEvent?(.takeOver(term: term, applied: applied))
         }
+    }
+
+    /// Hands over and restarts instead of opening the store, if there is a fitter member. Returns whether it does.
+    package func abandonTakeover() -> Bool {
+        guard !isStopping, let heir = succession.fitter else { return false }
+        logHandOver(to: heir)
+        handOver(to: heir.id) { [weak self] _ in self?.restart(.handedOver) }
+        return true
     }
 
     private func standbyFailed(_ error: StoreError) {

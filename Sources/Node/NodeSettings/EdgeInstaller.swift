@@ -41,6 +41,9 @@ package struct EdgeInstaller {
             existing != nil && reading.configuration.node == edge.name
             && reading.tree["uplink"]?["enrolledBy"]?["cell"]?.text == "\(token.authority)/\(token.cell)"
         if !isReplacing { try layout.checkUnused() }
+        guard isReplacing || !(layout.folder + "/").hasPrefix(layout.data + "/") else {
+            throw JoinFailure("--config must be outside the data directory, because the root key is written beside it")
+        }
         let problems =
             reading.problems.filter { $0.path == "admin" || ["proxy", "listeners"].contains(where: $0.path.isWithin) }
             .map(\.description) + AddressCheck.problems(of: reading)
@@ -82,11 +85,13 @@ package struct EdgeInstaller {
             report("Kept \(layout.configuration) as it is, whatever the options and the token's seeds are")
         } else {
             let token = "\(layout.folder)/admin.token"
-            if !FileManager.default.fileExists(atPath: token) {
-                try layout.write((SealingKey.generate() + "\n").utf8, to: token)
+            let rootKey = "\(layout.folder)/\(layout.rootKeyName())"
+            for path in [token, rootKey] where !FileManager.default.fileExists(atPath: path) {
+                try layout.write((SealingKey.generate() + "\n").utf8, to: path)
             }
             try layout.write(configuration.utf8, to: layout.configuration)
             report("Wrote \(layout.configuration)")
+            report(RootKeySource.advice(forFile: rootKey))
         }
         let tenants = try TenantFiles(layout.configuration)
         let present = try tenants.tenants().map(\.account)
@@ -124,6 +129,8 @@ package struct EdgeInstaller {
             identities:
               file: \(quoted(layout.data + "/identities.json"))
               sealingKeyFile: \(quoted(layout.folder + "/identities.key"))
+            encryption:
+              rootKey: {file: \(quoted(layout.folder + "/" + layout.rootKeyName()))}
             peers:  # the node keeps these files up to date
               certificate: \(quoted(layout.data + "/node.pem"))
               key: \(quoted(layout.data + "/node.key"))

@@ -14,7 +14,10 @@ struct NamedPath: Codable, Equatable, Sendable {
     var isMachineSpecific: Bool {
         ["peers.certificate", "peers.key", "peers.roots"].contains(key)
             || [".tls.certificate", ".tls.key", ".credentialsFile"].contains(where: key.hasSuffix)
+            || key.isWithin("encryption") && [".tokenFile", ".secretIdFile"].contains(where: key.hasSuffix)
     }
+
+    var isRootKey: Bool { key.isWithin("encryption") && key.hasSuffix(".file") }
 
     /// Whether the node creates it.
     var isOutput: Bool { ["data", "identities.file", "audit.file"].contains(key) }

@@ -26,6 +26,9 @@ package struct JoinLayout: Sendable {
 
     /// The instance name of the systemd unit.
     package var instance: String { URL(fileURLWithPath: configuration).deletingPathExtension().lastPathComponent }
+
+    /// Never the package's `root.key`, on which another node of the machine may depend.
+    func rootKeyName(isPrevious: Bool = false) -> String { "\(instance).\(isPrevious ? "previous-" : "")root.key" }
 }
 
 /// The files of a joining node, derived from those of the leader.
@@ -89,9 +92,10 @@ package struct JoinPlan {
     }
 
     private func place(of named: NamedPath, in layout: JoinLayout, avoiding taken: Set<String>) throws -> String {
-        guard let name = named.path.split(separator: "/").last, name != ".", name != "..", !name.contains("\0") else {
+        guard var name = named.path.split(separator: "/").last, name != ".", name != "..", !name.contains("\0") else {
             throw JoinFailure("\(named.key) of the leader does not name a file")
         }
+        if named.isRootKey { name = layout.rootKeyName(isPrevious: !named.key.isWithin("encryption.rootKey"))[...] }
         let isInData = named.path.hasPrefix(bundle.data + "/")
         // Nothing is written there, and whatever provides or collects the file on the leader does so at the same path here.
         let isExternal = named.isMachineSpecific || named.key == "audit.file"

@@ -122,6 +122,8 @@ package struct NodeConfiguration: Sendable {
     package var settings = FileSettings()
     /// The file with more accounts and principals, or nil.
     package var identities: Identities?
+    /// Where the root key is; nil if there is none.
+    package var encryption: EncryptionSettings?
     /// How to call HTTP endpoints that accounts choose.
     package var endpoints = Endpoints()
     /// The services of AWS that are elsewhere.

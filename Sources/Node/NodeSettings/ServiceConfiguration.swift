@@ -92,7 +92,7 @@ enum ServiceReader {
         return text
     }
 
-    private static func readCredentials(
+    static func readCredentials(
         _ reader: ConfigurationReader,
         _ environment: [String: String]
     ) -> NodeConfiguration.Service.Credentials? {

@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClientCredentials
 import EventModel
 import Foundation
 import Glibc
@@ -123,7 +124,7 @@ struct AdminClient {
         var headers = payload == nil ? [] : [HTTPField("content-type", type)]
         if let token { headers.append(HTTPField("authorization", "Bearer \(token)")) }
         guard
-            let request = HTTPSRequest(
+            let request = HTTPClientRequest(
                 method: method,
                 url: "https://\(place)\(path)",
                 headers: headers,

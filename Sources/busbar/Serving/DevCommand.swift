@@ -11,7 +11,7 @@ struct DevCommand: AsyncParsableCommand {
         commandName: "dev",
         abstract: "Run one node for development: two accounts, loopback only, AWS profiles ready to use.",
         discussion: """
-            Keeps everything in the data directory: the store, the access keys made at first start, and the AWS profiles \
+            Keeps everything in the data directory: the store, its root key, the access keys made at first start, and the AWS profiles \
             'a' (account 111122223333) and 'b' (account 444455556666).
             """
     )

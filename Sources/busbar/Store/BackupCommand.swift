@@ -4,6 +4,7 @@ import EventModel
 import Foundation
 import Glibc
 import NodeSettings
+import RootKeys
 import StorePorts
 
 struct BackupCommand: AsyncParsableCommand {
@@ -26,7 +27,7 @@ struct BackupCommand: AsyncParsableCommand {
                 """
                 The node goes on working. It writes the directory itself, so it must be on the same host and may need the \
                 permission to write there. The directory gets its name when the backup is complete. In a cell, the \
-                leader writes it, on its own machine.
+                leader writes it, on its own machine. The backup of an encrypted store is useless without its root key.
                 """
             )
         )
@@ -64,6 +65,7 @@ struct BackupCommand: AsyncParsableCommand {
             }
             let size = BackupCommand.size(files: view["files"]?.integer ?? 0, bytes: view["bytes"]?.integer ?? 0)
             print("\(path): \(size), as of \(view["time"]?.string ?? "")")
+            if let rootKey = view["rootKey"]?.string { StandardStreams.say(RootKeyCheck.reminder(rootKey)) }
         }
     }
 
@@ -76,6 +78,9 @@ struct BackupCommand: AsyncParsableCommand {
         @Argument(help: "The directory of the backup.")
         var backup: String
 
+        @Option(help: "A configuration file. Also check that one of its root keys opens the backup.")
+        var config: String?
+
         func run() async throws {
             let found = try BackupCommand.attempt { () throws(StoreError) in
                 let found = try Backup(at: backup)
@@ -83,6 +88,10 @@ struct BackupCommand: AsyncParsableCommand {
                 return found
             }
             print("\(backup) is whole: \(found.summary)")
+            guard let wrapped = try WrappedStoreKey.read(in: backup) else { return }
+            guard let config else { return StandardStreams.say(RootKeyCheck.reminder(wrapped.rootKey)) }
+            try RootKeyCheck.open(wrapped, with: config)
+            print("A root key of \(config) opens it.")
         }
     }
 

@@ -20,8 +20,13 @@ struct StoreCommand: AsyncParsableCommand {
         @Option(help: "The data directory.")
         var data: String?
 
-        @Option(help: "Instead of --data: the node's configuration file, which names the data directory.")
+        @Option(
+            help: "Instead of --data: the node's configuration file, which names the data directory and the root key."
+        )
         var config: String?
+
+        @Option(help: "A backup of this store, which supplies the store key if the corruption has destroyed it.")
+        var keyFrom: String?
 
         func validate() throws {
             guard (data == nil) != (config == nil) else {
@@ -32,10 +37,11 @@ struct StoreCommand: AsyncParsableCommand {
         func directory() throws -> String { try data ?? RestoreCommand.dataDirectory(in: config ?? "") }
     }
 
-    private static func prepare(_ directory: String) throws -> StoreRepair {
+    private static func prepare(_ directory: String, _ location: Location) throws -> StoreRepair {
         FileDescriptorLimit.raise()
+        let catalog = DecryptingCatalog(configuration: location.config, backup: location.keyFrom)
         do {
-            return try StoreRepair(of: directory, catalog: CatalogNames(), now: .system)
+            return try StoreRepair(of: directory, catalog: catalog, now: .system)
         } catch {
             let advice = ". Stop the node first, or check the running node with 'busbar store scrub'"
             throw BackupCommand.Failure(
@@ -57,7 +63,7 @@ struct StoreCommand: AsyncParsableCommand {
 
         func run() async throws {
             let directory = try location.directory()
-            let report = try prepare(directory).report
+            let report = try prepare(directory, location).report
             guard !report.findings.isEmpty else { return print("The store in \(directory) is intact.") }
             if CellDirectory.exists(in: directory) {
                 for finding in report.findings { print("Corrupt: \(finding.file): \(finding.detail)") }
@@ -93,7 +99,7 @@ struct StoreCommand: AsyncParsableCommand {
                         """
                 )
             }
-            let repair = try prepare(directory)
+            let repair = try prepare(directory, location)
             guard let kept = try BackupCommand.attempt(repair.install) else {
                 return print("The store in \(directory) is intact. Nothing was changed.")
             }

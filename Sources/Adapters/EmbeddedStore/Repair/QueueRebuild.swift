@@ -32,7 +32,9 @@ final class QueueRebuild {
             batch.remove(.age, key)
             guard mayLackStates, try !writer.exists(.message, row) else { return }
             let sentAt = Timestamp(ordered: RowKey.word(1, of: key))
-            let state = try context.database.read(.content, row) { newState(of: $0, sentAt: sentAt) }
+            let state = try context.database.read(.content, row) {
+                newState(of: $0, key: row.withBytes(RowKey.message), sentAt: sentAt)
+            }
             if let state { batch.put(.message, row, state.encoded) }
         }
         try writer.removeAll(.visible, of: queue)
@@ -66,16 +68,16 @@ final class QueueRebuild {
         try context.database.read(.message, QueuedKey(queue: queue, key: key).row) { MessageRow($0) } ?? nil
     }
 
-    private func newState(of content: UnsafeRawBufferPointer, sentAt: Timestamp) -> MessageRow {
+    private func newState(of content: UnsafeRawBufferPointer, key: MessageKey, sentAt: Timestamp) -> MessageRow {
         var row = MessageRow(visibleAt: .ready, receiveCount: 0, firstReceivedAt: nil, sentAt: sentAt)
         row.contentBytes = UInt32(clamping: content.plaintextCount)
-        row.group = context.catalog.group(of: Array(content), in: queue)
+        row.group = context.catalog.group(of: Array(content), key: key, in: queue)
         return row
     }
 
     private func indexContent(_ rowKey: UnsafeRawBufferPointer, _ content: UnsafeRawBufferPointer) throws(StoreError) {
         let key = RowKey.message(of: rowKey)
-        let found = try state(of: key) ?? (mayLackStates ? newState(of: content, sentAt: context.now) : nil)
+        let found = try state(of: key) ?? (mayLackStates ? newState(of: content, key: key, sentAt: context.now) : nil)
         guard let row = found, !row.isInLine else { return batch.remove(.content, rowKey) }
         batch.put(.age, RowKey(queue, row.sentAt.ordered, key.major, key.minor), [])
         keep(key, row, bytes: content.plaintextCount)

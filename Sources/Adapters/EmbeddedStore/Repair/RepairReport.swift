@@ -54,10 +54,13 @@ extension RepairReport.Loss {
 
 /// What a repair needs to know about the catalog, whose entries the store cannot decode.
 public protocol RepairCatalog {
+    /// Looks up what it needs to decode the other entries. Returns lost entries that it can restore.
+    mutating func prepare(reading read: (String) throws(StoreError) -> ConfigurationEntry?) throws(StoreError)
+        -> [ConfigurationEntry]
     /// Gets each readable configuration entry.
-    mutating func add(_ entry: ConfigurationEntry)
+    mutating func add(_ entry: ConfigurationEntry) throws(StoreError)
     /// The name of a queue, target or archive; nil if no entry defines it.
     func name(of place: StorePlace) -> String?
     /// The group of a message whose state is lost.
-    func group(of content: [UInt8], in queue: UInt64) -> MessageGroup?
+    func group(of content: [UInt8], key: MessageKey, in queue: UInt64) -> MessageGroup?
 }

@@ -33,9 +33,17 @@ struct RowRebuild {
     ) throws(StoreError) {
         writer = RowWriter(database)
         (self.incomplete, self.catalog, self.now) = (incomplete, catalog, now)
+        let restored = try self.catalog.prepare { key throws(StoreError) in
+            try database.configuration(prefix: key).first { $0.key == key }
+        }
+        for entry in restored {
+            let row = withUnsafeBytes(of: entry.revision.littleEndian) { Array($0) } + entry.value
+            Array(entry.key.utf8).withUnsafeBytes { key in row.withUnsafeBytes { batch.put(.configuration, key, $0) } }
+        }
+        try writer.write()
         let rows = database.rows(.configuration, from: [], before: nil)
         while rows.isValid {
-            self.catalog.add(try RocksDatabase.entry(String(decoding: rows.key, as: UTF8.self), rows.value))
+            try self.catalog.add(RocksDatabase.entry(String(decoding: rows.key, as: UTF8.self), rows.value))
             rows.next()
         }
         try rows.check()

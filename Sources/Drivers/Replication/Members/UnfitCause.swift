@@ -1,13 +1,15 @@
 /// Why a member should not lead its cell. It still votes and replicates. The cases are in order of severity, the worst first.
 package enum UnfitCause: String, CaseIterable, Sendable {
-    case store, disk, sealingKey, certificate, certificateCoverage, settings, drained, version, clock
+    case rootKey, store, disk, sealingKey, certificate, certificateCoverage, settings, drained, version, clock
 
     /// A member's penalty is the sum of the weights of its causes, so one cause outweighs all lesser ones together.
     ///
     /// Members of different versions compare penalties, so a weight must never change. `store` and `disk` must stay the highest:
     /// members that send no reports hand over for these two, and must not get the leadership back for a lesser cause.
+    /// Only `rootKey` is higher, because such a member cannot serve at all. Members without reports are in no encrypted cell.
     var weight: UInt32 {
         switch self {
+        case .rootKey: 1 << 31
         case .store: 1 << 30
         case .disk: 1 << 27
         case .sealingKey: 1 << 24
@@ -31,6 +33,7 @@ package enum UnfitCause: String, CaseIterable, Sendable {
         switch self {
         case .store: "Check its disk. It fetches a copy of an intact store by itself."
         case .disk: "Free space in its data directory."
+        case .rootKey: "Give it the `encryption` settings of another member, and access to that key."
         case .sealingKey: "Copy the sealing key from another member, and restart it."
         case .certificate: "Install a new certificate on it."
         case .certificateCoverage: "Install a certificate on it that covers all accounts of the cell."

@@ -16,6 +16,7 @@ enum AdminRoutes {
         "GET /drain": .viewer, "GET /backup": .viewer, "GET /moves/": .viewer, "GET /replays/": .viewer,
         "GET /drain/": .viewer, "GET /doctor": .viewer,
         "GET /edges": .viewer, "GET /edges/revocations": .viewer, "GET /load": .viewer,
+        "GET /encryption": .viewer, "GET /encryption/check": .viewer,
         // These show the contents of events.
         "GET /explain/": .operator, "POST /tail": .operator, "POST /archives/export": .operator,
         "POST /dead-letters": .operator,
@@ -27,6 +28,7 @@ enum AdminRoutes {
         "POST /archives/import": .operator, "POST /config/reload": .operator, "POST /store/scrub": .operator,
         "POST /drain/": .operator, "POST /cell/invitations": .operator,
         "POST /edges/invitations": .operator, "POST /edges/revocations": .operator,
+        "POST /encryption/enable": .operator, "POST /encryption/rotate": .operator,
         // The command asks for the status first, so a viewer is refused before any file changes.
         "GET /purges/": .operator, "POST /purges": .operator,
     ]

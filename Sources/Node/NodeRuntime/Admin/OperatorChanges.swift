@@ -34,6 +34,7 @@ struct OperatorChanges {
         "/iam/keys": ["id", "action"],
         "/purges": ["account"],
         "/backup": ["directory"],
+        "/encryption/enable": ["force"], "/encryption/rotate": ["force"],
         "/replays": ["archive", "from", "before", "bus", "rules", "pattern", "rate", "name", "dryRun"],
         "/cluster/keys": ["use", "remove"],
         "/cell/members": ["add", "remove"],

@@ -29,6 +29,7 @@ final class CellEntrance {
     }
     private let relay: CellRelay
     private let checkpoints: CheckpointSource
+    private let rootKeys: RootKeyVerification
     private let setup: CellSetup
 
     init(_ setup: CellSetup, _ driver: NIOLoopBound<CellDriver>, gate: AdminGate, file: String?) throws {
@@ -54,6 +55,7 @@ final class CellEntrance {
         }
         let doctor = MemberDoctor(setup, links: fetchLinks, gate: gate, state: state, file: file)
         operations = MemberOperations(setup, driver, front: admin, control: control, doctor: doctor, file: file)
+        rootKeys = RootKeyVerification(setup: setup, links: fetchLinks)
         let requests = RelayedRequests()
         peers = CellPeerHandler(setup, driver, requests, checkpoints, clock: clock)
         (peers.history, peers.state) = (history, state)
@@ -70,6 +72,7 @@ final class CellEntrance {
         pages.addMetrics = { [weak self] page in
             page.add(setup.integrity.status)
             page.add(self?.state.lastReport)
+            setup.keys.addMetrics(to: &page)
             guard let certificates = self?.certificates, !certificates.isEmpty else { return }
             page.add(certificates.map(\.status), now: .system)
         }
@@ -109,6 +112,7 @@ final class CellEntrance {
         peers.node = core.cluster?.peerHandler()
         core.admin.cellStatus = { [control] in control.status }
         state.connect(core.admin)
+        core.admin.encryption?.askMembers = rootKeys.ask
         core.gateway?.api.member = ({ [weak api] in api?.isServing ?? false }, { [weak api] in api?.serve($0, $1) })
         api.own = core.api
         admin.own = core.admin

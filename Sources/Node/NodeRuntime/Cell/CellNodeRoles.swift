@@ -14,6 +14,8 @@ import Transport
 final class CellNode: Sendable {
     private enum Event: Sendable {
         case driver(CellDriver.Event)
+        /// This member takes over, and has the key of its store or needs none.
+        case unlocked(term: UInt64, applied: UInt64)
         /// This member is the last one, and becomes a lone node.
         case become(CellChange)
         /// The process ends in an orderly way.
@@ -37,9 +39,14 @@ final class CellNode: Sendable {
     init(_ loaded: LoadedConfiguration, settings: LogSettings, log: Logger) async throws {
         let (configuration, file) = (loaded.configuration, loaded.file)
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: LoopRounds())
-        let setup = try CellSetup(configuration, shard: group.next(), log: log)
+        let setup = try CellSetup(configuration, file: file, shard: group.next(), log: log)
         let (events, asked) = AsyncStream.makeStream(of: Event.self)
-        let standby = StandbyThread(setup.configuration.store, integrity: setup.integrity, eventLoop: setup.cellLoop)
+        let standby = StandbyThread(
+            setup.configuration.store,
+            integrity: setup.integrity,
+            keys: setup.keys,
+            eventLoop: setup.cellLoop
+        )
         let driver = try await setup.cellLoop.submit {
             let driver = try setup.makeDriver(standby: standby)
             driver.onEvent = { asked.yield(.driver($0)) }
@@ -92,11 +99,17 @@ final class CellNode: Sendable {
         // Nothing waits for its end, because it may be waiting for a leader that is gone.
         let synchronizing = Task { await state.run(finish: finishReload) }
         defer { synchronizing.cancel() }
+        let rootKey = MemberRootKey(setup: setup, driver: driver)
+        let watching = Task { await rootKey.watch(standby) }
+        defer { watching.cancel() }
         try await withGracefulShutdownHandler {
             var node: RunningNode?
             for await event in events {
                 switch event {
                 case .driver(.takeOver(let term, let applied)):
+                    // Beside this loop, so that the process can be stopped while it waits.
+                    Task { if await rootKey.awaitKey() { asked.yield(.unlocked(term: term, applied: applied)) } }
+                case .unlocked(let term, let applied):
                     node = await takeOver(term, applied)
                 case .driver(.handOver(let member)):
                     guard let node else { continue }
@@ -162,6 +175,7 @@ final class CellNode: Sendable {
                 certificates: setup.certificates,
                 changes: changes,
                 integrity: setup.integrity,
+                keys: setup.keys,
                 board: setup.board,
                 history: history,
                 onStoreFailure: { error in setup.cellLoop.execute { driver.value.storeFailed(error) } },

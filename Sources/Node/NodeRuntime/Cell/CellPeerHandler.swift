@@ -82,6 +82,7 @@ final class CellPeerHandler: HTTPStreamHandler {
         case StateRequest.listsPath: state?.acceptLists(request, reply)
         case StateRequest.path: state?.answer(request, from: name, reply)
         case MemberDoctor.path: operations?.doctor.report(reply)
+        case RootKeyVerification.path: RootKeyVerification.respond(to: request.body, reply, setup: setup)
         case CellGreeting.path: ask(reply) { $0.greeting?.encoded }
         case CellCheckpointEnd.path: ask(reply) { [body = request.body] in $0.checkpointEnd(for: body) }
         case MemberHistories.path:

@@ -7,7 +7,9 @@ import NIOCore
 import NIOPosix
 import NodeSettings
 import Replication
+import RootKeys
 import SansIO
+import Synchronization
 import TLS
 import Transport
 
@@ -19,6 +21,7 @@ struct CellSetup: Sendable {
     let certificates: CertificateStore
     /// The known corruption of this member's store, in every role.
     let integrity: StoreIntegrity
+    let keys: StoreKeyCache
     /// The event loop of the listeners and, on the active member, of the router.
     let shard: any EventLoop
     /// The event loop of the log and of what this member asks others. A busy shard does not delay it.
@@ -29,7 +32,7 @@ struct CellSetup: Sendable {
     var board: CellBoard { member.board }
 
     /// - Throws: ``StartFailure`` if the configuration does not suit a member, or if its directory is in use.
-    init(_ configuration: NodeConfiguration, shard: any EventLoop, log: Logger) throws {
+    init(_ configuration: NodeConfiguration, file: String, shard: any EventLoop, log: Logger) throws {
         guard let members = configuration.cellMembers, let cluster = configuration.cluster,
             let certificates = try configuration.openPeerCertificates()
         else {
@@ -48,6 +51,12 @@ struct CellSetup: Sendable {
         }
         directory = try CellDirectory(in: configuration.dataDirectory)
         integrity = .logging(configuration, to: log)
+        keys = StoreKeyCache(
+            configuration,
+            file: file,
+            inherited: LastGoodConfiguration.storeKey.withLock { $0 },
+            log: log
+        )
         var member = MemberSetup(
             own: CellMember(id: directory.id, name: place.name, endpoint: place.endpoint),
             members: members,

@@ -5,6 +5,7 @@ import NIOCore
 import NIOPosix
 import NodeSettings
 import Replication
+import RootKeys
 import StorePorts
 import Synchronization
 
@@ -14,12 +15,19 @@ final class StandbyThread: StandbyPort, @unchecked Sendable {
     private var store: StandbyStore?
     private let configuration: EmbeddedStoreConfiguration
     private let integrity: StoreIntegrity?
+    private let keys: StoreKeyCache?
     private let threads = NIOThreadPool(numberOfThreads: 1)
     private let eventLoop: any EventLoop
     private let found: Mutex<[ConfigurationEntry]> = Mutex([])
 
     /// Completions run on the event loop.
-    init(_ configuration: EmbeddedStoreConfiguration, integrity: StoreIntegrity? = nil, eventLoop: any EventLoop) {
+    init(
+        _ configuration: EmbeddedStoreConfiguration,
+        integrity: StoreIntegrity? = nil,
+        keys: StoreKeyCache? = nil,
+        eventLoop: any EventLoop
+    ) {
+        self.keys = keys
         self.integrity = integrity
         self.configuration = configuration
         self.eventLoop = eventLoop
@@ -40,10 +48,21 @@ final class StandbyThread: StandbyPort, @unchecked Sendable {
             case .prepareTakeover:
                 let rows = try store.stateRows()
                 found.withLock { $0 = rows }
+                try readStoreKey(store)
                 try store.persistRows()
             }
         }
         use(work, then: completion)
+    }
+
+    /// Tells the cache which wrapped key the store has, if it is open. A takeover reads it again, and fails for an error.
+    func refreshStoreKey() async {
+        try? await threads.runIfActive { [self] in if let store { try readStoreKey(store) } }
+    }
+
+    private func readStoreKey(_ store: StandbyStore) throws(StoreError) {
+        guard let keys, let row = try store.configuration(prefix: WrappedStoreKey.row).first else { return }
+        do { keys.follow(try WrappedStoreKey(decoding: row.value)) } catch { throw StoreError(.failed, "\(error)") }
     }
 
     func close(then completion: @escaping (StoreError?) -> Void) { close({}, then: completion) }

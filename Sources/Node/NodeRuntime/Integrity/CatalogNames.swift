@@ -4,7 +4,7 @@ import Queues
 import StorePorts
 
 /// The names of the queues, targets and archives in a store, for the report of a repair.
-package struct CatalogNames: RepairCatalog {
+package struct CatalogNames {
     private var queues: [UInt64: StoredQueue] = [:]
     private var names: [StorePlace: String] = [:]
 

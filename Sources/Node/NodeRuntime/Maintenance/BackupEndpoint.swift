@@ -12,6 +12,7 @@ final class BackupEndpoint {
         /// Distinguishes the backups of this node, also after a restart.
         let id: Int64
         let directory: String
+        let rootKey: String?
         var outcome: Result<BackupManifest, StoreError>?
     }
 
@@ -20,6 +21,8 @@ final class BackupEndpoint {
     private let clock: any ClockPort
     private let log: Logger
     private var latest: Job?
+    /// Names the root key of the store; nil if it is not encrypted.
+    var rootKey: () -> String? = { nil }
 
     init(store: EmbeddedStore, configuration: NodeConfiguration, clock: any ClockPort, log: Logger) {
         self.store = store
@@ -46,7 +49,7 @@ final class BackupEndpoint {
     }
 
     private func begin(_ directory: String) {
-        let job = Job(id: clock.now.milliseconds, directory: directory)
+        let job = Job(id: clock.now.milliseconds, directory: directory, rootKey: rootKey())
         latest = job
         let origin = BackupManifest.Origin(
             cell: configuration.cell,
@@ -88,6 +91,7 @@ final class BackupEndpoint {
         case nil: view["state"] = "running"
         case .success(let manifest):
             view["state"] = "complete"
+            view["rootKey"] = latest.rootKey.map(JSONValue.string)
             view["time"] = .string(manifest.time)
             view["files"] = .integer(manifest.fileCount)
             view["bytes"] = .integer(manifest.byteCount)

@@ -34,6 +34,7 @@ final class AdminEndpoints: HTTPRequestHandler {
     var peerServer: HTTPServer?
     var certificates: [CertificateStore] = []
     var fleet: FleetNode?
+    var encryption: NodeEncryption?
     var questions: PolicyEndpoints?
     var gateway: NodeGateway?
     var maintenance: MaintenanceEndpoints?
@@ -93,6 +94,7 @@ final class AdminEndpoints: HTTPRequestHandler {
         if let questions, questions.answer(request, reply) { return true }
         if StoreEndpoints(integrity: store.integrity).answer(request, reply) { return true }
         if let maintenance, maintenance.answer(request, reply) { return true }
+        if let encryption, encryption.answer(request, reply) { return true }
         if reloads.answer(request, reply) { return true }
         if ExplainEndpoint(router: router).answer(request, reply) { return true }
         if MoveEndpoint(router: router).answer(request, reply) { return true }
@@ -211,6 +213,7 @@ final class AdminEndpoints: HTTPRequestHandler {
         if !certificates.isEmpty { page.add(certificates.map(\.status), now: .system) }
         if let cluster { page.add(cluster) }
         fleet?.addMetrics(to: &page)
+        encryption?.addMetrics(to: &page)
         if let cellStatus { page.add(cellStatus()) }
         if let gateway { page.add(gateway) }
         page.add(reloads.last)

@@ -4,6 +4,7 @@ import Foundation
 import HTTPTargets
 import Logging
 import NodeSettings
+import RootKeys
 import TLS
 import Transport
 
@@ -25,6 +26,7 @@ package struct DevelopmentEnvironment: Sendable {
     let sealing: SealingKey
     /// The codes of the links that sign in to the console, one for each profile.
     private let linkCodes: [String] = accounts.map { _ in UUID().uuidString.lowercased() }
+    private let rootKeyFile: String
     package var logLevel = Logger.Level.info
 
     /// Reads the files of an earlier start, or creates them.
@@ -43,6 +45,13 @@ package struct DevelopmentEnvironment: Sendable {
         let key = self.directory.appendingPathComponent("endpoints.key").path
         if !FileManager.default.fileExists(atPath: key) { try IdentityFile.makeSealingKey(key, for: key) }
         sealing = try SealingKey(file: key, variable: nil, environment: [:])
+        rootKeyFile = self.directory.appendingPathComponent("root.key").path
+        // A new key would not open an encrypted store, and would hide that its key is missing.
+        if !FileManager.default.fileExists(atPath: rootKeyFile),
+            (try? WrappedStoreKey.read(in: self.directory.appendingPathComponent("store").path)) == nil
+        {
+            try DurableFile.write(SealingKey.generate() + "\n", to: rootKeyFile)
+        }
     }
 
     private static func loadProfiles(_ file: URL) throws -> [Profile] {
@@ -101,6 +110,7 @@ package struct DevelopmentEnvironment: Sendable {
             }
         }
         configuration.endpoints.sealing = sealing
+        configuration.encryption = EncryptionSettings(rootKey: .file(rootKeyFile))
         configuration.endpoints.allowedNetworks = ["127.0.0.0/8", "::1"].compactMap(AddressGuard.network)
         let identities = directory.appendingPathComponent("identities.json").path
         if FileManager.default.fileExists(atPath: identities) {
@@ -152,6 +162,7 @@ package struct DevelopmentEnvironment: Sendable {
               HTTP   \(http)   (health and metrics: \(http)/readyz, \(http)/metrics)
               HTTPS  \(https)
             For development only: every process on this machine can use the admin API without credentials.
+            Encrypted data and its backups are useless without \(rootKeyFile).
 
             Web console:
               as a   \(http)/console/#/link/\(linkCodes[0])

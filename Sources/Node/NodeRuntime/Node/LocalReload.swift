@@ -68,7 +68,7 @@ struct LocalReload: Sendable {
         var live =
             Self.logSettings + [
                 "identities", "quotas", "services", "issuers", "serviceEvents", "partners", "schedules", "admin.users",
-                "admin.allowedHosts",
+                "admin.allowedHosts", "encryption",
             ]
         if certificates != nil, reading.tree["peers"] != nil {
             live += Self.certificateFiles + ["cells", "relay"]

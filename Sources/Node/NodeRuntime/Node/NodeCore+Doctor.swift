@@ -29,7 +29,8 @@ extension NodeCore {
                 side.run {
                     checks.run(now: .system).findings
                 } then: { [self] findings in
-                    diagnose(adding: Diagnosis(nodes: [configuration.node], findings: findings), completion: finish)
+                    let all = findings + (admin.encryption?.keys.findings(of: configuration.node) ?? [])
+                    diagnose(adding: Diagnosis(nodes: [configuration.node], findings: all), completion: finish)
                 }
             }
         }
@@ -39,6 +40,7 @@ extension NodeCore {
     func diagnose(adding found: Diagnosis, completion: @escaping (Diagnosis) -> Void) {
         var diagnosis = found
         diagnosis.findings += servingFindings + (fleet?.findings ?? [])
+        diagnosis.findings += admin.encryption?.findings(of: configuration.cell) ?? []
         guard let cluster else { return completion(diagnosis) }
         let remote = RemoteChecks(ClusterEndpoints(cluster: cluster).view, own: cluster.identity, now: router.now)
         diagnosis.add(remote.diagnosis)

@@ -1,6 +1,7 @@
 import Logging
 import NodeSettings
 import Replication
+import RootKeys
 import ServiceLifecycle
 import Transport
 import UnixSignals
@@ -32,7 +33,10 @@ package struct NodeProcess {
         let log = Self.logger(configuration, settings)
         FileDescriptorLimit.raise()
         let hangUps = file == nil ? nil : await UnixSignalsSequence(trapping: .sighup)
-        let node = try await RunningNode.start(configuration, file: file, log: log)
+        let keys = StoreKeyCache(configuration, file: file, log: log)
+        let node = try await RunningNode.start(configuration, file: file, keys: keys, log: log)
+        let monitoring = Task { await keys.monitor() }
+        defer { monitoring.cancel() }
         let (changes, asked) = AsyncStream.makeStream(of: CellChange.self)
         var services: [any Service] = [NodeService(node: node, changes: changes, ready: ready)]
         services += CertificateService.services(configuration, node.certificates, node.listeners.certificates) {

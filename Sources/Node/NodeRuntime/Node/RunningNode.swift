@@ -7,6 +7,7 @@ import NIOCore
 import NIOPosix
 import NodeSettings
 import Replication
+import RootKeys
 import StorePorts
 import TLS
 import Transport
@@ -42,14 +43,16 @@ package final class RunningNode: Sendable {
     static func start(
         _ configuration: NodeConfiguration,
         file: String? = nil,
+        keys: StoreKeyCache,
         log: Logger
     ) async throws -> RunningNode {
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: LoopRounds())
         let eventLoop = group.next()
         let certificates = try configuration.openPeerCertificates()
+        try await keys.unlock(storeIn: configuration.store.directory, log: log)
         let core: NIOLoopBound<NodeCore>
         do {
-            core = try await openCore(configuration, file, certificates, changes: nil, on: eventLoop, log)
+            core = try await openCore(configuration, file, certificates, changes: nil, keys: keys, on: eventLoop, log)
         } catch let error as StoreError where error.code == .corrupt {
             guard (try? StoreDescription(of: configuration.store.directory))?.isFromLaterVersion != true else {
                 throw error
@@ -87,6 +90,7 @@ package final class RunningNode: Sendable {
         certificates: CertificateStore?,
         changes: any ChangeLog,
         integrity: StoreIntegrity,
+        keys: StoreKeyCache,
         board: CellBoard,
         history: NIOLoopBound<NodeHistory?>,
         onStoreFailure: @escaping @Sendable (StoreError) -> Void,
@@ -99,6 +103,7 @@ package final class RunningNode: Sendable {
             certificates,
             changes: changes,
             integrity: integrity,
+            keys: keys,
             board: board,
             history: history,
             onStoreFailure: onStoreFailure,
@@ -114,6 +119,7 @@ package final class RunningNode: Sendable {
         _ certificates: CertificateStore?,
         changes: (any ChangeLog)?,
         integrity: StoreIntegrity? = nil,
+        keys: StoreKeyCache,
         board: CellBoard? = nil,
         history: NIOLoopBound<NodeHistory?>? = nil,
         onStoreFailure: (@Sendable (StoreError) -> Void)? = nil,
@@ -138,10 +144,13 @@ package final class RunningNode: Sendable {
             core.store.onFailure = onStoreFailure
             return NIOLoopBound(core, eventLoop: eventLoop)
         }.get()
+        let encryption = EncryptionStart(core: core, keys: keys, configuration: configuration, log: log)
+        try await encryption.unlock()
         try await eventLoop.submit { try core.value.openFleet(on: eventLoop) }.get().get()
         let started = eventLoop.makePromise(of: Void.self)
         eventLoop.execute { core.value.start(started) }
         try await started.futureResult.get()
+        try await encryption.enable()
         return core
     }
 

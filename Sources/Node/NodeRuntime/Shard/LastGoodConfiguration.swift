@@ -1,5 +1,6 @@
 import Foundation
 import NodeSettings
+import RootKeys
 import Synchronization
 import TLS
 
@@ -11,10 +12,13 @@ package enum LastGoodConfiguration {
         var files: [String: Data]
         /// A reload removes users also if the file has errors elsewhere, so these may be newer than the files.
         var adminAccess: AdminAccess
+        var storeKey: Data?
     }
 
     private static let variable: String = "BUSBAR_CONFIGURATION_DESCRIPTOR"
     private static let kept: Mutex<Contents?> = Mutex(nil)
+    /// Travels too, so that a leader that steps down can lead again while the holder of the root key is unreachable.
+    static let storeKey: Mutex<StoreKey?> = Mutex(nil)
 
     /// Loads the configuration of the former image of this process, or else the file.
     package static func load(_ file: String) throws -> LoadedConfiguration {
@@ -22,6 +26,7 @@ package enum LastGoodConfiguration {
             var loaded = LoadedConfiguration.restore(file, from: contents.files.mapValues { Array($0) })
         else { return try LoadedConfiguration(file) }
         loaded.configuration.adminAccess = contents.adminAccess
+        storeKey.withLock { $0 = contents.storeKey.map { StoreKey(bytes: Array($0)) } }
         return loaded
     }
 
@@ -34,7 +39,9 @@ package enum LastGoodConfiguration {
     static func export() -> CInt? {
         // Swift's Glibc module does not declare GNU extensions.
         typealias Create = @convention(c) (UnsafePointer<CChar>, CUnsignedInt) -> CInt
-        guard let contents = kept.withLock({ $0 }), let symbol = dlsym(nil, "memfd_create"),
+        var contents = kept.withLock { $0 }
+        contents?.storeKey = storeKey.withLock { $0.map { Data($0.bytes) } }
+        guard let contents, let symbol = dlsym(nil, "memfd_create"),
             let data = try? JSONEncoder().encode(contents)
         else { return nil }
         let descriptor = unsafeBitCast(symbol, to: Create.self)("configuration", 0)

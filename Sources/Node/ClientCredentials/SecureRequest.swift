@@ -1,15 +1,11 @@
-import FunctionHost
 import NIOCore
 import NIOPosix
 import SansIO
 import TLS
 import Transport
 
-/// The request of an ``AdminClient``.
-typealias HTTPSRequest = HTTPClientRequest
-
-/// One request on a connection of its own, for commands that wait for the answer.
-enum SecureRequest {
+/// One request on a connection of its own, for callers that wait for the answer.
+package enum SecureRequest {
     /// The largest answer that is accepted: a map of ten thousand routes has a few megabytes.
     private static let maximumResponseBytes = 64 << 20
 
@@ -23,7 +19,7 @@ enum SecureRequest {
     ///   - timeout: the limit for the whole exchange.
     /// - Returns: the answer, whatever its status.
     /// - Throws: ``TLSError`` when the file is not usable, else ``HTTPClientFailure``.
-    static func send(
+    package static func send(
         _ request: HTTPClientRequest,
         authority: String?,
         certificate: (chain: String, key: String)? = nil,

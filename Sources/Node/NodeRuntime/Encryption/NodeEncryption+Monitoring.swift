@@ -1,0 +1,49 @@
+import Encryption
+import EventModel
+import RootKeys
+import Router
+
+/// Encryption in the status, in `busbar doctor` and in the metrics.
+extension NodeEncryption {
+    /// Tenants create keys and resources, so reports name only this many.
+    private static let maximumNames: Int = 20
+
+    var view: JSONObject {
+        let (status, root) = (router.encryption.status, keys.status)
+        var view: JSONObject = [
+            "state": .string(status.phase.rawValue), "convertedRows": .integer(status.convertedRows),
+            "completedSteps": .integer(status.completedSteps), "totalSteps": .integer(status.totalSteps),
+        ]
+        view["obstacle"] = status.obstacle.map(JSONValue.string)
+        guard let wrapped = root.wrapped else { return view }
+        view["rootKey"] = .string(wrapped.rootKey)
+        view["rootKeySince"] = .string(wrapped.time)
+        view["rootKeyError"] = root.failure.map { .string($0.description) }
+        view["needsRotation"] = .bool(root.usesPreviousKey)
+        return view
+    }
+
+    func findings(of cell: String) -> [Finding] {
+        let status = router.encryption.status
+        var findings: [Finding] = []
+        if status.phase != .on, let obstacle = status.obstacle {
+            let remedy = "Remove the cause. It continues by itself."
+            findings.append(Finding(.warning, "encryption", cell, "the conversion waits: \(obstacle)", remedy: remedy))
+        }
+        if status.authenticationFailures > 0 {
+            let problem = "stored values that failed authentication: \(status.authenticationFailures)"
+            let remedy = "Run `busbar store scrub`, and find out who can write the data directory."
+            findings.append(Finding(.error, "encryption", cell, problem, remedy: remedy))
+        }
+        return findings
+    }
+
+    func addMetrics(to page: inout MetricsPage) {
+        let status = router.encryption.status
+        keys.addMetrics(to: &page)
+        page.single("busbar_encryption_enabled", status.phase == .off ? 0 : 1)
+        page.single("busbar_encryption_converting", status.phase == .off || status.phase == .on ? 0 : 1)
+        page.single("busbar_encryption_authentication_failures_total", status.authenticationFailures)
+        page.family("busbar_key_paused_resources")
+    }
+}

@@ -1,0 +1,83 @@
+import EmbeddedStore
+import Encryption
+import Logging
+import NIOCore
+import NodeSettings
+import RootKeys
+import Router
+import StorePorts
+
+/// Gives an open store its key, and encrypts a new store before the node serves.
+struct EncryptionStart: Sendable {
+    let core: NIOLoopBound<NodeCore>
+    let keys: StoreKeyCache
+    let configuration: NodeConfiguration
+    let log: Logger
+
+    /// How long the first leader of a cell waits for all members to report their formats.
+    private static let formatPatience: Duration = .seconds(5)
+
+    /// Runs before the router starts.
+    func unlock() async throws {
+        let rows = try await perform { $0.store.configuration(keys: [WrappedStoreKey.row], completion: $1) }
+        keys.follow(try rows[0].map { try WrappedStoreKey(decoding: $0.value) })
+        if rows[0] == nil, configuration.encryption != nil { try await createKeyIfNew() }
+        let key = try await askHolder { try await keys.key() }
+        try await core.eventLoop.submit {
+            let node = core.value
+            if let key { node.router.encryption.unlock(storeKey: key.bytes) }
+            node.admin.encryption = NodeEncryption(
+                keys,
+                router: node.router,
+                store: node.store,
+                eventLoop: core.eventLoop,
+                log: log
+            )
+            node.admin.maintenance?.backup.rootKey = { [keys] in keys.status.wrapped?.rootKey }
+        }.get()
+    }
+
+    /// Runs after the router has started: a store that has a key never serves unencrypted.
+    func enable() async throws {
+        guard keys.status.wrapped != nil else { return }
+        let deadline = ContinuousClock.now + Self.formatPatience
+        while try await core.eventLoop.submit({ core.value.router.encryption.status.phase == .off }).get() {
+            do {
+                return try await perform { $0.router.encryption.enable(completion: $1) }
+            } catch  where configuration.cellMembers != nil && .now < deadline {
+                try await Task.sleep(for: .milliseconds(50))
+            }
+        }
+    }
+
+    /// The key is the store's first row, so a crash cannot make a new store look like an existing one.
+    private func createKeyIfNew() async throws {
+        guard try await perform({ $0.store.configuration(from: "", before: nil, limit: 1, completion: $1) }).isEmpty
+        else {
+            return log.notice("the store is not encrypted yet; `busbar encryption enable` converts it")
+        }
+        let key = try StoreKey.generate()
+        let wrapped = try await askHolder { try await keys.wrap(key) }
+        let row = ConfigurationChange(key: WrappedStoreKey.row, value: wrapped.encoded, expectedRevision: 0)
+        try await perform { $0.store.configure([row], completion: $1) }
+        keys.follow(wrapped, key: key)
+        log.notice(
+            "the new store and its backups are useless without the root key",
+            metadata: ["rootKey": "\(wrapped.rootKey)"]
+        )
+    }
+
+    /// A single node waits for the holder. A member fails, so that another one can try.
+    private func askHolder<Value>(_ step: () async throws -> Value) async throws -> Value {
+        guard configuration.cellMembers == nil else { return try await step() }
+        return try await StoreKeyCache.waitingForHolder(log: log, step)
+    }
+
+    private func perform<Value: Sendable>(
+        _ operation: @escaping @Sendable (NodeCore, @escaping StoreCompletion<Value>) -> Void
+    ) async throws -> Value {
+        let promise = core.eventLoop.makePromise(of: Value.self)
+        core.eventLoop.execute { operation(core.value) { promise.completeWith($0.mapError { $0 }) } }
+        return try await promise.futureResult.get()
+    }
+}

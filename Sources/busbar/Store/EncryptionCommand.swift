@@ -1,0 +1,125 @@
+import ArgumentParser
+import EventModel
+
+struct EncryptionCommand: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "encryption",
+        abstract: "Encrypt an existing store, show the status, and rotate the root key.",
+        subcommands: [Status.self, Enable.self, Rotate.self]
+    )
+
+    private static let forceHelp: String =
+        "Continue although other members are down or cannot use the root key. They cannot lead without it."
+
+    private static func state(_ view: JSONObject) -> String {
+        let number = { (name: String) in view[name]?.integer ?? 0 }
+        let state = view["state"]?.string ?? ""
+        let progress =
+            switch state {
+            case "converting":
+                ", \(number("completedSteps")) of \(number("totalSteps")) steps, \(number("convertedRows")) rows"
+            case "purging": " files that may contain plaintext"
+            default: view["obstacle"] == nil ? "" : ", purging replaced keys"
+            }
+        return "Encryption at rest: \(state)\(progress)" + (view["obstacle"]?.string.map { "; waiting: \($0)" } ?? "")
+    }
+
+    struct Status: AsyncParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "status",
+            abstract: "Show whether the store is encrypted, and test its root key.",
+            discussion: CommandScope.cell.help(
+                "The exit status is 1 if the leader cannot use the root key. 'busbar doctor' covers the other members."
+            )
+        )
+
+        @Flag(help: "Print JSON.")
+        var json: Bool = false
+
+        @OptionGroup var node: AdminOptions
+
+        func run() async throws {
+            let view = try node.client().get("/encryption/check")
+            print(json ? JSONValue.object(view).text : state(view))
+            if !json, let rootKey = view["rootKey"]?.string {
+                print("Root key: \(rootKey), since \(view["rootKeySince"]?.string ?? "")")
+                if view["needsRotation"]?.bool == true {
+                    print("It is one of previousRootKeys: run 'busbar encryption rotate'.")
+                }
+            }
+            guard let error = view["rootKeyError"]?.string else { return }
+            throw BackupCommand.Failure(
+                description: "The root key cannot be used, so the node could not restart: \(error)"
+            )
+        }
+    }
+
+    struct Enable: AsyncParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "enable",
+            abstract: "Encrypt an existing store while it serves, and show the progress.",
+            discussion: CommandScope.cell.help(
+                """
+                Add encryption.rootKey to the configuration of every member first. This cannot be undone, and releases without \
+                encryption cannot open the store afterwards. The conversion continues after an interruption, a restart or a failover.
+                """
+            )
+        )
+
+        @Flag(help: "Return as soon as new data is encrypted.")
+        var noWait: Bool = false
+
+        @Flag(help: ArgumentHelp(forceHelp))
+        var force: Bool = false
+
+        @OptionGroup var node: AdminOptions
+
+        func run() async throws {
+            let client = try node.client()
+            var view = try client.post("/encryption/enable", ["force": .bool(force)])
+            print(
+                "Keep the root key \(view["rootKey"]?.string ?? ""): the data and new backups are useless without it."
+            )
+            print(state(view))
+            while !noWait, view["state"]?.string != "on" {
+                try await Task.sleep(for: .seconds(1))
+                let shown = state(view)
+                do { view = try client.get("/encryption") } catch {
+                    throw BackupCommand.Failure(
+                        description: "\(error) The conversion resumes by itself: see 'busbar encryption status'."
+                    )
+                }
+                if state(view) != shown { print(state(view)) }
+            }
+        }
+    }
+
+    struct Rotate: AsyncParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "rotate",
+            abstract: "Switch to the root key that the configuration names now, without rewriting payloads.",
+            discussion: CommandScope.cell.help(
+                """
+                On every member, first make the new key encryption.rootKey, and list the old one in encryption.previousRootKeys. \
+                For a new version of a key in Vault or KMS, the configuration stays as it is.
+                """
+            )
+        )
+
+        @Flag(help: ArgumentHelp(forceHelp))
+        var force: Bool = false
+
+        @OptionGroup var node: AdminOptions
+
+        func run() async throws {
+            let client = try node.client()
+            let former = try client.get("/encryption")["rootKey"]?.string ?? ""
+            let current = try client.post("/encryption/rotate", ["force": .bool(force)])["rootKey"]?.string ?? ""
+            guard current != former else {
+                return print("Wrapped the store key again, with the same root key: \(current).")
+            }
+            print("Rotated to the root key \(current).")
+            print("Make a new backup. Earlier ones still need \(former).")
+        }
+    }
+}
