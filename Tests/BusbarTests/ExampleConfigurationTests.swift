@@ -33,7 +33,7 @@ import Testing
         for (name, present) in [
             ("etc/busbar/node.", "central-1."), ("etc/busbar/api.", "central-1."), ("etc/busbar/ca.pem", "ca.pem"),
             ("etc/busbar/account-a.secret", "orders.secret"), ("etc/busbar/orders.secret", "orders.secret"),
-            ("etc/busbar/admin.token", "admin.token"), ("var/lib/busbar/", ""),
+            ("etc/busbar/admin.token", "admin.token"), ("etc/busbar/root.key", "root.key"), ("var/lib/busbar/", ""),
         ] {
             text = text.replacing("/\(name)", with: files.path("cluster") + "/\(present)")
         }

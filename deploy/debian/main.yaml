@@ -14,3 +14,5 @@ admin:
 identities:
   file: /var/lib/busbar/main/identities.json
   sealingKeyFile: /etc/busbar/identities.key
+encryption:
+  rootKey: {file: /etc/busbar/root.key}   # keep a copy elsewhere: the data and its backups are useless without it

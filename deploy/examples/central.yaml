@@ -2,6 +2,7 @@
 cell: central
 node: central-1
 data: /var/lib/busbar/central
+encryption: {rootKey: {file: /etc/busbar/root.key}}
 trustDomain: busbar.local
 listeners:
   - host: 127.0.0.1

@@ -2,6 +2,7 @@
 cell: edge
 node: edge-1
 data: /var/lib/busbar/edge
+encryption: {rootKey: {file: /etc/busbar/root.key}}
 trustDomain: busbar.local
 role: edge
 listeners:

@@ -2,6 +2,7 @@
 cell: partner
 node: partner-1
 data: /var/lib/busbar/partner
+encryption: {rootKey: {file: /etc/busbar/root.key}}
 trustDomain: busbar.local
 listeners:
   - host: 127.0.0.1

@@ -14,6 +14,7 @@ data:
         busbar-2: busbar-2.busbar-nodes:7401
     node: busbar-0
     data: /var/lib/busbar/main
+    encryption: {rootKey: {file: /etc/busbar/root.key}}
     trustDomain: example.com
     listeners:
       - host: 0.0.0.0
@@ -44,6 +45,7 @@ data:
         busbar-2: busbar-2.busbar-nodes:7401
     node: busbar-1
     data: /var/lib/busbar/main
+    encryption: {rootKey: {file: /etc/busbar/root.key}}
     trustDomain: example.com
     listeners:
       - host: 0.0.0.0
@@ -74,6 +76,7 @@ data:
         busbar-2: busbar-2.busbar-nodes:7401
     node: busbar-2
     data: /var/lib/busbar/main
+    encryption: {rootKey: {file: /etc/busbar/root.key}}
     trustDomain: example.com
     listeners:
       - host: 0.0.0.0

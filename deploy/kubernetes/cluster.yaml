@@ -12,6 +12,7 @@ data:
       members: {a-0: "busbar-0.busbar-nodes:7401", a-1: "busbar-1.busbar-nodes:7401", a-2: "busbar-2.busbar-nodes:7401"}
     node: a-0
     data: /var/lib/busbar/a
+    encryption: {rootKey: {file: /etc/busbar/root.key}}
     trustDomain: example.com
     gateway: {enabled: true}
     listeners: [{host: 0.0.0.0, port: 8443, tls: {certificate: /etc/busbar/api.pem, key: /etc/busbar/api.key}}]
@@ -32,6 +33,7 @@ data:
       members: {a-0: "busbar-0.busbar-nodes:7401", a-1: "busbar-1.busbar-nodes:7401", a-2: "busbar-2.busbar-nodes:7401"}
     node: a-1
     data: /var/lib/busbar/a
+    encryption: {rootKey: {file: /etc/busbar/root.key}}
     trustDomain: example.com
     gateway: {enabled: true}
     listeners: [{host: 0.0.0.0, port: 8443, tls: {certificate: /etc/busbar/api.pem, key: /etc/busbar/api.key}}]
@@ -52,6 +54,7 @@ data:
       members: {a-0: "busbar-0.busbar-nodes:7401", a-1: "busbar-1.busbar-nodes:7401", a-2: "busbar-2.busbar-nodes:7401"}
     node: a-2
     data: /var/lib/busbar/a
+    encryption: {rootKey: {file: /etc/busbar/root.key}}
     trustDomain: example.com
     gateway: {enabled: true}
     listeners: [{host: 0.0.0.0, port: 8443, tls: {certificate: /etc/busbar/api.pem, key: /etc/busbar/api.key}}]
@@ -72,6 +75,7 @@ data:
       members: {b-0: "busbar-0.busbar-nodes:7402", b-1: "busbar-1.busbar-nodes:7402", b-2: "busbar-2.busbar-nodes:7402"}
     node: b-0
     data: /var/lib/busbar/b
+    encryption: {rootKey: {file: /etc/busbar/root.key}}
     trustDomain: example.com
     listeners: [{host: 127.0.0.1, port: 8082}]
     admin: {host: 127.0.0.1, port: 9092, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
@@ -91,6 +95,7 @@ data:
       members: {b-0: "busbar-0.busbar-nodes:7402", b-1: "busbar-1.busbar-nodes:7402", b-2: "busbar-2.busbar-nodes:7402"}
     node: b-1
     data: /var/lib/busbar/b
+    encryption: {rootKey: {file: /etc/busbar/root.key}}
     trustDomain: example.com
     listeners: [{host: 127.0.0.1, port: 8082}]
     admin: {host: 127.0.0.1, port: 9092, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
@@ -110,6 +115,7 @@ data:
       members: {b-0: "busbar-0.busbar-nodes:7402", b-1: "busbar-1.busbar-nodes:7402", b-2: "busbar-2.busbar-nodes:7402"}
     node: b-2
     data: /var/lib/busbar/b
+    encryption: {rootKey: {file: /etc/busbar/root.key}}
     trustDomain: example.com
     listeners: [{host: 127.0.0.1, port: 8082}]
     admin: {host: 127.0.0.1, port: 9092, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
@@ -129,6 +135,7 @@ data:
       members: {c-0: "busbar-0.busbar-nodes:7403", c-1: "busbar-1.busbar-nodes:7403", c-2: "busbar-2.busbar-nodes:7403"}
     node: c-0
     data: /var/lib/busbar/c
+    encryption: {rootKey: {file: /etc/busbar/root.key}}
     trustDomain: example.com
     listeners: [{host: 127.0.0.1, port: 8083}]
     admin: {host: 127.0.0.1, port: 9093, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
@@ -148,6 +155,7 @@ data:
       members: {c-0: "busbar-0.busbar-nodes:7403", c-1: "busbar-1.busbar-nodes:7403", c-2: "busbar-2.busbar-nodes:7403"}
     node: c-1
     data: /var/lib/busbar/c
+    encryption: {rootKey: {file: /etc/busbar/root.key}}
     trustDomain: example.com
     listeners: [{host: 127.0.0.1, port: 8083}]
     admin: {host: 127.0.0.1, port: 9093, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
@@ -167,6 +175,7 @@ data:
       members: {c-0: "busbar-0.busbar-nodes:7403", c-1: "busbar-1.busbar-nodes:7403", c-2: "busbar-2.busbar-nodes:7403"}
     node: c-2
     data: /var/lib/busbar/c
+    encryption: {rootKey: {file: /etc/busbar/root.key}}
     trustDomain: example.com
     listeners: [{host: 127.0.0.1, port: 8083}]
     admin: {host: 127.0.0.1, port: 9093, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}

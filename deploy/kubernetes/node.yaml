@@ -8,6 +8,7 @@ data:
     cell: main
     node: busbar-0
     data: /var/lib/busbar/main
+    encryption: {rootKey: {file: /etc/busbar/root.key}}
     listeners:
       - host: 0.0.0.0
         port: 8443

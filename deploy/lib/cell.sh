@@ -45,6 +45,7 @@ prepare_members() {
     done
     "$root/certs/make-cluster-certs" "$cell/etc" "${nodes[@]}"
     (umask 077 && { [ -s "$cell/etc/secret" ] || openssl rand -hex 20 >"$cell/etc/secret"; })
+    (umask 077 && { [ -s "$cell/etc/root.key" ] || openssl rand -hex 32 >"$cell/etc/root.key"; })
     export BUSBAR_ADMIN_TOKEN_FILE=$cell/etc/admin.token
     (umask 077 && { [ -s "$BUSBAR_ADMIN_TOKEN_FILE" ] || openssl rand -hex 32 >"$BUSBAR_ADMIN_TOKEN_FILE"; })
     for name in "${members[@]}"; do
@@ -58,6 +59,7 @@ cell:
   members: {$all}
 node: $name
 data: $cell/$name
+encryption: {rootKey: {file: $cell/etc/root.key}}
 trustDomain: busbar.local
 listeners:
   - {host: 127.0.0.1, port: $(member_port "$name" api)}

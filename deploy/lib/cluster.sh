@@ -57,6 +57,7 @@ prepare_cluster() {
         for name in shop orders billing partner; do
             [ -s "$etc/$name.secret" ] || openssl rand -hex 20 >"$etc/$name.secret"
         done
+        [ -s "$etc/root.key" ] || openssl rand -hex 32 >"$etc/root.key"
         [ -s "$etc/admin.token" ] || openssl rand -hex 32 >"$etc/admin.token"
         mkdir -p "$cluster/central" "$cluster/partner"
         # Both have the same ring, or gossip is silent.

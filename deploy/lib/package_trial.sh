@@ -75,7 +75,7 @@ remove() {
     said=$(apt-get purge -q -y busbar)
     printf '%s\n' "$said"
     [ ! -e /etc/busbar/main.yaml ] || die "the configuration is still there"
-    [ -s /etc/busbar/main.env ] && [ -s /etc/busbar/identities.key ] || die "the keys are gone"
+    [ -s /etc/busbar/main.env ] && [ -s /etc/busbar/identities.key ] && [ -s /etc/busbar/root.key ] || die "the keys are gone"
     [ -s /var/lib/busbar/main/identities.json ] && [ -d /var/lib/busbar/main/empty ] || die "the data is gone"
     [ -e "$enabled/busbar@own.service" ] || die "a node of another program does not start any more"
     grep -q '/var/lib/busbar' <<<"$said" || die "the package does not say where the data is"

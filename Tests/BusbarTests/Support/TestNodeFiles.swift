@@ -29,7 +29,7 @@ final class TestNodeFiles: Sendable {
             "$3" "$1/cluster" edge/edge-1=111122223333 central/central-1=444455556666,555566667777 \
                 partner/partner-1=777788889999 >/dev/null
             for name in shop orders billing partner; do openssl rand -hex 20 >"$1/cluster/$name.secret"; done
-            openssl rand -hex 32 >"$1/cluster/admin.token"
+            for name in admin.token root.key; do openssl rand -hex 32 >"$1/cluster/$name"; done
             for name in central partner; do
                 mkdir "$1/cluster/$name"
                 cp "$1/gossip.keys" "$1/cluster/$name/gossip.keys"

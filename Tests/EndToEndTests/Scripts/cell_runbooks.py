@@ -40,14 +40,15 @@ def install(machine):
     """The package with its own admin token, the directories and the certificates."""
     for directory in (machine.etc, machine.data):
         directory.mkdir(parents=True)
-    (machine.etc / "admin.token").write_text(secrets.token_hex(32) + "\n")
+    for name in ("admin.token", "root.key"):
+        (machine.etc / name).write_text(secrets.token_hex(32) + "\n")
     for name in ("ca.pem", "api.pem", "api.key", f"{machine.name}.pem", f"{machine.name}.key"):
         shutil.copy(CERTS / name, machine.etc / name.replace(machine.name, "node"))
 
 
 def copy_secrets():
     for machine in (second, third):
-        for name in ("identities.key", "admin.token"):
+        for name in ("identities.key", "root.key", "admin.token"):
             shutil.copy(first.etc / name, machine.etc)
 
 
