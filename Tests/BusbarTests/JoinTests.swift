@@ -113,7 +113,7 @@ import Testing
     }
 
     /// A leader with relative paths, an alias, a variable, and two files of the same name.
-    private func bundle() throws -> JoinBundle {
+    private func bundle(adding extra: String = "") throws -> JoinBundle {
         let (folder, shared) = (try TemporaryFolders.make("busbar-join").path, TestNodeFiles.shared.path("cluster"))
         try DurableFile.write(String(repeating: "v", count: 32), to: "\(folder)/admin.token")
         let text = """
@@ -131,6 +131,7 @@ import Testing
             peers: {host: *own, port: 7401, certificate: \(shared)/central-1.pem, key: \(shared)/central-1.key, roots: \(shared)/ca.pem}
             gossip: {host: 0.0.0.0, port: 7402, advertiseHost: *own, keyRing: \(shared)/central/gossip.keys}
             identities: {file: data/identities.json, sealingKeyEnvironment: SEAL}
+            \(extra)
             """
         try DurableFile.write(text, to: "\(folder)/central.yaml")
         var bundle = try JoinBundle(file: "\(folder)/central.yaml", environment: ["SEAL": "07\n", "OTHER": "x"])
@@ -156,6 +157,17 @@ import Testing
             "identities.file": "/d/identities.json", "cell.members.new": "new.example.com:7500",
         ]
         for (key, value) in expected { #expect(values[key] == [value], "\(key)") }
+    }
+
+    @Test func aRootKeyIsCopiedUnderItsOwnNameButNoVaultToken() throws {
+        let shared = TestNodeFiles.shared.path("cluster")
+        let vault = "{vault: {url: 'https://v.test', key: k, tokenFile: \(shared)/shop.secret}}"
+        let bundle = try bundle(
+            adding: "encryption: {rootKey: {file: \(shared)/root.key}, previousRootKeys: [\(vault)]}"
+        )
+        #expect(bundle.files.count == 4)
+        let plan = try JoinPlan(bundle, node: "new", layout: layout)
+        #expect(plan.files.contains { $0.path == "/c/n.root.key" && !$0.mayReplace })
     }
 
     @Test func theLeaderCannotChooseADirectory() throws {

@@ -134,6 +134,7 @@ class Run:
             self.step("install_promtool")
             if self.options.long:
                 self.step("install_minio")
+                self.step("install_vault")
                 self.step("install_packages", "chromium")
             self.step("install_tinyproxy")
         upgrades = any(test == END_TO_END or "UpgradedFromTheLastRelease" in test for test in tests)

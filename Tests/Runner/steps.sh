@@ -33,12 +33,20 @@ install_promtool() {
     if is_debian_12; then unpack_packages prometheus prometheus; else unpack_packages prometheus promtool; fi
 }
 
-# Debian has no MinIO server. Without a client for conda-forge, its test is reported as skipped.
-install_minio() {
+# install_from_conda PROGRAM PACKAGE: for servers that Debian lacks. Without a client for conda-forge, their tests are reported as skipped.
+install_from_conda() {
     local client
-    if [ -n "${BUSBAR_MINIO:-}" ] || [ -x "$tools/minio/bin/minio" ]; then return; fi
+    if [ -x "$tools/$1/bin/$1" ]; then return; fi
     client=$(command -v micromamba || command -v mamba || command -v conda) || return 0
-    "$client" create --yes --quiet --prefix "$tools/minio" --override-channels --channel conda-forge minio-server=2025.01.20.14.49.07
+    "$client" create --yes --quiet --prefix "$tools/$1" --override-channels --channel conda-forge "$2"
+}
+
+install_minio() {
+    [ -n "${BUSBAR_MINIO:-}" ] || install_from_conda minio minio-server=2025.01.20.14.49.07
+}
+
+install_vault() {
+    [ -n "${BUSBAR_VAULT:-}" ] || install_from_conda vault vault=2.0.1
 }
 
 # Debian 12's ESLint predates the console's syntax. Without a client for conda-forge, Biome's check is reported as skipped.

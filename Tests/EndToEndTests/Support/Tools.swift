@@ -101,6 +101,8 @@ enum Tools {
 
     static var minio: String? { variable("BUSBAR_MINIO") ?? installed("minio/bin/minio") }
 
+    static var vault: String? { variable("BUSBAR_VAULT") ?? installed("vault/bin/vault") }
+
     static var tinyproxy: String? { installed("tinyproxy/usr/bin/tinyproxy") }
 
     private static func installed(_ program: String) -> String? {
