@@ -77,6 +77,7 @@ struct HistoryLine {
             growing = GrowingHistoryFile(creating: path(next))
             next += 1
         }
+        let (packer, keys, files) = (self.packer, self.keys, self.files)
         guard growing?.append(block, packer, keys, files) == true else {
             // Whatever failed, a new file may do better later.
             completeGrowing()
