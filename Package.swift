@@ -120,6 +120,7 @@ let modules: [Target] = [
     library(.drivers, "Delivery", ["Accounting", "StorePorts", collections("HeapModule")]),
     library(.drivers, "Encryption", ["ServiceKit"]),
     library(.drivers, "Gateway", ["Cluster"]),
+    library(.drivers, "KeyManagement", ["Authorization", "Encryption"]),
     library(
         .drivers,
         "Queues",
@@ -129,7 +130,7 @@ let modules: [Target] = [
     library(
         .drivers,
         "Router",
-        ["Authorization", "Cluster", "Delivery", "Encryption", "EventPattern", "EventTransform", "Scheduler"]
+        ["Cluster", "Delivery", "EventPattern", "EventTransform", "KeyManagement", "Scheduler"]
     ),
     library(.drivers, "Scheduler", ["Schedules", "StorePorts"]),
     library(.drivers, "ServiceKit", ["PeerProtocol"]),
@@ -149,15 +150,16 @@ let modules: [Target] = [
     library(.apis, "IAMAPI", ["AWSWire", "IAM"]),
     library(.apis, "IdentityAPI", ["ServiceHosting", "Sessions"]),
     library(.apis, "InspectionAPI", ["Archiving", "Explain", "ServiceHosting"]),
-    library(.apis, "QueuesAPI", ["AWSWire"]),
+    library(.apis, "KMSAPI", ["Archiving", "HTTPTargets", "ServiceHosting"]),
+    library(.apis, "QueuesAPI", ["AWSWire", "KeyManagement"]),
     library(.apis, "SchedulerAPI", ["AWSWire", "Router"]),
     library(.apis, "ServiceHosting", ["AWSWire", "Router"]),
     library(
         .apis,
         "ServiceRegistry",
         [
-            "CloudWatchAPI", "EventsAPI", "FunctionsAPI", "IAMAPI", "IdentityAPI", "InspectionAPI", "QueuesAPI",
-            "SchedulerAPI", "SourcesAPI",
+            "CloudWatchAPI", "EventsAPI", "FunctionsAPI", "IAMAPI", "IdentityAPI", "InspectionAPI", "KMSAPI",
+            "QueuesAPI", "SchedulerAPI", "SourcesAPI",
         ]
     ),
     library(.apis, "SourcesAPI", ["ServiceHosting", "WebhookSources"]),

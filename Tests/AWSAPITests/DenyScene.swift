@@ -1,5 +1,6 @@
 import AWSWire
 import Authorization
+import Encryption
 import EventModel
 import Explain
 import HTTPTargets
@@ -32,7 +33,7 @@ final class DenyScene {
     static let external = "777788889999"
     static let byTag = "'Action':'*','Resource':'*','Condition':{'StringEquals':{'aws:ResourceTag/env':'prod'}}"
 
-    let api = APIScene(regions: Set(regions + ["eu-west-1"]))
+    let api: APIScene
     let client: ScriptedHTTPClient
     let region: String
     let alice = "arn:aws:iam::\(account):user/alice"
@@ -42,7 +43,8 @@ final class DenyScene {
     var partition: String { ARN.partition(of: region) }
     var role: String { "arn:\(partition):iam::\(Self.account):role/team/admin" }
 
-    init(_ region: String = "us-east-1") {
+    init(_ region: String = "us-east-1", isStrict: Bool = false) {
+        api = APIScene(isStrict: isStrict, regions: Set(Self.regions + ["eu-west-1"]))
         self.region = region
         api.region = region
         client = ScriptedHTTPClient(clock: api.shard) { _ in
@@ -50,6 +52,7 @@ final class DenyScene {
         }
         router.clients = TargetClients(client)
         router.sealer = Secrets()
+        router.encryption.cipher = MemoryCipher(seed: 1)
         router.operations = api.front
         router.partners.registry = PartnerRegistry(["aws.partner/example.com": api.accounts[0]])
         ServiceRegistry.all().serve(on: api.front, router: router, digest: WeakDigest())

@@ -42,7 +42,7 @@ struct DenyTable {
         addWebhookSources()
         addInspection()
         addMetrics()
-        rows += Self.iamRows(scene)
+        rows = Self.keyRows(scene) + rows + Self.iamRows(scene)
     }
 
     private mutating func add(

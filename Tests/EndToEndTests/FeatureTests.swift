@@ -83,6 +83,12 @@ import Testing
         expectSuccess(try await runWithCluster("partners.py", ["west/west-1=*", "east/east-1=*"]))
     }
 
+    @Test func aDisabledKeyPausesThroughACrashAndAMove() async throws {
+        expectSuccess(
+            try await runWithCluster("tenant_keys.py", ["west/west-1=*", "east/east-1=*", "plain/plain-1=*"])
+        )
+    }
+
     @Test func aReloadDoesWhatItCan() async throws {
         let nodes = ["shop/shop-1=111122223333,222233334444", "books/books-1=444455556666"]
         expectSuccess(try await runWithCluster("reload.py", nodes))

@@ -7,6 +7,7 @@ extension APIFront {
         let codes = output["Entries"]?.array?.compactMap { $0.object?["ErrorCode"]?.string } ?? []
         let temporary = [("InternalFailure", 503), (AWSErrorKind.throttling.code, 429)].first { codes.contains($0.0) }
         if let (code, status) = temporary { return (status, code) }
+        if let code = codes.first(where: { $0.hasPrefix("KMS") }) { return (503, code) }
         return codes.first.map { (400, $0) }
     }
 }

@@ -29,11 +29,6 @@ package struct IgnoredField: Sendable {
         self.applies = applies
     }
 
-    /// A KMS key.
-    package static func key(_ path: String, of operations: [String]) -> IgnoredField {
-        IgnoredField(path, of: operations, "Busbar has no KMS, and encrypts nothing with this key")
-    }
-
     /// Parameters beside a target's `Arn` that have an effect only for the targets that `isUsed` selects.
     package static func targetParameters(
         _ path: String,

@@ -12,6 +12,7 @@ extension EventService {
         addChange("UpdateArchive") { [unowned self] call, answer throws(AWSError) in try updateArchive(call, answer) }
         addChange("DeleteArchive") { [unowned self] call, answer throws(AWSError) in
             let address = try authorize(call, "events:DeleteArchive", on: archiveReference(call))
+            let answer = releasing(address.keyed, answer)
             router.deleteArchive(address) { answer($0.emptyAnswer) }
         }
         addChange("DescribeArchive") { [unowned self] call, answer throws(AWSError) in
@@ -47,7 +48,9 @@ extension EventService {
         }
         try asking { () throws(CatalogError) in try catalog.state.checkNewArchive(address, of: bus) }
         if let pattern = change.pattern, !pattern.isEmpty { try checkPattern(pattern) }
-        router.createArchive(address, of: bus, change) { [self] in answer($0.answer { outline($0, address) }) }
+        binding(address.keyed, on: bus, isNew: true, call, answer) { [self] answer in
+            router.createArchive(address, of: bus, change) { [self] in answer($0.answer { outline($0, address) }) }
+        }
     }
 
     private func updateArchive(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
@@ -57,9 +60,12 @@ extension EventService {
         guard !change.isEmpty else {
             throw .validation("At least one of EventPattern, RetentionDays or Description must be provided.")
         }
-        _ = try asking { () throws(CatalogError) in try catalog.state.existingArchive(address) }
+        let archive = try asking { () throws(CatalogError) in try catalog.state.existingArchive(address) }
         if let pattern = change.pattern, !pattern.isEmpty { try checkPattern(pattern) }
-        router.updateArchive(address, change) { [self] in answer($0.answer { outline($0, address) }) }
+        let former = archive.kmsKeyIdentifier
+        binding(address.keyed, on: archive.bus, isNew: false, former: former, call, answer) { [self] answer in
+            router.updateArchive(address, change) { [self] in answer($0.answer { outline($0, address) }) }
+        }
     }
 
     private func readArchiveChange(_ checker: inout ConstraintChecker) -> ArchiveChange {

@@ -33,14 +33,18 @@ extension EventService {
             bus.putAttributes(into: &output)
             return output
         }
-        guard source != nil else { return catalog.createBus(bus, at: address) { answer($0.answer(output)) } }
-        try authorize(
-            call,
-            "events:CreateEventBus",
-            on: resources.eventSource(of: address),
-            context: tags.tags.requestContext
-        )
-        router.partners.customers.createBus(bus, at: address) { answer($0.response(output)) }
+        if source != nil {
+            try authorize(
+                call,
+                "events:CreateEventBus",
+                on: resources.eventSource(of: address),
+                context: tags.tags.requestContext
+            )
+        }
+        binding(address.keyed, on: address, isNew: true, call, answer) { [self] answer in
+            guard source != nil else { return catalog.createBus(bus, at: address) { answer($0.answer(output)) } }
+            router.partners.customers.createBus(bus, at: address) { answer($0.response(output)) }
+        }
     }
 
     private func checkBusName(_ name: String, source: String?) throws(AWSError) {
@@ -59,19 +63,22 @@ extension EventService {
         let attributes = BusAttributes(&checker)
         try checker.finish()
         let address = try authorize(call, "events:UpdateEventBus", on: resources.bus(call.ownBus(name)))
-        catalog.updateBus(address) { bus in
-            var bus = bus
-            attributes.apply(to: &bus)
-            bus.modified = call.now
-            return bus
-        } completion: { result in
-            answer(
-                result.answer { bus in
-                    var output: JSONObject = ["Arn": .string(address.arn), "Name": .string(address.name)]
-                    bus.putAttributes(into: &output)
-                    return output
-                }
-            )
+        let former = catalog.state.bus(address)?.kmsKeyIdentifier
+        binding(address.keyed, on: address, isNew: false, former: former, call, answer) { [self] answer in
+            catalog.updateBus(address) { bus in
+                var bus = bus
+                attributes.apply(to: &bus)
+                bus.modified = call.now
+                return bus
+            } completion: { result in
+                answer(
+                    result.answer { bus in
+                        var output: JSONObject = ["Arn": .string(address.arn), "Name": .string(address.name)]
+                        bus.putAttributes(into: &output)
+                        return output
+                    }
+                )
+            }
         }
     }
 
@@ -80,6 +87,7 @@ extension EventService {
         let name = checker.string("Name", required: true, length: 1...256, pattern: .busName) ?? ""
         try checker.finish()
         let address = try authorize(call, "events:DeleteEventBus", on: resources.bus(call.ownBus(name)))
+        let answer = releasing(address.keyed, answer)
         guard !SourceName.isWellFormed(name) else {
             return router.partners.customers.deleteBus(address) { answer($0.response { nil }) }
         }

@@ -10,12 +10,14 @@ extension EventService {
         addChange("CreateConnection") { [unowned self] call, answer throws(AWSError) in
             let (resolved, change) = try readConnection(call, isCreation: true)
             let key = try authorize(call, "events:CreateConnection", on: resolved)
-            router.endpoints.createConnection(key, change) { answer($0.answer { $0.outline(key) }) }
+            router.endpoints.createConnection(key, try keyed(change, of: key, call)) {
+                answer($0.answer { $0.outline(key) })
+            }
         }
         addChange("UpdateConnection") { [unowned self] call, answer throws(AWSError) in
             let (resolved, change) = try readConnection(call, isCreation: false)
             let key = try authorize(call, "events:UpdateConnection", on: resolved)
-            router.endpoints.updateConnection(key, change) {
+            router.endpoints.updateConnection(key, try keyed(change, of: key, call)) {
                 answer($0.answer { $0.outline(key, withAuthorized: true) })
             }
         }

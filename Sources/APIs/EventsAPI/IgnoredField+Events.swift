@@ -7,10 +7,6 @@ extension IgnoredField {
         let connections = ["CreateConnection", "UpdateConnection"]
         let targets = ["PutTargets"]
         let fields: [IgnoredField] = [
-            .key(
-                "KmsKeyIdentifier",
-                of: buses + ["CreateArchive", "UpdateArchive"] + connections
-            ),
             IgnoredField("DeadLetterConfig.Arn", of: buses, "only the dead-letter queues of targets get events"),
             IgnoredField("LogConfig", of: buses, "buses write no logs; use busbar explain or busbar tail") { value, _ in
                 value.object?["Level"]?.string ?? "OFF" != "OFF"

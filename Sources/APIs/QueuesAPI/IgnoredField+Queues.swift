@@ -4,13 +4,8 @@ import EventModel
 extension IgnoredField {
     static var queues: [IgnoredField] {
         let changes = ["CreateQueue", "SetQueueAttributes"]
-        let unencrypted = "messages are stored unencrypted"
         var fields: [IgnoredField] = [
-            .key("Attributes.KmsMasterKeyId", of: changes),
-            IgnoredField("Attributes.KmsDataKeyReusePeriodSeconds", of: changes, unencrypted),
-            IgnoredField("Attributes.SqsManagedSseEnabled", of: changes, unencrypted) { value, _ in
-                value.string?.lowercased() == "true"
-            },
+            IgnoredField("Attributes.KmsDataKeyReusePeriodSeconds", of: changes, "the key is checked at every call")
         ]
         let dropped = "receivers get only StringValue or BinaryValue"
         for map in ["MessageAttributes", "MessageSystemAttributes"] {

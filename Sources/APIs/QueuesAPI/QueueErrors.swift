@@ -36,6 +36,7 @@ extension QueueService {
         case .busy: return AWSError(.queueThrottled, "Request is throttled.")
         case .draining:
             return AWSError(.queueThrottled, "Request is throttled: the node is draining and takes no new messages.")
+        case .key(let fault): return self.error(fault)
         case .store(let error): return self.error(error)
         }
     }

@@ -37,9 +37,11 @@ extension QueueService {
             fault: access.fault(inPolicy:)
         )
         try checkRedrive(changes, of: queue.key)
-        driver.update(queue.key, attributes: changes) { [self] result in
-            if case .success = result { tellDoubts(changes, of: queue.key) }
-            Self.answer(result, queue: queue.key.name, reply) { .success(nil) }
+        binding(queue.key, isNew: false, changes, call, reply) { [self] reply in
+            driver.update(queue.key, attributes: changes) { [self] result in
+                if case .success = result { tellDoubts(changes, of: queue.key) }
+                Self.answer(result, queue: queue.key.name, reply) { .success(nil) }
+            }
         }
     }
 

@@ -28,21 +28,24 @@ extension QueueService {
         )
         try checkRedrive(changes, of: key)
         try Self.check(tags: tags)
-        // Empty values go along, because all are compared with those of an existing queue.
-        driver.create(
-            key,
-            attributes: given.map { QueueAttribute($0.key, $0.value) },
-            tags: tags
-        ) { [self] result in
-            if case .success = result, present == nil { tellDoubts(changes, of: key) }
-            Self.answer(result, queue: name, reply) { queue in
-                .success(["QueueUrl": .string(QueueURL.text(queue.key, endpoint: call.endpoint))])
+        binding(key, isNew: true, changes, call, reply) { [self] reply in
+            // Empty values go along, because all are compared with those of an existing queue.
+            driver.create(
+                key,
+                attributes: given.map { QueueAttribute($0.key, $0.value) },
+                tags: tags
+            ) { [self] result in
+                if case .success = result, present == nil { tellDoubts(changes, of: key) }
+                Self.answer(result, queue: name, reply) { queue in
+                    .success(["QueueUrl": .string(QueueURL.text(queue.key, endpoint: call.endpoint))])
+                }
             }
         }
     }
 
     func deleteQueue(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
         let queue = try queue(of: call, for: .deleteQueue)
+        let reply = releasing(queue.key, reply)
         driver.remove(queue.key) { result in
             Self.answer(result, queue: queue.key.name, reply) { .success(nil) }
         }

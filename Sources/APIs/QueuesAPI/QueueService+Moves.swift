@@ -1,8 +1,10 @@
 import AWSWire
 import Authorization
 import EventModel
+import KeyManagement
 import Queues
 import SansIO
+import StorePorts
 
 /// Message move tasks (spec: control §13.4). They are in memory only: a restart ends them, and the messages that were not moved
 /// by then stay in the source queue.
@@ -20,11 +22,13 @@ extension QueueService {
         try authorise(call, .startMessageMoveTask, Resolved(queue))
         try authorise(call, .receiveMessage, Resolved(queue), needsAllow: false)
         try authorise(call, .deleteMessage, Resolved(queue), needsAllow: false)
+        try checkKey(of: source, .receive, call)
         var target: QueueKey?
         if let destination {
             let key = try Self.key(ofARN: destination, in: call, member: "DestinationArn")
             guard let queue = driver.queue(key) else { throw Self.noSuchResource("DestinationArn") }
             try authorise(call, .sendMessage, Resolved(queue))
+            try checkKey(of: key, .send, call)
             target = key
         }
         switch driver.startMove(from: source, to: target, rate: rate, refusal: refusalToSend(call)) {
@@ -36,11 +40,13 @@ extension QueueService {
     /// Checks the queues that messages return to, which are known only once the task reads the messages.
     private func refusalToSend(_ call: APICall) -> (Queue) -> String? {
         let (subject, context) = (call.caller.subject, call.conditionContext)
-        return { [access] queue in
+        return { [access, keys] queue in
             let (action, resource) = (QueueAction.sendMessage.name, Resolved(queue).resource)
             var request = AccessRequest(subject: subject, action: action, resource: resource, context: context)
             request.needsAllow = false
-            guard case .denied(let text) = access.decide(request) else { return nil }
+            guard case .denied(let text) = access.decide(request) else {
+                return keys?.fault(of: queue.key, .send, by: KeyUser(subject, context))?.detail
+            }
             return text
         }
     }

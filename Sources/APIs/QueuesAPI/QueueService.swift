@@ -1,6 +1,7 @@
 import AWSWire
 import Authorization
 import EventModel
+import KeyManagement
 import Queues
 import SigV4
 
@@ -17,6 +18,8 @@ public final class QueueService: APIService {
     let digest: any SigV4Digest
     /// Whether requests that only AWS refuses are refused too. Set it before the service is served.
     public var isStrict: Bool = false
+    /// The keys of queues; nil if no queue can have one.
+    package var keys: KeyCatalog?
     /// Is told of each new queue policy that probably does not do what its author wants.
     public var onDoubtfulPolicy: (_ queue: String, _ warning: String) -> Void = { _, _ in }
 
@@ -49,6 +52,8 @@ public final class QueueService: APIService {
         let key = QueueURL.key(url, region: call.region, caller: call.caller.account)
         guard let queue = key.flatMap(driver.queue) else { throw Self.noSuchQueue }
         try authorise(call, action, Resolved(queue), context: context)
+        if action == .sendMessage { try checkKey(of: queue.key, .send, call) }
+        if action == .receiveMessage { try checkKey(of: queue.key, .receive, call) }
         return queue
     }
 

@@ -5,7 +5,6 @@ extension IgnoredField {
     static var schedules: [IgnoredField] {
         let changes = ["CreateSchedule", "UpdateSchedule"]
         return [
-            .key("KmsKeyArn", of: changes),
             .targetParameters("Target.EcsParameters", of: changes),
             .targetParameters("Target.SageMakerPipelineParameters", of: changes),
             .targetParameters("Target.EventBridgeParameters", of: changes) { $0.service == "events" },

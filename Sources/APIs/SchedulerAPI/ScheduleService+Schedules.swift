@@ -17,7 +17,9 @@ extension ScheduleService {
             [unowned self] call, answer throws(AWSError) in
             var checker = ConstraintChecker(call.input)
             let address = try authorise(call, "scheduler:GetSchedule", on: address(call, &checker))
-            driver.read(address) { result in answer(result.answer { $0.description(at: address) }) }
+            driver.read(address) { [self] result in
+                answer(result.mapError { AWSError($0) }.flatMap { describe($0, at: address, call) })
+            }
         }
         add("UpdateSchedule", RESTBinding("PUT", Self.place)) { [unowned self] call, answer throws(AWSError) in
             try updateSchedule(call, answer)
@@ -68,7 +70,8 @@ extension ScheduleService {
         try authoriseRole(body.target, call, address)
         try body.check(zones, now: call.now)
         try check(body.target, of: address)
-        driver.create(body.schedule, at: address, token: token) { result in
+        let schedule = try sealed(body.schedule, at: address, replacing: nil, call)
+        driver.create(schedule, at: address, token: token) { result in
             answer(result.answer(expression: body.schedule.expression) { ["ScheduleArn": .string(address.arn)] })
         }
     }
@@ -80,17 +83,20 @@ extension ScheduleService {
         let address = try authorise(call, "scheduler:UpdateSchedule", on: address(call, &checker))
         try authoriseRole(body.target, call, address)
         try check(body.target, of: address)
-        driver.read(address) { [driver, zones] result in
+        driver.read(address) { [self] result in
+            let schedule: Schedule
             do throws(AWSError) {
                 switch result {
                 case .failure(let fault): throw AWSError(fault)
                 // Clients repeat the start date of a schedule that runs already.
-                case .success(let present): try body.check(zones, now: call.now, known: present.start)
+                case .success(let present):
+                    try body.check(zones, now: call.now, known: present.start)
+                    schedule = try sealed(body.schedule, at: address, replacing: present, call)
                 }
             } catch {
                 return answer(.failure(error))
             }
-            driver.update(body.schedule, at: address, token: token) { result in
+            driver.update(schedule, at: address, token: token) { result in
                 answer(result.answer(expression: body.schedule.expression) { ["ScheduleArn": .string(address.arn)] })
             }
         }

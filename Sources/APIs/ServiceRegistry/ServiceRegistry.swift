@@ -9,6 +9,7 @@ import IAM
 import IAMAPI
 import IdentityAPI
 import InspectionAPI
+import KMSAPI
 import Partners
 import QueuesAPI
 import Router
@@ -25,6 +26,7 @@ package enum ServiceRegistry {
             .init(EventService.outline, api: { EventService(router: $0.router) }),
             .init(QueueService.outline, api: queueAPI),
             .init(IAMService.outline, install: { $0.installIAM() }, api: { IAMService(router: $0.router) }),
+            KeyService.registration,
             .init(install: { $0.installHTTPTargets() }),
             .init(
                 FunctionService.outline,
@@ -55,6 +57,7 @@ package enum ServiceRegistry {
             digest: environment.digest
         )
         api.isStrict = router.isStrict
+        api.keys = router.keys
         api.onDoubtfulPolicy = { router.notice(.doubtfulPolicy(resource: $0, warning: $1)) }
         return api
     }

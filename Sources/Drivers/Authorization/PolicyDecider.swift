@@ -165,6 +165,16 @@ public final class PolicyDecider: AccessDecider {
                     + "values of the request with the policies exceeds the limit of comparisons"
             )
         }
+        if request.policy != nil, request.action.utf8.starts(with: "kms:".utf8) {
+            // Identity policies and the root count only where the key policy allows them (spec: kms §3).
+            var alone = ApplicablePolicies(
+                resource: policies.resource,
+                resourceAccount: request.resourceAccount,
+                identity: .allowAll
+            )
+            alone.demandsResourceGrant = true
+            if !PolicyEvaluator.decide(question, under: alone).isAllowed { policies.demandsResourceGrant = true }
+        }
         return .ask(question, policies)
     }
 
@@ -220,6 +230,9 @@ public final class PolicyDecider: AccessDecider {
 
     private func context(_ request: AccessRequest) -> RequestContext {
         var context = context(request.context)
+        if request.action.utf8.starts(with: "kms:".utf8) {
+            context.add(conditionKey("kms:CallerAccount"), request.subject.account.description)
+        }
         switch request.subject {
         case .principal, .session: context.add(.viaAWSService, false)
         case .role, .remote: break

@@ -69,6 +69,7 @@ extension QueueDriver {
         completion: @escaping (Result<[QueuedMessage], QueueFault>) -> Void
     ) {
         guard let state = queues[key] else { return completion(.failure(.noSuchQueue)) }
+        if let fault = keyFault(key) { return completion(.failure(.key(fault))) }
         store.messages(queue: state.queue.number, after: after, limit: limit, bytes: bytes) { [clock] result in
             let now = clock.now
             completion(

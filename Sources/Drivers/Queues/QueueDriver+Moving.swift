@@ -105,6 +105,9 @@ extension QueueDriver {
         guard move.task.status == .running else { return end(move, .cancelled) }
         let now = clock.now
         let state = move.state
+        if let fault = keyFault(state.queue.key) ?? move.destination.flatMap({ keyFault($0.queue.key) }) {
+            return end(move, .failed, failure: fault.message)
+        }
         store.receive(
             queue: state.queue.number,
             now: now,

@@ -5,6 +5,7 @@ extension QueueDriver {
     /// Completes with how many messages a receive may take. If the estimate is at the limit, it counts the messages in flight.
     func admit(_ waiter: QueueWaiter, _ completion: @escaping (Result<Int, QueueFault>) -> Void) {
         let state = waiter.state
+        if let fault = keyFault(state.queue.key) { return completion(.failure(.key(fault))) }
         let isFIFO = state.queue.attributes.isFIFO
         let limit = isFIFO ? limits.inFlightPerFIFOQueue : limits.inFlightPerQueue
         guard state.inFlight >= limit else {

@@ -57,6 +57,8 @@ public final class QueueDriver {
     /// Why a queue's record may not have a size; nil if it may.
     public var refuseRecord: (_ key: String, _ bytes: Int, AccountID) -> String? = { _, _, _ in nil }
 
+    /// Why nobody can read or move the messages of a queue now. Whoever sends checks the key for its own principal.
+    package var keyFault: (QueueKey) -> KeyFault? = { _ in nil }
     /// Counters for metrics.
     public internal(set) var statistics = QueueStatistics()
     /// What is counted for CloudWatch, here for each queue.
@@ -175,6 +177,13 @@ public final class QueueDriver {
         return all[start...].prefix(max(0, limit)).prefix { $0.utf8.starts(with: prefix.utf8) }.map {
             QueueKey(region: region, account: account, name: $0)
         }
+    }
+
+    /// The queues whose owners have set an attribute that asks for encryption, in no order.
+    package var askingForEncryption: [QueueKey] {
+        queues.values.map(\.queue).filter {
+            $0.attributes["KmsMasterKeyId"] != nil || $0.attributes["SqsManagedSseEnabled"] == "true"
+        }.map(\.key)
     }
 
     /// The number of an account's queues in all regions.

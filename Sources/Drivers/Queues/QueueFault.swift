@@ -23,6 +23,8 @@ public enum QueueFault: Error, Sendable, Equatable {
     case busy
     /// The node takes no new messages.
     case draining
+    /// The key of the queue cannot be used.
+    case key(KeyFault)
     /// The store failed.
     case store(StoreError)
 }

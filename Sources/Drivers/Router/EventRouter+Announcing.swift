@@ -54,6 +54,7 @@ extension EventRouter {
         )
         let path = IntakePath(to: bus, by: sender)
         path.asksPolicies = false
+        path.isFromNode = true
         var batch = IntakeBatch(now: context.clock.now, capacity: 1)
         _ = intake.take(ArrivingEvent(bytes: bytes, start: head.count, id: id), by: path, into: &batch)
         intake.append(batch) { _ in }

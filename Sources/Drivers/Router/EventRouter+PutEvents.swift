@@ -2,6 +2,7 @@ import Accounting
 import Delivery
 import EventModel
 import SansIO
+import StorePorts
 
 /// PutEvents (spec: patterns §1).
 extension EventRouter {
@@ -170,6 +171,7 @@ extension EventRouter {
             return .refused(code: "ThrottlingException", message: "Rate exceeded")
         case .refused(.denied(let failure)), .refused(.loop(let failure)):
             return .refused(code: PutEventsResult.denialCode, message: failure.message)
+        case .refused(.key(let fault)): return .refused(code: fault.code, message: fault.detail)
         case .refused(.tooComplex): return .refused(code: "InvalidArgument", message: IntakeRefusal.complexityReason)
         case .refused(.unreadable): return .internalFailure("The event cannot be read back.")
         }

@@ -24,6 +24,8 @@ public struct Schedule: Sendable, Equatable {
     public var modified: Timestamp
     /// The members that only the API and the target need, as given: `Target`, `Description`, `KmsKeyArn`.
     public var members: JSONObject
+    /// The fingerprint from before `Input` was encrypted, which a repeated request has too. It is not stored.
+    var requestFingerprint: [UInt8]?
 
     /// Creates a schedule without optional members.
     public init(expression: String, created: Timestamp, members: JSONObject = [:]) {

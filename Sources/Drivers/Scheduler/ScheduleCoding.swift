@@ -45,6 +45,7 @@ extension Schedule {
 
     /// The bytes by which two requests are compared: everything that the owner chose.
     var fingerprint: [UInt8] {
+        if let requestFingerprint { return requestFingerprint }
         var copy = self
         copy.created = .zero
         copy.modified = .zero

@@ -1,3 +1,4 @@
+import Encryption
 import Router
 import ServiceKit
 
@@ -7,6 +8,9 @@ extension EventRouter {
         archives archiveSettings: ArchiveSettings = ArchiveSettings(),
         replays replaySettings: ReplaySettings = ReplaySettings()
     ) {
+        context.hasArchive = { [catalog] in
+            catalog.state.archive(ArchiveAddress(region: $0.region, account: $0.account, name: $0.name)) != nil
+        }
         catalog.register(ArchiveRecord.self)
         catalog.register(DeletedArchiveRecord.self)
         attach(Archives(context, settings: archiveSettings))

@@ -79,6 +79,7 @@ extension WebhookRefusal {
         case .denied(let failure), .loop(let failure): self.init(.denied, failure.message)
         case .queueFull(let target): self.init(.throttled, "The queue for \(target) is full.")
         case .overQuota(let excess): self.init(.throttled, excess.description)
+        case .key(let fault): self.init(.unavailable, fault.message)
         case .unreadable: self.init(.malformed, "The event cannot be read.")
         case .tooComplex: self.init(.malformed, "Matching the event exceeds the limit of comparisons.")
         }

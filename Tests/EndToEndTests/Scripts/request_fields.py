@@ -52,7 +52,7 @@ part("warnings")
 node = cluster.Node("west", "west-1", [A]).start()
 events, sqs = node.client("events", A), node.client("sqs", A)
 events.create_event_bus(Name="b", LogConfig={"Level": "TRACE"})
-url = sqs.create_queue(QueueName="q", Attributes={"KmsMasterKeyId": "k", "SqsManagedSseEnabled": "False"})["QueueUrl"]
+url = sqs.create_queue(QueueName="q", Attributes={"KmsDataKeyReusePeriodSeconds": "60", "SqsManagedSseEnabled": "False"})["QueueUrl"]
 attribute = {"DataType": "String", "StringValue": "v", "StringListValues": ["w"], "BinaryListValues": []}
 sqs.send_message_batch(QueueUrl=url, Entries=[{"Id": "1", "MessageBody": "x", "MessageAttributes": {"a": attribute}}])
 events.put_rule(Name="r", EventPattern=json.dumps({"source": ["s"]}), State="ENABLED")
@@ -75,7 +75,7 @@ def warned():
 until("the last warning", lambda: "IncludeLinkedAccounts" in warned())
 expected = [
     "LogConfig",
-    "Attributes.KmsMasterKeyId",
+    "Attributes.KmsDataKeyReusePeriodSeconds",
     "Entries.MessageAttributes.*.StringListValues",
     "Targets.KinesisParameters",
     "Target.SageMakerPipelineParameters",

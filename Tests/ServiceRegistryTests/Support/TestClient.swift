@@ -13,7 +13,7 @@ struct TestClient {
     var caller: Caller
     private static let targets = [
         "events": "AWSEvents", "sqs": "AmazonSQS", "notes": "Notes", "sources": "BusbarSources",
-        "monitoring": "GraniteServiceVersion20100801",
+        "monitoring": "GraniteServiceVersion20100801", "kms": "TrentService",
     ]
 
     init(_ account: AccountID, at node: TestNode) {

@@ -2,6 +2,7 @@ import Accounting
 import Authorization
 import EventModel
 import PeerProtocol
+import StorePorts
 
 /// The path of events to a bus: their sender, the bus that they leave and the bus that they come to.
 ///
@@ -33,6 +34,10 @@ package final class IntakePath {
 
     /// The destination, once it was found.
     var place: IntakePlace?
+    /// Why the key of the destination cannot be used, once the destination was found.
+    var keyFault: KeyFault?
+    /// Whether the node makes the events itself. Nobody would repeat them, so they wait in a bus whose key is unavailable.
+    var isFromNode: Bool = false
     /// What the account of the destination uses, once the destination was found.
     var usage: AccountUsage?
     /// Bytes that count for the account while the events are written, because the deliveries do not count yet.

@@ -1,5 +1,6 @@
 import Accounting
 import Delivery
+import StorePorts
 
 package enum IntakeRefusal: Error {
     /// This cell does not host the account of the bus.
@@ -16,6 +17,8 @@ package enum IntakeRefusal: Error {
     case queueFull(target: String)
     /// The account of the bus has reached a quota.
     case overQuota(QuotaExcess)
+    /// The key of the bus cannot be used.
+    case key(KeyFault)
     /// The envelope is not JSON.
     case unreadable
     /// Matching the event takes too many comparisons.

@@ -1,5 +1,6 @@
 import Authorization
 import EventModel
+import KeyManagement
 import Queues
 import Scheduler
 import ServiceKit
@@ -107,6 +108,9 @@ extension ResourceResolver {
         guard let arn = ARN(text)?.canonical else { return PolicyResource(arn: text, account: caller, region: region) }
         if arn.service == "iam", let role = role(text, in: region) { return role.resource }
         if let queue = queue(arn.description) { return queue.resource }
+        if arn.service == "kms", let key = ResourceKey(keyIdentifier: text, account: caller, region: arn.region) {
+            return context.keys.resource(key)
+        }
         if let found = context.resolveServiceResource(arn, caller) { return found }
         if let address = TaggedResource(arn: arn.description) { return tagged(address, caller: caller).resource }
         let owner = AccountID(arn.account) ?? caller

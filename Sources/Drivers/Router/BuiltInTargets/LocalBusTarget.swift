@@ -139,6 +139,14 @@ package final class LocalBusTarget: TargetKind {
         }
     }
 
+    /// The key of another account is left to the intake, which asks the bus's policy first.
+    package var destinationKey: NeededKey? {
+        guard let destination, destination.account == target.account,
+            let needed = context.keys.needed(by: destination.keyed, on: destination)
+        else { return nil }
+        return context.catalog.state.bus(destination) == nil ? nil : needed
+    }
+
     private func outcome(of refusal: IntakeRefusal, _ attempt: DeliveryAttempt) -> DeliveryOutcome {
         let peers = context.settings.peers
         switch refusal {
@@ -146,6 +154,7 @@ package final class LocalBusTarget: TargetKind {
         case .unknownBus: return .discarded
         case .notHosted: return .failed(.unknownAccount(arn))
         case .loop(let failure), .denied(let failure): return .failed(failure)
+        case .key(let fault): return .failed(DeliveryFailure(fault).waitingForKey())
         case .tooComplex: return .failed(.permanent("INVALID_PARAMETER", IntakeRefusal.complexityReason))
         case .unreadable:
             context.notice(.unreadableEvent(sequence: attempt.ref.event))
@@ -183,6 +192,8 @@ package final class LocalBusTarget: TargetKind {
         case .failure(.denied(let failure)):
             return .failed(failure, because: failure.code == "NO_PERMISSIONS" ? lines() : [])
         case .failure(.loop(let failure)): return .failed(failure)
+        case .failure(.key(let fault)):
+            return fault.isFinal ? .failed(DeliveryFailure(fault)) : .waiting([fault.detail])
         case .failure(.pending):
             return .waiting([IntakeRefusal.pendingText(arn)])
         case .failure(.unknownBus): return .dropped("there is no such bus")

@@ -72,7 +72,7 @@ final class OperationTarget: TargetKind {
             call.input = input
             call.bytes = payload.body.count
             operations.run(call) { failure in
-                results.add(DeliveryResult(index, failure.map { .failed($0) } ?? .delivered))
+                results.add(DeliveryResult(index, failure.map { .failed($0.waitingForKey()) } ?? .delivered))
             }
             return nil
         }

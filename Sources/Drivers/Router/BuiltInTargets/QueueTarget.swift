@@ -56,6 +56,15 @@ final class QueueTarget: TargetKind {
         _ = try request.parameter("SqsParameters", "MessageGroupId", longest: 128)
     }
 
+    /// A sender that the queue refuses learns nothing about its key.
+    var destinationKey: NeededKey? {
+        guard let key, let needed = host.keys.needed(by: key, from: target) else { return nil }
+        guard needed.fault != nil else { return needed }
+        return queue.flatMap {
+            host.authorizer.refusal(of: Self.action, on: $0.resource, from: target) == nil ? needed : nil
+        }
+    }
+
     /// Renders the payloads and puts them into the queue with one write.
     func attempt(_ attempts: [DeliveryAttempt], report: @escaping ([DeliveryResult]) -> Void) {
         guard let queue else {

@@ -9,7 +9,7 @@ public struct Bus: Sendable, Equatable {
     public var modified: Timestamp
     /// The owner's description.
     public var description: String?
-    /// The key identifier as given; Busbar does not encrypt with it.
+    /// The key identifier as given. The key ring has the key that it named.
     public var kmsKeyIdentifier: String?
     /// `DeadLetterConfig` as given.
     public var deadLetterConfig: JSONObject?

@@ -4,6 +4,7 @@ import Cluster
 import Delivery
 import Encryption
 import EventModel
+import KeyManagement
 import PeerProtocol
 import Queues
 import SansIO
@@ -54,6 +55,16 @@ package final class RouterContext {
     )
     private(set) lazy var credentialSealer: CredentialSealer = CredentialSealer(preferring: resourceStorage)
     private(set) lazy var credentialStorage: ResourceStorage = resourceStorage.sealing(with: credentialSealer)
+    /// The keys that tenants manage.
+    package private(set) lazy var keys: KeyCatalog = KeyCatalog(
+        resourceStorage,
+        encryption: encryption,
+        ring: keyRing,
+        decider: decider,
+        isStrict: settings.strictCompatibility
+    )
+    /// Whether an archive exists; set by the service that has them.
+    package var hasArchive: (KeyedResource) -> Bool = { _ in false }
     /// The randomness of secrets. A node replaces it with the system's.
     package var secretGenerator: any RandomNumberGenerator
     /// What is counted for CloudWatch.

@@ -190,7 +190,7 @@ public final class DeadLetters {
             page.add(letter)
             work.keys.append(letter.key)
         case .plan, .redrive:
-            switch delivery(of: letter, &work) {
+            switch delivery(of: letter, &work).flatMap(checkingKeys) {
             case .failure(let obstacle): page.add(letter, obstacle: obstacle.text)
             case .success where action == .plan: page.add(letter)
             case .success(.occurrence(let occurrence)): work.occurrences.append((occurrence, letter))
@@ -202,6 +202,14 @@ public final class DeadLetters {
             }
         }
         return true
+    }
+
+    /// A letter stays in its queue while its delivery could not use a key.
+    private func checkingKeys(_ delivery: RepeatedDelivery) -> Result<RepeatedDelivery, LetterFault> {
+        guard case .event(_, let key, _) = delivery, let fault = targets.target(key).flatMap(targets.keyFault) else {
+            return .success(delivery)
+        }
+        return .failure(LetterFault(text: fault.detail))
     }
 
     /// Writes the deliveries, and then removes the letters. A crash in between repeats deliveries, and loses none.
@@ -322,6 +330,7 @@ extension LetterFault {
         switch fault {
         case .noSuchQueue: text = "The queue \(queue) does not exist."
         case .busy: text = "The account of the queue \(queue) is moving to another cell: try again when it has moved."
+        case .key(let fault): text = "The queue \(queue) cannot be read. \(fault.message)"
         case .store(let error): text = "The queue \(queue) cannot be read or changed: \(error.reason)."
         default: text = "The queue \(queue) cannot be read: \(fault)."
         }

@@ -1,4 +1,5 @@
 import Delivery
+import StorePorts
 
 extension DeliveryFailure {
     /// A failure that the operator of this node must correct. It uses up no attempt.
@@ -8,6 +9,7 @@ extension DeliveryFailure {
 
     /// Whether the delivery is held back by a fault of this node, and not by load, a missing worker or a bus that may yet be created.
     var isNodeProblem: Bool {
-        isOwn && !["THROTTLING", "CONNECTION_FAILURE", "CROSS_ACCOUNT_INGESTION_FAILED"].contains(code)
+        isOwn && !KeyFault.isPause(message)
+            && !["THROTTLING", "CONNECTION_FAILURE", "CROSS_ACCOUNT_INGESTION_FAILED"].contains(code)
     }
 }

@@ -33,6 +33,7 @@ extension DeliveryFailure {
         case .throttled(let delay, let reason):
             let text = reason.isEmpty ? "The receiving cell has too much to do." : reason
             self.init(code: "THROTTLING", message: text, isRetryable: true, retryAfter: delay)
+            self = waitingForKey()
         case .busPending(let delay):
             // A moved account arrives before its buses. If the bus never follows, the remote cell answers `unknownBus` later.
             self.init(

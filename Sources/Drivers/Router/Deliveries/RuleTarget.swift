@@ -1,6 +1,7 @@
 import Accounting
 import Authorization
 import Delivery
+import Encryption
 import EventModel
 import EventTransform
 import RetryControl
@@ -26,6 +27,9 @@ package final class RuleTarget {
 
     /// The account that owns the target, if it is a queue or a function.
     let owner: AccountID?
+    let scheduleKey: ScheduleKey?
+    /// The bus whose key the deliveries need; nil for schedules and invocations, which only count in its book.
+    let keyedBus: KeyedResource?
 
     package static func owner(ofQueueOrFunction text: String) -> AccountID? {
         guard let arn = ARN(text), arn.service == "sqs" || arn.service == "lambda" else { return nil }
@@ -53,6 +57,8 @@ package final class RuleTarget {
         rule = revision.ruleARN
         owner = Self.owner(ofQueueOrFunction: revision.target.arn)
         isScheduled = revision.scheduleGroup != nil
+        scheduleKey = isScheduled ? ScheduleKey(definition[ScheduleKey.field]) : nil
+        keyedBus = revision.rule.utf8.contains(UInt8(ascii: ":")) ? nil : revision.bus.keyed
         session = revision.scheduleGroup ?? revision.rule
         principal = roleARN ?? "arn:\(partition):iam::\(revision.bus.account):root"
     }

@@ -63,6 +63,9 @@ extension TargetDispatcher {
         guard let definition = self.target(target)?.target, let text = definition.deadLetterQueue else {
             return completion(letters.map { _ in .noQueue })
         }
+        if let fault = context.keys.source(of: definition)?.fault {
+            return completion(letters.map { _ in DeadLetterOutcome(fault) })
+        }
         if let sender = letterSender(of: definition) {
             return send(letters, of: definition, by: sender, completion: completion)
         }
@@ -75,6 +78,9 @@ extension TargetDispatcher {
             let outcome: DeadLetterOutcome =
                 isInDoubt(target) ? .retryLater(refusal.message) : .refused(refusal.message)
             return completion(letters.map { _ in outcome })
+        }
+        if let fault = context.keys.needed(by: queue.address, from: definition, isDeadLetter: true)?.fault {
+            return completion(letters.map { _ in DeadLetterOutcome(fault) })
         }
         let batch = letters.map { letter($0, of: definition, limit: limit) }
         let attempts = letters.map(\.attempt)
@@ -120,7 +126,7 @@ extension TargetDispatcher {
     }
 
     func letter(_ letter: DeadLetter, of target: RuleTarget, limit: Int?) -> QueueDelivery {
-        let attempt = letter.attempt
+        let attempt = opened(letter.attempt, of: target)
         if target.isScheduled, let head = StoredEvent.Head(of: attempt.event), let occurrence = StoredOccurrence(head) {
             return target.letter(letter, of: occurrence, attempt.event[head.end...], limit: limit)
         }

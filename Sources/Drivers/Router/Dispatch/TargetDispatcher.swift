@@ -25,6 +25,8 @@ package final class TargetDispatcher {
     private(set) var targetsByOwner: [AccountID: Set<UInt64>] = [:]
     /// Revisions that no rule has any more; deliveries may still wait for them.
     package var retired = RetiredRevisions()
+    /// The targets to wake when a key changes, by its ARN.
+    var waitingForKeys: [String: Set<UInt64>] = [:]
 
     init(_ context: RouterContext) {
         self.context = context
@@ -97,9 +99,9 @@ extension TargetDispatcher: DeliveryDispatcher {
         if let owner = kind.target.owner, !type(of: kind).isExternal,
             let policy = context.retryPolicy(of: kind.target, to: owner, acceptedAt: acceptedAt)
         {
-            return policy
+            return extending(policy, of: kind)
         }
-        return kind.retryPolicy(acceptedAt: acceptedAt)
+        return extending(kind.retryPolicy(acceptedAt: acceptedAt), of: kind)
     }
 
     package func backlogLimits(of key: UInt64) -> BacklogLimits? { target(key)?.limits }
@@ -109,7 +111,7 @@ extension TargetDispatcher: DeliveryDispatcher {
     }
 
     package func isPaused(_ key: UInt64) -> Bool {
-        isMoving(key) || missingAccount(of: key) != nil || target(key)?.isResting == true
+        isMoving(key) || missingAccount(of: key) != nil || keyPause(of: key) != nil || target(key)?.isResting == true
     }
 
     /// Whether the rule belongs to an account that is moving. Its deliveries wait in their retry queues.
@@ -145,6 +147,8 @@ extension TargetDispatcher: DeliveryDispatcher {
         if isMoving(key) { return report(.all(attempts.count, .failed(.moving))) }
         if let failure = missingAccount(of: key) { return report(.all(attempts.count, .failed(failure))) }
         if let target = target(key) {
+            if let fault = keyFault(of: target) { return report(.all(attempts.count, .failed(DeliveryFailure(fault)))) }
+            let attempts = target.target.scheduleKey == nil ? attempts : attempts.map { opened($0, of: target.target) }
             let watched = context.metrics.watch(attempts, of: key, target.target, report)
             return target.attempt(attempts, report: deferringRefusals(watched))
         }

@@ -2,6 +2,7 @@ import Accounting
 import Delivery
 import EventModel
 import EventPattern
+import KeyManagement
 import PeerProtocol
 import SansIO
 import StorePorts
@@ -367,6 +368,7 @@ package final class BusIntake {
             context.books[path.destination, default: BusBook()].denied += 1
             context.notice(.denied(bus: path.bus, reason: failure.message))
         case .queueFull(let target): context.notice(.queueFull(target: target))
+        case .key(let fault): context.keys.note(fault, holding: path.bus)
         case .notHosted, .underWay, .later, .overQuota, .unreadable, .tooComplex: break
         }
         return .refused(refusal)

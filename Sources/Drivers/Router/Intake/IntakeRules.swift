@@ -2,7 +2,9 @@ import Accounting
 import Authorization
 import Delivery
 import EventModel
+import KeyManagement
 import SansIO
+import StorePorts
 
 /// The checks of an event that depend only on catalog and policies, for the intake and for explanations.
 package struct IntakeRules {
@@ -12,7 +14,8 @@ package struct IntakeRules {
     /// When senders may try again whose events are for an account that is moving.
     private static let pauseOfMoves = Duration.seconds(2)
 
-    /// Checks in this order: this cell hosts the account, the bus exists, the hop is allowed, the policies allow the sender.
+    /// Checks in this order: this cell hosts the account, the bus exists, the hop is allowed, the policies allow the sender,
+    /// the key of the bus can be used.
     package func admit(_ event: ArrivingEvent, by path: IntakePath) -> Result<IntakePlace, IntakeRefusal> {
         let place: IntakePlace
         if let found = path.place {
@@ -40,6 +43,7 @@ package struct IntakeRules {
         if path.asksPolicies, let failure = denial(event, by: path, policy: place.policy) {
             return .failure(.denied(failure))
         }
+        if let fault = path.keyFault, fault.isFinal || !path.isFromNode { return .failure(.key(fault)) }
         return .success(place)
     }
 
@@ -96,6 +100,7 @@ package struct IntakeRules {
         guard let place = context.catalog.place(destination) else { return .failure(.unknownBus) }
         if place.policy == nil, path.sender.isRoot(of: destination.account) { path.asksPolicies = false }
         path.place = place
+        path.keyFault = context.keys.fault(of: destination.keyed, onBus: destination.arn)
         path.usage = context.ledger[destination.account]
         return .success(place)
     }

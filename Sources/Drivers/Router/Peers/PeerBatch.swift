@@ -241,6 +241,7 @@ final class PeerBatch {
         case .queueFull:
             giveBack(bytes, entry)
             return .throttled(retryAfter: settings.retryAfterFull)
+        case .key(let fault): return PeerVerdict(fault)
         case .tooComplex:
             giveBack(bytes, entry)
             return report(.malformed(IntakeRefusal.complexityReason), entry)

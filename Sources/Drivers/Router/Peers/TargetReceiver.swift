@@ -1,7 +1,9 @@
 import Authorization
 import EventModel
+import KeyManagement
 import Membership
 import PeerProtocol
+import Queues
 import SansIO
 import StorePorts
 
@@ -102,7 +104,13 @@ final class TargetReceiver {
         case .failure(let refusal): destination.refusal = refusal.verdict
         case .success(let resource):
             let request = principal.request(inbox.action, on: resource, organization: organization, host: context)
-            if case .denied(let text) = context.decider.decide(request) { destination.refusal = .denied(text) }
+            if case .denied(let text) = context.decider.decide(request) {
+                destination.refusal = .denied(text)
+            } else if let queue = QueueKey(arn) {
+                let conditions = request.context.filter { !$0.key.hasPrefix("aws:ResourceTag/") }
+                let fault = context.keys.fault(of: queue, .send, by: KeyUser(request.subject, conditions))
+                destination.refusal = fault.map { PeerVerdict($0) }
+            }
         }
         return .success(destination)
     }

@@ -2,6 +2,7 @@ import Accounting
 import Authorization
 import Delivery
 import EventModel
+import KeyManagement
 import SansIO
 import Scheduler
 import StorePorts
@@ -125,6 +126,7 @@ final class OccurrenceRun {
         path.scheduledTargets = rule.targets.map(\.key)
         // The account has asked for the event itself.
         path.asksPolicies = false
+        path.isFromNode = true
         let head = StoredEvent.head(traceHeader: "")
         let event = ArrivingEvent(bytes: occurrence.event(after: head), start: head.count, id: occurrence.eventID)
         return intake.take(event, by: path, into: &batch)
@@ -133,6 +135,7 @@ final class OccurrenceRun {
     private static func outcome(of refusal: IntakeRefusal) -> OccurrenceOutcome {
         switch refusal {
         case .unknownBus: .refused("the rule is gone, disabled, or has another schedule now")
+        case .key(let fault): .refused(fault.detail)
         case .tooComplex: .refused(IntakeRefusal.complexityReason)
         case .unreadable: .refused("the event cannot be read back")
         case .denied(let failure), .loop(let failure): .refused(failure.message)
@@ -153,8 +156,14 @@ final class OccurrenceRun {
                 outcomes[index] = .refused("the schedule has no target")
                 continue
             }
+            let key = ScheduleKey(occurrences[index])
+            if let fault = key.flatMap({ context.keys.fault(of: $0.arn) }), fault.isFinal {
+                outcomes[index] = .refused(fault.message)
+                continue
+            }
             found.append((index, definition["Input"]?.string))
             definition = ScheduledTarget.deliveryFields(of: definition)
+            definition[ScheduleKey.field] = key?.json
             let rule = TargetRevision.rule(ofGroup: address.group)
             wanted.append((ScheduledTarget(bus: BusAddress(address), rule: rule, definition: definition), definition))
         }

@@ -1,6 +1,7 @@
 import Authorization
 import Delivery
 import EventModel
+import KeyManagement
 import SansIO
 
 /// What the router provides to every target kind. Anything else comes from the kind's own ``TargetKind/Backend``.
@@ -10,6 +11,8 @@ package protocol TargetHost: AnyObject {
     var resources: ResourceResolver { get }
     /// Decides whether a rule or a schedule may deliver.
     var authorizer: DeliveryAuthorizer { get }
+    /// The keys that tenants manage.
+    var keys: KeyCatalog { get }
     /// Reports to the operator's log.
     var notice: (RouterNotice) -> Void { get }
 

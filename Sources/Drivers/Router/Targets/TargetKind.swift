@@ -63,6 +63,9 @@ package protocol TargetKind: AnyObject {
     /// Whether the target's retry queue is left alone for now, because nothing is there that could take a delivery.
     var isResting: Bool { get }
 
+    /// The tenant's key that the destination needs; nil if it has none, or if it is in another cell.
+    var destinationKey: NeededKey? { get }
+
     /// Whether the target keeps events whose deliveries have ended, and needs its revision for them after a crash.
     var isHolding: Bool { get }
 
@@ -114,6 +117,7 @@ extension TargetKind {
 
     package var isResting: Bool { false }
 
+    package var destinationKey: NeededKey? { nil }
     package var isHolding: Bool { false }
 
     package var limits: BacklogLimits? { nil }

@@ -189,6 +189,7 @@ extension IntakeRefusal {
         case .later: "there is no room for the event now"
         case .queueFull(let target): "the queue for \(target) is full"
         case .overQuota(let excess): excess.description
+        case .key(let fault): fault.message
         case .tooComplex: "matching the event takes too many comparisons"
         case .unreadable: "the event cannot be read"
         }

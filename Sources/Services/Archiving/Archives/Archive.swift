@@ -16,7 +16,7 @@ public struct Archive: Sendable, Equatable {
     public var pattern: String?
     /// How many days the archive keeps an event after it came; 0 for ever.
     public var retentionDays = 0
-    /// The key identifier as given; Busbar does not encrypt with it.
+    /// The key identifier as given. The key ring has the key that it named.
     public var kmsKeyIdentifier: String?
 
     /// Creates an archive that keeps all events for ever.

@@ -49,8 +49,10 @@ final class ArchiveTarget: TargetKind {
     /// Whether events are not in the archive yet, although their deliveries have ended.
     var isHolding: Bool { number.map(archives.writer.hasEvents(of:)) ?? false }
 
+    var destinationKey: NeededKey? { archives.context.keys.needed(by: address.keyed, on: target.revision.bus) }
+
     func gather(_ records: ArraySlice<IntakeRecord>, _ sequences: ArraySlice<UInt64>) -> Bool {
-        guard let number, catalog.state.owner(ofArchive: number) != nil,
+        guard let number, catalog.state.owner(ofArchive: number) != nil, archives.context.keyFault(of: address) == nil,
             archives.obstacle(of: target.account) == nil, archives.hasRoom(for: target.account)
         else { return false }
         return archives.writer.gather(records, sequences, of: target.revision.target.key, for: number)

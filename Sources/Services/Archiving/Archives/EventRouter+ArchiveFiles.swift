@@ -23,6 +23,10 @@ extension EventRouter {
         after: ArchiveCursor?,
         completion: @escaping StoreCompletion<ArchivePage>
     ) {
+        let address = catalog.state.archives.first { $0.value.number == archive.number }?.key
+        if let fault = address.flatMap(context.keyFault) {
+            return completion(.failure(StoreError(.failed, fault.detail)))
+        }
         // The archive also has what waits in memory then.
         if after == nil { archives.writer.write(archive.number) }
         let reading = ArchiveReading(
@@ -71,6 +75,7 @@ extension EventRouter {
 
     private func refusalOfImport(_ address: ArchiveAddress) -> ImportFault? {
         if context.isPaused(address.account) { return ImportFault(text: "Account \(address.account) is moving.") }
+        if let fault = context.keyFault(of: address) { return ImportFault(text: fault.detail) }
         archives.lookAtDisk()
         if archives.stoppedSince != nil {
             return ImportFault(text: "There is too little free disk space, so archives take no events.")

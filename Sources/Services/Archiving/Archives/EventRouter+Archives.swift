@@ -68,6 +68,6 @@ extension EventRouter {
         guard catalog.state.isFed(archive, at: address) else {
             return (false, "The rule \(address.rule) or its target was removed. UpdateArchive puts it back.")
         }
-        return (true, archives.obstacle(of: address.account))
+        return (true, context.keyFault(of: address)?.detail ?? archives.obstacle(of: address.account))
     }
 }

@@ -196,6 +196,8 @@ final class ReplayPutter {
                 part.failure = "Event bus \(request.bus.name) does not exist."
             }
         case .refused(.denied(let failure)), .refused(.loop(let failure)): part.counts.refuse(failure.message)
+        case .refused(.key(let fault)) where fault.isFinal: part.failure = fault.message
+        case .refused(.key(let fault)): part.obstacle = fault.detail
         case .refused(.tooComplex): part.counts.refuse(IntakeRefusal.complexityReason)
         case .refused(.unreadable): part.counts.refuse("the event cannot be read")
         case .refused(.queueFull(let target)): part.obstacle = "The queue for \(target) is full."

@@ -160,6 +160,10 @@ final class ReplayRun {
             pause(.seconds(1))
             return false
         }
+        if let fault = context.keyFault(of: replay.request.archive) {
+            if fault.isFinal { replays.end(address, as: .failed, fault.message) } else { hold(fault.detail) }
+            return false
+        }
         if replay.state == .starting { replays.change(address) { $0.state = .running } }
         return true
     }
@@ -202,7 +206,7 @@ final class ReplayRun {
     /// Waits longer each time, and tells the owner why.
     private func hold(_ reason: String) {
         explain(reason)
-        pause(delay)
+        pause(KeyFault.isPause(reason) ? .milliseconds(500) : delay)
         delay = min(delay * 2, Self.longestDelay)
     }
 

@@ -5,6 +5,7 @@ import EventPattern
 import PeerProtocol
 import Queues
 import Router
+import StorePorts
 
 /// Walks a hypothetical event through policies, rules and targets, across accounts, without delivering it.
 ///
@@ -57,6 +58,9 @@ struct EventWalk {
         if case .failure(.unknownBus) = admission {
             let reason = "there is no such bus; PutEvents says nothing of it"
             return WalkStep(.bus, address.arn, .dropped, reasons: [reason])
+        }
+        if case .failure(.key(let fault)) = admission {
+            return WalkStep(.bus, address.arn, .refused, reasons: [fault.detail])
         }
         let request = path.request(sources: [event.source], detailTypes: [event.detailType], router.resources)
         let explanation = router.decider.explain(request)
@@ -150,6 +154,10 @@ struct EventWalk {
     mutating func follow(_ event: ForeseenEvent, to revision: TargetRevision) -> WalkStep {
         let prepared = router.targets.kinds.prepare(revision)
         let (target, arn) = (prepared.target, revision.target.arn)
+        if let fault = router.targets.keyFault(of: prepared) {
+            guard !fault.isFinal else { return failed(target, DeliveryFailure(fault)) }
+            return WalkStep(.target, arn, .waiting, reasons: [fault.detail])
+        }
         switch prepared.foresee(event) {
         case .delivered(let reasons, let resource):
             return WalkStep(.target, resource ?? arn, .delivered, reasons: reasons)

@@ -11,7 +11,7 @@ public struct EventStory: Sendable, Equatable {
         /// The kinds of cause, for programs.
         public enum Kind: String, Sendable {
             case targetMissing, roleRefused, permissionMissing, targetRefused
-            case cellAway, throttled, nodeProblem, targetFailing, receivedTooOften
+            case cellAway, throttled, nodeProblem, keyUnavailable, targetFailing, receivedTooOften
             case busMissing, ruleDisabled, ruleChanged, patternMismatch, wrongBus, noRules, noTargets, sourcePending
             case consumed, received, inQueue, gone, delivered, elsewhere, underWay, lost, unknown
         }

@@ -2,6 +2,7 @@ import Cluster
 import EventModel
 import EventPattern
 import Router
+import StorePorts
 
 /// Finds the most probable answer to "I published it, and nothing arrived".
 ///
@@ -248,6 +249,8 @@ extension StoryCause {
         let archive = "The archive of rule \(rule.name)"
         return switch target.outcome {
         case .delivered: Cause(kind: .delivered, text: "\(archive) has taken the event.")
+        case .waiting where KeyFault.isPause(target.message):
+            Cause(kind: .keyUnavailable, text: "\(archive) cannot take the event yet: \(sentence(target.message))")
         case .waiting: Cause(kind: .underWay, text: "\(archive) has not taken the event yet.")
         case .unknown: Cause(kind: .unknown, text: "\(archive) matched, but the history has no outcome.")
         case .deadLettered, .dropped, .discarded:
@@ -325,6 +328,13 @@ extension StoryCause {
     private func waiting(_ target: EventStory.TargetPart, _ rule: EventStory.RulePart) -> Cause {
         let place = short(target.arn)
         let next = target.next.map { " The next attempt is due at \(EventStory.text($0))." } ?? ""
+        if KeyFault.isPause(target.message) {
+            return Cause(
+                kind: .keyUnavailable,
+                text: "A key cannot be used, so the event waits for \(place): \(sentence(target.message))",
+                advice: "the key's owner must enable it, or allow its use. Waiting uses up no attempts."
+            )
+        }
         if target.waitsForNode {
             return Cause(
                 kind: .nodeProblem,

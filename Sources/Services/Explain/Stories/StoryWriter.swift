@@ -3,6 +3,7 @@ import EventModel
 import EventPattern
 import Router
 import SansIO
+import StorePorts
 
 /// Puts the facts on an event in order, and compares it with the rules.
 final class StoryWriter {
@@ -215,6 +216,8 @@ extension StoryWriter {
             part.next = facts.due[delivery]
             if let failure = router.targets.missingAccount(of: key) {
                 (part.code, part.message, part.waitsForNode) = (failure.code, failure.message, true)
+            } else if let fault = router.targets.keyPause(of: key) {
+                (part.code, part.message) = (fault.code, fault.detail)
             } else if let last = router.history?.failures[key], part.code.isEmpty || last.isNodeProblem {
                 (part.code, part.message, part.waitsForNode) = (last.code, last.message, last.isNodeProblem)
                 part.notes.append(

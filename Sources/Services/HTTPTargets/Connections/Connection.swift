@@ -60,6 +60,8 @@ public struct Connection: Sendable, Equatable {
     package var secretUUID: String?
     /// Whether ``sealed`` has a secret for ``WebhookSigning``.
     var isSigning: Bool = false
+    /// The ARN of the key that ``keyIdentifier`` named. The secrets are encrypted under it before they are sealed.
+    package var boundKey: String?
 }
 
 extension Connection: ResourceRecord {
@@ -86,6 +88,7 @@ extension Connection: ResourceRecord {
         object["kmsKeyIdentifier"] = keyIdentifier.map(JSONValue.string)
         object["secret"] = sealed.map(JSONValue.string)
         object["secretUuid"] = secretUUID.map(JSONValue.string)
+        object["boundKey"] = boundKey.map(JSONValue.string)
         if isSigning { object["signing"] = true }
         return object
     }
@@ -110,7 +113,8 @@ extension Connection: ResourceRecord {
             shown: shown,
             sealed: object["secret"]?.string,
             secretUUID: object["secretUuid"]?.string,
-            isSigning: object["signing"]?.bool ?? false
+            isSigning: object["signing"]?.bool ?? false,
+            boundKey: object["boundKey"]?.string
         )
     }
 }

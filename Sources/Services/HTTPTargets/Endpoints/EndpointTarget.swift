@@ -2,6 +2,7 @@ import Authorization
 import Delivery
 import EventModel
 import EventTransform
+import KeyManagement
 import Router
 import SansIO
 import ServiceKit
@@ -111,6 +112,12 @@ final class EndpointTarget: HTTPTarget {
             return calls.concurrency
         }
         return min(calls.concurrency, destination.rate)
+    }
+
+    var destinationKey: NeededKey? {
+        let destination = place.flatMap { endpoints.destination($0.address.key) }
+        let key = destination.flatMap { endpoints.connection(arn: $0.connection) }?.connection.boundKey
+        return key.map { NeededKey($0, fault: host.keys.fault(of: $0)) }
     }
 
     /// Each request also contains the parameters of the target and of the connection.

@@ -41,7 +41,9 @@ extension Endpoints {
             guard let connection = current else {
                 throw .missing(key)
             }
-            guard change.parameters != nil || change.authorization != nil else {
+            let changesKey = change.keyIdentifier != nil && change.boundKey != connection.boundKey
+            guard change.parameters != nil || change.authorization != nil || (changesKey && connection.sealed != nil)
+            else {
                 var connection = edited(connection, with: change, now: now)
                 // Whoever has corrected something at the authorization server can let the connection try again at once.
                 if connection.state == .deauthorized, connection.authorization == .oauth, connection.sealed != nil {
@@ -124,7 +126,10 @@ extension Endpoints {
         var connection = connection
         connection.modified = now
         connection.description = change.description ?? connection.description
-        if let identifier = change.keyIdentifier { connection.keyIdentifier = identifier.isEmpty ? nil : identifier }
+        if let identifier = change.keyIdentifier {
+            connection.keyIdentifier = identifier.isEmpty ? nil : identifier
+            connection.boundKey = change.boundKey
+        }
         return connection
     }
 
@@ -150,7 +155,7 @@ extension Endpoints {
         {
             throw .invalid("Parameter AuthParameters is not valid. Reason: \(fault)")
         }
-        connection.sealed = try seal(complete, key)
+        connection.sealed = try seal(complete, key, under: connection.boundKey)
         connection.isSigning = !WebhookSigning.secrets(in: complete).isEmpty
         connection.shown = ConnectionParameters.shown(complete)
         connection.stateReason = nil

@@ -1,4 +1,5 @@
 import EventModel
+import KeyManagement
 import Router
 import ServiceKit
 import SigV4
@@ -19,6 +20,8 @@ public final class Endpoints {
         public var description: String?
         /// `KmsKeyIdentifier`; an empty one removes it.
         public var keyIdentifier: String?
+        /// The ARN of the key that ``keyIdentifier`` names; nil for the account key.
+        package var boundKey: String?
 
         /// Creates a change that changes nothing.
         public init() {}
@@ -102,6 +105,13 @@ public final class Endpoints {
             ? connections.names(of: account, region: region) : destinations.names(of: account, region: region)
     }
 
+    /// The ARNs of an account's connections that have a `KmsKeyIdentifier`.
+    package func connectionsWithKeys(of account: AccountID) -> [String] {
+        connections.keys(of: account).compactMap {
+            connections[$0]?.keyIdentifier == nil ? nil : connections[$0]?.arn($0)
+        }
+    }
+
     /// The connection with this ARN; nil when it was deleted.
     func connection(arn text: String) -> (key: ResourceKey, connection: Connection)? {
         guard let (key, uuid) = ARN(text).flatMap(ResourceKey.parse), key.kind == .connection,
@@ -140,12 +150,23 @@ public final class Endpoints {
     }
 
     func open(_ connection: Connection, _ key: ResourceKey) -> JSONObject? {
-        guard let sealed = connection.sealed, let text = connections.open(sealed, for: key) else { return nil }
+        guard let sealed = connection.sealed, var text = connections.open(sealed, for: key) else { return nil }
+        if let bound = connection.boundKey {
+            guard let opened = context.keys.openField(text.utf8, of: key.text, under: bound) else { return nil }
+            text = opened
+        }
         return (try? JSONValue(parsing: text))?.object.map(WebhookSigning.unwrapped)
     }
 
-    func seal(_ parameters: JSONObject, _ key: ResourceKey) throws(CatalogError) -> String {
-        do { return try connections.seal(JSONValue.object(WebhookSigning.wrapped(parameters)).text, for: key) } catch {
+    func seal(_ parameters: JSONObject, _ key: ResourceKey, under bound: String?) throws(CatalogError) -> String {
+        var text = JSONValue.object(WebhookSigning.wrapped(parameters)).text
+        if let bound {
+            guard let sealed = context.keys.sealField(text, of: key.text, under: bound) else {
+                throw .invalid("The secrets cannot be encrypted with the key \(bound).")
+            }
+            text = sealed
+        }
+        do { return try connections.seal(text, for: key) } catch {
             throw CatalogError(error)
         }
     }

@@ -1,5 +1,6 @@
 import Delivery
 import EventModel
+import KeyManagement
 import Router
 import SansIO
 import ServiceKit
@@ -130,6 +131,9 @@ final class TokenKeeper {
         // A call that has waited may belong to a deleted connection, whose name another one has now.
         guard let current = endpoints.connection(key), current.uuid == connection.uuid, current.sealed != nil else {
             return completion(.failure(missing))
+        }
+        if let fault = current.boundKey.flatMap(context.keys.fault(of:)) {
+            return completion(.failure(DeliveryFailure(fault)))
         }
         guard let credentials = endpoints.credentials(of: key) else {
             return completion(

@@ -23,6 +23,7 @@ provider "aws" {
 
   endpoints {
     eventbridge = var.endpoint
+    kms         = var.endpoint
     scheduler   = var.endpoint
     sqs         = var.endpoint
     sts         = var.endpoint

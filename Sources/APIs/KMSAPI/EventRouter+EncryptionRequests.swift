@@ -1,0 +1,21 @@
+import Archiving
+import EventModel
+import HTTPTargets
+import KeyManagement
+import Queues
+import Router
+import ServiceKit
+
+extension EventRouter {
+    /// The ARNs of keys, and of the resources whose owners have asked for encryption. Schedules are not in memory, and are left out.
+    package func resourcesAskingForEncryption(limit: Int) -> [String] {
+        let state = catalog.state
+        var found = state.storedBuses.filter { $0.bus.kmsKeyIdentifier != nil }.map(\.address.arn)
+        found += state.archives.filter { $0.value.kmsKeyIdentifier != nil }.map(\.key.arn)
+        found += queues.askingForEncryption.map(\.description)
+        for account in state.accounts {
+            found += keys.keys.keys(of: account).map(\.kmsARN) + endpoints.connectionsWithKeys(of: account)
+        }
+        return Array(found.sorted().prefix(limit))
+    }
+}

@@ -1,0 +1,70 @@
+import Authorization
+import Encryption
+import EventModel
+import Queues
+import SansIO
+import ServiceKit
+import StorePorts
+
+/// Whether resources can use their keys.
+extension KeyCatalog {
+    /// The ARN of the key to which a resource is bound, also after the key was deleted.
+    package func key(of resource: KeyedResource) -> String? { ring.customerKey(of: resource) }
+
+    /// Why nobody can use a key; nil if it is enabled.
+    package func fault(of arn: String) -> KeyFault? {
+        guard let key = self[arn: arn] else { return KeyFault(arn, .deleted) }
+        return key.state.fault.map { KeyFault(arn, $0) }
+    }
+
+    /// Why a principal cannot use a key for a resource; nil if it can.
+    package func fault(of arn: String, _ access: KeyAccess, for scope: KeyScope, by user: KeyUser) -> KeyFault? {
+        guard let address = addresses[arn], let key = keys[address], key.state == .enabled else {
+            return fault(of: arn)
+        }
+        let names = scope.names
+        var conditions = user.conditions
+        if case .service(_, _, let account) = user.subject {
+            // Like a queue without a policy, a key without one serves the rules of its own account.
+            if key.policy == nil, account == address.account, !isStrict { return nil }
+        } else {
+            conditions.append(("kms:ViaService", ["\(names.service).\(address.region).amazonaws.com"]))
+        }
+        let (resource, context) = (resource(address), EncryptionContext([(names.key, names.arn)]).conditionKeys)
+        for action in access.actions {
+            let all = action == "kms:DescribeKey" ? conditions : conditions + context
+            let request = AccessRequest(subject: user.subject, action: action, resource: resource, context: all)
+            if case .denied(let text) = decider.decide(request) { return KeyFault(arn, .denied(text)) }
+        }
+        return nil
+    }
+
+    /// Why a principal cannot send to or receive from a queue; nil if it can, or if the queue has no key.
+    package func fault(of queue: QueueKey, _ access: KeyAccess, by user: @autoclosure () -> KeyUser) -> KeyFault? {
+        guard let arn = key(of: KeyedResource(queue)) else { return nil }
+        return fault(of: arn, access, for: .queue(queue.description), by: user())
+    }
+
+    /// Why a bus, or an archive of that bus, can neither take nor hand out events.
+    package func fault(of resource: KeyedResource, onBus bus: @autoclosure () -> String) -> KeyFault? {
+        guard let arn = key(of: resource) else { return nil }
+        let bus = bus()
+        return fault(of: arn, .send, for: .bus(bus), by: .events(for: bus, of: resource.account))
+    }
+
+    /// Records that a fault holds up a resource, for ``unavailableKeys``.
+    package func note(_ fault: KeyFault, holding resource: String) {
+        refusals.note(fault, resource, at: storage.clock.now)
+    }
+
+    /// The keys that pause a resource, by ARN. Denials, schedules and connections count only while they hold something up.
+    package var unavailableKeys: [(arn: String, reason: String, resources: Int)] {
+        var found = refusals.current(at: storage.clock.now)
+        for arn in ring.boundKeys {
+            guard let fault = fault(of: arn) else { continue }
+            let count = ring.resources(boundTo: arn).count(where: isInUse)
+            if count > 0 { found[arn] = (fault.summary, count) }
+        }
+        return found.sorted { $0.key < $1.key }.map { ($0.key, $0.value.reason, $0.value.resources) }
+    }
+}

@@ -1,0 +1,64 @@
+import Authorization
+import Encryption
+import EventModel
+import Queues
+
+/// A principal that uses a key, with the condition keys of its request.
+package struct KeyUser {
+    let subject: AccessRequest.Subject
+    let conditions: ConditionValues
+
+    package init(_ subject: AccessRequest.Subject, _ conditions: ConditionValues) {
+        self.subject = subject
+        self.conditions = conditions
+    }
+
+    /// EventBridge itself, for a bus.
+    package static func events(for bus: String, of account: AccountID) -> KeyUser {
+        KeyUser(
+            .service(name: "events.amazonaws.com", sourceARN: bus, sourceAccount: account),
+            [("aws:SecureTransport", ["true"])]
+        )
+    }
+}
+
+/// What a key is used for, with the permissions that this needs (spec: kms §4).
+package enum KeyAccess {
+    case send
+    case receive
+    case bind
+
+    var actions: [String] {
+        switch self {
+        case .send: ["kms:GenerateDataKey", "kms:Decrypt"]
+        case .receive: ["kms:Decrypt"]
+        case .bind: ["kms:DescribeKey", "kms:Decrypt"]
+        }
+    }
+}
+
+/// The resource for which a key is used, by the ARN in its encryption context (spec: kms §4).
+package enum KeyScope {
+    /// A bus, or an archive of this bus.
+    case bus(String)
+    case queue(String)
+    case schedule(String)
+    /// The secret of a connection.
+    case secret(String)
+
+    /// The service in `kms:ViaService`, and the pair of the encryption context.
+    var names: (service: String, key: String, arn: String) {
+        switch self {
+        case .bus(let arn): ("events", "aws:events:event-bus:arn", arn)
+        case .queue(let arn): ("sqs", "aws:sqs:arn", arn)
+        case .schedule(let arn): ("scheduler", "aws:scheduler:schedule:arn", arn)
+        case .secret(let arn): ("secretsmanager", "SecretARN", arn)
+        }
+    }
+}
+
+extension KeyedResource {
+    package init(_ queue: QueueKey) {
+        self.init(.queue, region: queue.region, account: queue.account, name: queue.name)
+    }
+}

@@ -1,0 +1,34 @@
+import Encryption
+import EventModel
+import KeyManagement
+import Queues
+import ServiceKit
+
+extension EventRouter {
+    /// The keys that tenants manage.
+    package var keys: KeyCatalog { context.keys }
+
+    /// Adds the rows of keys to the account data, and lets queues and deliveries follow their states.
+    package func installKeys() {
+        for service in keys.makeServices() { durableServices.add(service) }
+        keys.onChange = { [weak targets] in targets?.keyChanged($0) }
+        keys.warn = { [weak context] message, fields in
+            context?.notice(.service(ServiceNotice(kind: message, .warning, message, fields: fields)))
+        }
+        keys.isInUse = { [weak context] in context?.isInUse($0) ?? true }
+        queues.keyFault = { [keys] queue in keys.key(of: KeyedResource(queue)).flatMap(keys.fault(of:)) }
+    }
+}
+
+extension RouterContext {
+    fileprivate func isInUse(_ resource: KeyedResource) -> Bool {
+        let (region, account, name, state) = (resource.region, resource.account, resource.name, catalog.state)
+        switch resource.kind {
+        case .queue: return queues.queue(QueueKey(region: region, account: account, name: name)) != nil
+        case .archive: return hasArchive(resource)
+        case .bus:
+            let bus = BusAddress(region: region, account: account, name: name)
+            return state.bus(bus) != nil || state.index.retired.contains { state.revision($0)?.bus == bus }
+        }
+    }
+}
