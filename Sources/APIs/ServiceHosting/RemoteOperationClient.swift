@@ -4,6 +4,7 @@ import Cluster
 import EventModel
 import PeerProtocol
 import Router
+import SansIO
 
 /// Serves a service, and runs the calls for resources of other cells there. This cell checks the caller's own policies, and the
 /// owner's cell the policy of the resource.
@@ -16,12 +17,14 @@ final class RemoteOperationClient: APIService {
     private let router: EventRouter
     private let local: ServiceModel
     private let methods: RemoteOperation.Methods
+    private var absent: AbsentAccounts
 
     init(_ service: any CrossAccountService, router: EventRouter) {
         self.service = service
         self.router = router
         local = service.model
         methods = RemoteOperation.Methods(service: local.name)
+        absent = AbsentAccounts(now: router.context.clock.now)
     }
 
     var model: ServiceModel {
@@ -71,11 +74,18 @@ final class RemoteOperationClient: APIService {
         var bytes: [UInt8] = []
         func receive(_ result: Result<[UInt8], CallFailure>) {
             guard !isCancelled else { return }
+            let now = router.context.clock.now
             switch result {
+            case .failure(let failure)
+            where failure.code == .noRoute && bytes.isEmpty && absent.contains(owner, now: now)
+                && !forwarder.mayBeAway(owner):
+                // The local operation has the service's own error for a missing resource.
+                operation.run(call, answer)
             case .failure(var failure):
                 if !bytes.isEmpty { failure.mayHaveArrived = true }
                 answer(.failure(Self.error(failure, owner)))
             case .success(let part):
+                absent.noteResponse(of: owner, now: now)
                 bytes += part.dropFirst()
                 if part.first == 1, part.count > 1 << 20, bytes.count < Self.maximumResultBytes {
                     return forwarder.call(frame(methods.more, id), timeout: Self.timeout, completion: receive)

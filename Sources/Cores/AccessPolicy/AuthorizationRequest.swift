@@ -39,6 +39,7 @@ public struct AuthorizationRequest: Sendable {
     public var resourceAliases: [String] = []
     /// Other values of condition keys. They too count only where a match restricts.
     public var contextAliases: RequestContext?
+    package var unknownKeys: UnknownConditionKeys = []
 
     /// Creates a request.
     public init(

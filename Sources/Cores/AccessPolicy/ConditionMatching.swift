@@ -12,6 +12,9 @@ extension PolicyTables {
     func conditionHolds(_ index: Int, _ request: AuthorizationRequest, isDeny: Bool) -> Bool {
         let condition = conditions[index]
         let tally = tally(condition, request)
+        if !request.unknownKeys.isEmpty, isUndecidable(condition, hasValue: tally.total > 0, isDeny: isDeny, request) {
+            return isDeny
+        }
         if condition.comparison == .null {
             return tally.total == 0 ? condition.takesTrue : condition.takesFalse
         }

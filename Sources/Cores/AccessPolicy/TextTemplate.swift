@@ -59,7 +59,7 @@ struct TextTemplate: Sendable {
                 let values = request.values(of: key)
                 if values.count == 1 {
                     tokens.append(contentsOf: values[0].utf8.map { .byte($0) })
-                } else if let fallback {
+                } else if let fallback, !request.isUnknown(key) {
                     tokens.append(contentsOf: fallback.map { .byte($0) })
                 } else {
                     return nil

@@ -36,6 +36,8 @@ public struct AccessRequest: Sendable {
     public var contextAliases: ConditionValues
     /// Whether a statement must allow the request. If not, only an explicit Deny refuses it.
     public var needsAllow: Bool = true
+    /// Whether another cell has the resource, so that its tags are unknown.
+    package var isInRemoteCell: Bool
 
     /// Creates a request. The resource determines its tags, `aws:RequestedRegion` and the partition of the subject.
     public init(subject: Subject, action: String, resource: PolicyResource, context: ConditionValues = []) {
@@ -46,6 +48,7 @@ public struct AccessRequest: Sendable {
         resourceAccount = resource.account
         policy = subject.account != resource.account && Self.ownerOnlyActions.contains(action) ? nil : resource.policy
         resourceAliases = resource.aliases
+        isInRemoteCell = resource.isInRemoteCell
         contextAliases = Self.context(of: resource.inheritedTags)
         // Principals are declared in the partition `aws`, so a Deny with that name holds in every region.
         if let partition, partition != "aws", subject.name.hasPrefix("arn:") {

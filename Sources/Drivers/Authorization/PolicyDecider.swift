@@ -68,6 +68,7 @@ public final class PolicyDecider: AccessDecider {
             let decision = PolicyEvaluator.decide(question, under: policies)
             if !request.needsAllow, case .deny(.implicit) = decision { return .allowed }
             guard let text = decision.denialText(for: question) else { return .allowed }
+            if let remark = question.unknownKeysRemark(under: policies) { return .denied("\(text) (\(remark))") }
             // The cell that sends the event must learn why its organization did not help.
             guard case .remote = request.subject, let remark = remark(request, policies) else { return .denied(text) }
             return .denied("\(text) (\(remark))")
@@ -83,6 +84,7 @@ public final class PolicyDecider: AccessDecider {
             var explanation = AccessExplanation(PolicyEvaluator.explain(question, under: policies), of: question)
             explanation.lines += origins(request.subject, explanation)
             if let remark = remark(request, policies) { explanation.lines.append(remark) }
+            if let remark = question.unknownKeysRemark(under: policies) { explanation.lines.append(remark) }
             if request.policy != nil, Self.isAboveThePolicy(request) {
                 explanation.lines.append("No policy of a queue can refuse this to the root of the queue's account.")
             }
@@ -132,6 +134,7 @@ public final class PolicyDecider: AccessDecider {
             context: context(request)
         )
         question.resourceAliases = request.resourceAliases
+        question.unknownKeys = request.unknownKeys
         if !request.contextAliases.isEmpty { question.contextAliases = context(request.contextAliases) }
         if identity.isClosed {
             return .refused(Self.refusal(question, missing: .identity) + " (one of its policies cannot be read)")

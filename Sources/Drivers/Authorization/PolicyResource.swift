@@ -24,6 +24,8 @@ public struct PolicyResource: Sendable {
     package var inheritedTags: [Tag] = []
     /// Further condition keys that describe the resource.
     package var attributes: ConditionValues = []
+    /// Whether another cell has the resource, so that its tags are unknown.
+    package var isInRemoteCell: Bool = false
 
     package init(
         arn: String,

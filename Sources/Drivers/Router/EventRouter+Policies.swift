@@ -138,6 +138,7 @@ extension EventRouter {
         guard context.isRemote(bus.account) else { return nil }
         var request = request
         request.policy = DeliveryAuthorizer.openPolicy
+        request.isInRemoteCell = true
         let explanation = decider.explain(request)
         guard case .denied(let text) = explanation.verdict else { return nil }
         // A statement with conditions about the event may still allow an actual event.

@@ -1,6 +1,6 @@
 """The cross-account cases, which have the same outcomes wherever the two accounts are.
 
-The argument is the placement: `one-cell`, `two-cells` or `two-edges`. Only `start` knows it. Account A sends, and B owns the targets.
+The argument is the placement: `one-cell`, `two-cells` or `two-edges`. No case knows it. Account A sends, and B owns the targets.
 """
 
 import json
@@ -13,7 +13,7 @@ import boto3
 import cluster
 import harness
 from botocore.config import Config
-from botocore.exceptions import ReadTimeoutError
+from botocore.exceptions import ClientError, ReadTimeoutError
 from harness import (
     REGION,
     A,
@@ -67,6 +67,7 @@ def with_principals(node):
     own = policy(
         {"Effect": "Allow", "Action": "*", "Resource": "*"},
         {"Effect": "Deny", "Action": "*", "Resource": queue_arn(B, "private*")},
+        {"Effect": "Deny", "Action": "*", "Resource": queue_arn(B, "guarded"), "Condition": {"StringEquals": {"aws:ResourceTag/env": "prod"}}},
     )
     services = {"Service": ["events.amazonaws.com", "scheduler.amazonaws.com"]}
     trust = policy({"Effect": "Allow", "Principal": services, "Action": "sts:AssumeRole"})
@@ -284,6 +285,36 @@ def rules_and_callers_use_a_function():
         worker.wait(30)
 
 
+def a_deny_holds_although_its_key_does_not_cross_cells():
+    local = {"aws:SourceIp": "127.0.0.0/8"}
+    deny = allow("*", "sqs:SendMessage", Effect="Deny", Condition={"IpAddress": local})
+    url = queue("address", allow("*"), deny)
+    fails("AccessDenied", "explicit deny", sqs.send_message, QueueUrl=url, MessageBody="m")
+    fails("AccessDenied", "", sqs.send_message, QueueUrl=queue("negated", allow("*", Condition={"NotIpAddress": local})), MessageBody="m")
+    bus = their_events.create_event_bus(Name="address")["EventBusArn"]
+    fields = {"Action": "events:PutEvents", "Resource": bus}
+    their_events.put_permission(EventBusName="address", Policy=policy(allow("*", Sid="a") | fields, deny | fields | {"Sid": "d"}))
+    fails("AccessDeniedException", "explicit deny", events.put_events, Entries=[entry(1, bus)])
+    # A rule has no address in any placement.
+    rule("address", queue_arn(B, "address"))
+    equal(put(events, entry(1, source="address")), [json.loads(receive(their_sqs, url)["Body"])["id"]])
+
+
+def the_doctor_lists_open_policies():
+    listed = json.dumps([finding for finding in east.get("/doctor")["findings"] if finding["check"] == "openPolicy"])
+    equal([arn in listed for arn in (queue_arn(B, "small"), FUNCTION, queue_arn(B, "orders"), queue_arn(B, "shared"))], [True, True, False, False])
+
+
+def an_unknown_account_has_no_queues():
+    def is_missing():
+        try:
+            raise AssertionError(sqs.get_queue_url(QueueName="q", QueueOwnerAWSAccountId="999999999999"))
+        except ClientError as failure:
+            return failure.response["Error"]["Code"] == "AWS.SimpleQueueService.NonExistentQueue"
+
+    until("the directory has converged", is_missing)
+
+
 for case in (
     the_policy_of_a_queue_decides_about_rules,
     a_queue_limits_the_size,
@@ -293,6 +324,19 @@ for case in (
     schedules_deliver_with_their_role,
     callers_use_a_queue,
     rules_and_callers_use_a_function,
+    a_deny_holds_although_its_key_does_not_cross_cells,
+    the_doctor_lists_open_policies,
+    an_unknown_account_has_no_queues,
 ):
     harness.part(case.__name__)
     case()
+
+if west is not east:
+    harness.part("unknown tags fail closed")
+    for name, condition in (("tag", {"aws:PrincipalTag/team": "x"}), ("variable", {"aws:SourceAccount": "${aws:PrincipalTag/team}"})):
+        queue(name, allow("*"), allow({"AWS": A}, Effect="Deny", Condition={"StringEquals": condition}))
+    queue("guarded", allow("*"))
+    for name in ("tag", "variable", "guarded"):
+        rule(name, queue_arn(B, name), RoleArn=ROLE)
+        put(events, entry(1, source=name))
+        check("unknown across cells" in attributes(receive(sqs, letters))["ERROR_MESSAGE"], name)

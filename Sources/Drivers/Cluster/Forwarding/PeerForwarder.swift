@@ -81,6 +81,8 @@ public final class PeerForwarder {
     public weak var follower: CellFollower?
     /// Returns the organization of an account of this cell, which receivers are told.
     public var organization: (AccountID) -> OrganizationPlace? = { _ in nil }
+    /// Whether an account without a route may exist all the same, because its cell has stopped or this node is cut off.
+    package var mayBeAway: (AccountID) -> Bool = { _ in false }
     /// Compresses requests for slow links; nil sends them uncompressed.
     public var compressor: (any CompressionPort)?
     /// Counts.

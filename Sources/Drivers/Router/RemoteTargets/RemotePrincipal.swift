@@ -96,6 +96,7 @@ extension PolicyResource {
         var resource = self
         resource.policy = DeliveryAuthorizer.openPolicy
         resource.tags = []
+        resource.isInRemoteCell = true
         return resource
     }
 }

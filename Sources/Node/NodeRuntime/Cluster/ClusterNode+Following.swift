@@ -12,8 +12,16 @@ extension ClusterNode {
     /// Follows the cells that the configuration names, beginning with what the cache remembers of them.
     func startFollowing() {
         follower.onChange = { [weak self] in self?.cellChanged($0, from: $1) }
+        forwarder.mayBeAway = { [weak self] in self?.mayBeAway($0) ?? true }
         follower.use(seeds: seeds, remembering: cache?.load() ?? [])
         cache?.save(follower.cells)
+    }
+
+    private func mayBeAway(_ account: AccountID) -> Bool {
+        if keeper != nil, !dialled.contains(where: \.isUp) { return true }
+        guard let driver = gossip?.driver else { return false }
+        return driver.members.contains { $0.state != .ejected && $0.description.accounts.contains(account) }
+            || driver.edgeViews.contains { $0.accounts.contains(account) }
     }
 
     /// All addresses of other nodes in the configuration.

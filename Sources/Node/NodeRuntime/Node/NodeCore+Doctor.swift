@@ -42,6 +42,14 @@ extension NodeCore {
         diagnosis.findings += servingFindings + (fleet?.findings ?? [])
         diagnosis.findings += admin.encryption?.findings(of: configuration.cell) ?? []
         guard let cluster else { return completion(diagnosis) }
+        OpenPolicyCheck(router, cell: configuration.cell).run { [self] findings in
+            diagnosis.findings += findings
+            diagnose(cluster, adding: diagnosis, completion: completion)
+        }
+    }
+
+    private func diagnose(_ cluster: ClusterNode, adding found: Diagnosis, completion: @escaping (Diagnosis) -> Void) {
+        var diagnosis = found
         let remote = RemoteChecks(ClusterEndpoints(cluster: cluster).view, own: cluster.identity, now: router.now)
         diagnosis.add(remote.diagnosis)
         let configured = cluster.configuredCells.flatMap(\.nodes).map {

@@ -117,6 +117,7 @@ extension EventRouter {
             return decider.explain(request)
         }
         request.policy = DeliveryAuthorizer.openPolicy
+        request.isInRemoteCell = true
         guard catalog.state.accounts.contains(account) else {
             let line = "the policies of account \(account) are not known here"
             var explanation = AccessExplanation(
