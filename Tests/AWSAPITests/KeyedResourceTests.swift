@@ -2,6 +2,7 @@ import EventModel
 import KMSAPI
 import KeyManagement
 import MemoryPorts
+import Queues
 import Router
 import SansIO
 import Testing
@@ -86,7 +87,7 @@ import Testing
         scene.route(to: base.destination)
         scene.kms("DisableKey")
         scene.put()
-        expectPause { !base.client.requests.isEmpty }
+        expectPause { !base.client.sent.isEmpty }
         scene.deleteKey()
         for fields in ["'KmsKeyIdentifier':''", DenyScene.apiKey] {
             #expect(scene.code("events:UpdateConnection", "'Name':'c',\(fields)") == "ValidationException")
