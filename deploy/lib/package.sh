@@ -205,6 +205,7 @@ stage_documentation() {
     mkdir -p "$share/doc/busbar/deploy"
     stage_files 'README.md' "$share/doc/busbar"
     stage_files 'docs/*.md' "$share/doc/busbar"
+    stage_files 'docs/*.png' "$share/doc/busbar"
     stage_files 'certs/*' "$share/busbar"
     for folder in examples compose kubernetes; do
         stage_files "deploy/$folder/*" "$share/busbar/source"

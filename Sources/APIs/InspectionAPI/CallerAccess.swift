@@ -1,6 +1,9 @@
 import AWSWire
 import Authorization
+import Encryption
+import KeyManagement
 import Router
+import StorePorts
 
 /// What a caller may do besides the operation itself.
 struct CallerAccess {
@@ -31,6 +34,16 @@ struct CallerAccess {
             .accessDenied,
             "A policy hides fields with busbar:Member, and this operation shows whole events."
         )
+    }
+
+    /// Throws unless the caller can decrypt with the KMS key of a resource, if it has one.
+    func requireKey(of resource: KeyedResource, for scope: KeyScope) throws(AWSError) {
+        let user = KeyUser(call.caller.subject, call.conditionContext)
+        guard let key = router.keys.key(of: resource),
+            let fault = router.keys.fault(of: key, .receive, for: scope, by: user)
+        else { return }
+        if case .denied(let text) = fault.reason { throw AWSError(.accessDenied, text) }
+        throw AWSError(.illegalStatus, fault.message)
     }
 
     func resource(_ arn: String) -> PolicyResource {

@@ -1,6 +1,8 @@
 import AWSWire
 import Authorization
+import Encryption
 import EventModel
+import KeyManagement
 import Queues
 import Router
 import SansIO
@@ -38,6 +40,9 @@ extension InspectionService {
         try require(action.queueAction, onExisting: queue, call)
         let access = access(of: call)
         if action == .peek { try access.requireWholeEvents(on: call.anyResource) }
+        if action == .peek || action == .redrive {
+            try access.requireKey(of: KeyedResource(queue), for: .queue(queue.description))
+        }
         router.deadLetters.page(request) { [router] result in
             switch result {
             case .failure(let fault): respond(.failure(AWSError(.illegalStatus, fault.text)))

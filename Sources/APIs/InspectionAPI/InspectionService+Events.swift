@@ -3,6 +3,7 @@ import Archiving
 import Authorization
 import EventModel
 import Explain
+import KeyManagement
 import Router
 import SansIO
 import StorePorts
@@ -61,6 +62,7 @@ extension InspectionService {
             throw AWSError(.resourceNotFound, "Archive \(address.name) does not exist.")
         }
         try access(of: call).requireWholeEvents(on: router.resources.bus(archive.bus).resource)
+        try access(of: call).requireKey(of: address.keyed, for: .bus(archive.bus.arn))
         router.exportEvents(of: archive, from: from, before: .distantFuture, after: nil) { result in
             switch result {
             case .failure(let error):

@@ -1,6 +1,8 @@
 import AWSWire
 import Authorization
+import Encryption
 import EventModel
+import KeyManagement
 import Queues
 import Router
 import SansIO
@@ -48,6 +50,7 @@ extension InspectionService {
         let after = try input.cursor("after")
         try input.finish()
         try require("sqs:ReceiveMessage", onExisting: queue, call)
+        try access(of: call).requireKey(of: KeyedResource(queue), for: .queue(queue.description))
         router.queues.look(into: queue, after: after, limit: limit, bytes: 512 << 10) { result in
             switch result {
             case .failure(let fault): respond(.failure(AWSError(.illegalStatus, LetterFault(fault, queue).text)))

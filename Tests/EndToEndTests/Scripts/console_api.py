@@ -122,6 +122,22 @@ check("1 letter sent" in command("dlq", "redrive", "dead"))
 a.await_depth("invoices", 1)
 equal([a("PeekMessages", queue="invoices")["messages"][0]["isReceived"] for _ in range(2)], [False, False])
 
+part("payloads under a key need kms:Decrypt, and a disabled key is named")
+kms = a.client("kms")
+key = kms.create_key()["KeyMetadata"]["Arn"]
+a.rule("sealed", {"source": ["sealed"]}, a.queue("sealed", KmsMasterKeyId=key))
+a("events:CreateArchive", ArchiveName="sealed", EventSourceArn=bus_arn(A, "default"), KmsKeyIdentifier=key)
+a.put("sealed", card="card-number")
+a.await_depth("sealed", 1)
+check("card-number" in a("PeekMessages", queue="sealed")["messages"][0]["body"])
+keyless = a.user("keyless", policy(everything, {"Effect": "Deny", "Action": "kms:Decrypt", "Resource": "*"}))
+views = ("PeekMessages", "PeekDeadLetters", "RedriveDeadLetters", "SampleArchive")
+for operation in views:
+    keyless(operation, "kms:Decrypt", queue="sealed", archive="sealed")
+kms.disable_key(KeyId=key)
+for operation in (*views, "GetDeadLetterCauses"):
+    a(operation, f"{key} is disabled", queue="sealed", archive="sealed")
+
 part("the console is off by default")
 node.stop()
 del node.extra["console"]

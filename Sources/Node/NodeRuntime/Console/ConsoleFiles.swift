@@ -1,9 +1,6 @@
+import CConsole
 import NodeSettings
 import SansIO
-
-#if canImport(CConsole)
-import CConsole
-#endif
 
 /// The files of the console, which are embedded in the program.
 enum ConsoleFiles {
@@ -15,7 +12,6 @@ enum ConsoleFiles {
         "html": "text/html", "js": "text/javascript", "css": "text/css", "svg": "image/svg+xml",
     ]
 
-    #if canImport(CConsole)
     private static let files: [String: (body: [UInt8], tag: String)] = Dictionary(
         uniqueKeysWithValues: (0..<busbar_console_file_count()).map { index in
             let file = busbar_console_file_at(index)
@@ -25,9 +21,6 @@ enum ConsoleFiles {
             )
         }
     )
-    #else
-    private static let files: [String: (body: [UInt8], tag: String)] = [:]
-    #endif
 
     /// The response for a path below `/console/`. Browsers revalidate each file, so an upgrade takes effect on reload.
     static func response(to request: HTTPRequest, path: String) -> HTTPResponse {

@@ -50,7 +50,9 @@ export async function findSample(bus, id) {
   /** @type {{ buses: Fields[] }} */
   const story = await call("inspect", "ExplainEvent", { id });
   const arrival = story.buses.find((one) => one.bus.endsWith(`:event-bus/${bus}`));
-  return arrival && toSample(JSON.stringify({ id, time: arrival.time, ...arrival.event }), "excerpt");
+  // The history has no excerpt for a bus with a KMS key.
+  if (!arrival?.event.source) return undefined;
+  return toSample(JSON.stringify({ id, time: arrival.time, ...arrival.event }), "excerpt");
 }
 
 /**

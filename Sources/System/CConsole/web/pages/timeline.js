@@ -10,7 +10,7 @@ import { describe, href, resource } from "../ui/names.js";
 import { badge, button, card, disclosure, facts, heading, link, muted, notice, padded } from "../ui/widgets.js";
 
 const arrived = ["consumed", "received", "inQueue", "delivered"];
-const pending = ["underWay", "targetFailing", "throttled", "cellAway", "nodeProblem"];
+const pending = ["underWay", "targetFailing", "throttled", "cellAway", "nodeProblem", "keyUnavailable"];
 const shownRules = 8;
 
 /** @type {Record<string, [Tone, string]>} */
@@ -145,8 +145,12 @@ function storyView(story) {
               Type: first.event["detail-type"],
               Accepted: first.time && date(first.time),
             }),
-            code(JSON.stringify(first.event)),
-            h("small", "muted", "The history keeps only the fields that rules read."),
+            first.event.source && code(JSON.stringify(first.event)),
+            h(
+              "small",
+              "muted",
+              "The history keeps only the fields that rules read, and none if the bus has a KMS key.",
+            ),
           ),
           again,
         ),
