@@ -10,11 +10,15 @@ extension ClientTests {
             expectSuccess(try await runWithCluster("root_key.py", Self.nodes, within: 240))
         }
 
-        @Test func onlyAMemberWithTheRootKeyLeads() async throws {
+        @Test(.enabled(if: TestScale.isLong, "runs with deploy/test --long"))
+        func onlyAMemberWithTheRootKeyLeads() async throws {
             expectSuccess(try await runWithCluster("root_key_cell.py", Self.nodes, within: 360))
         }
 
-        @Test(.enabled(if: Tools.moto != nil, "no moto: deploy/test installs it"))
+        @Test(
+            .enabled(if: TestScale.isLong, "runs with deploy/test --long"),
+            .enabled(if: Tools.moto != nil, "no moto: deploy/test installs it")
+        )
         func kmsHoldsTheRootKey() async throws {
             expectSuccess(
                 try await runWithCluster("root_key_kms.py", Self.nodes, with: [try #require(Tools.moto).path])

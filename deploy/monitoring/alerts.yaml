@@ -194,6 +194,30 @@ groups:
           summary: 'A cell may still accept a revoked edge.'
           description: '`busbar doctor` names the cell and the reason.'
           page: docs/operations/edge-enrollment.md#list-and-revoke
+      - alert: BusbarRootKeyUnusable
+        expr: 'busbar_root_key_usable == 0'
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The node cannot use its root key, and would not serve after a restart.'
+          description: 'Do not restart it. `busbar doctor` has the reason.'
+          page: docs/operations/encryption.md#when-the-root-key-is-unavailable
+      - alert: BusbarTenantKeyUnavailable
+        expr: 'busbar_key_paused_resources > 0'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Resources are paused, because their KMS key is unavailable.'
+          description: 'The label `key` names it. Ask its account whether that is intended.'
+          page: docs/operations/encryption.md#monitoring
+      - alert: BusbarCiphertextAltered
+        expr: 'busbar_encryption_authentication_failures_total > 0'
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Stored data has failed authentication.'
+          description: 'Run `busbar store scrub`, and find out who can write the data directory.'
+          page: docs/operations/encryption.md#monitoring
       - alert: BusbarCellWithoutActive
         expr: 'busbar_cell_has_active == 0'
         for: 30s
