@@ -40,6 +40,14 @@ command(node, 1, "not encrypted", "encryption", "rotate")
 for _ in range(2):
     command(node, 0, "Encryption at rest: on", "encryption", "enable")
 equal([node.metrics()[name] for name in ("busbar_encryption_enabled", "busbar_root_key_usable")], [1, 1])
+
+part("a tenant's unavailable key is named")
+kms = node.client("kms", ACCOUNT)
+arn = kms.create_key()["KeyMetadata"]["Arn"]
+node.client("sqs", ACCOUNT).create_queue(QueueName="keyed", Attributes={"KmsMasterKeyId": arn})
+kms.disable_key(KeyId=arn)
+command(node, 0, arn, "doctor")
+equal(node.metrics()[f'busbar_key_paused_resources{{key="{arn}"}}'], 1)
 backup = str(WORK / "backup")
 command(node, 0, "useless without", "backup", backup)
 

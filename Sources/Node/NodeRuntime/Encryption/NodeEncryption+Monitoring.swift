@@ -1,5 +1,7 @@
 import Encryption
 import EventModel
+import KMSAPI
+import KeyManagement
 import RootKeys
 import Router
 
@@ -25,7 +27,28 @@ extension NodeEncryption {
 
     func findings(of cell: String) -> [Finding] {
         let status = router.encryption.status
-        var findings: [Finding] = []
+        var findings = router.keys.unavailableKeys.prefix(Self.maximumNames).map { key in
+            let remedy = "Its account can enable it, correct its policy, or give the resources another key."
+            return Finding(
+                .warning,
+                "tenantKey",
+                key.arn,
+                "\(key.reason); paused resources: \(key.resources)",
+                remedy: remedy
+            )
+        }
+        if status.phase == .off {
+            findings += router.resourcesAskingForEncryption(limit: Self.maximumNames).map { arn in
+                let remedy = "Configure encryption.rootKey, and run `busbar encryption enable`."
+                return Finding(
+                    .warning,
+                    "encryption",
+                    arn,
+                    "it asks for encryption, but the store is not encrypted",
+                    remedy: remedy
+                )
+            }
+        }
         if status.phase != .on, let obstacle = status.obstacle {
             let remedy = "Remove the cause. It continues by itself."
             findings.append(Finding(.warning, "encryption", cell, "the conversion waits: \(obstacle)", remedy: remedy))
@@ -45,5 +68,8 @@ extension NodeEncryption {
         page.single("busbar_encryption_converting", status.phase == .off || status.phase == .on ? 0 : 1)
         page.single("busbar_encryption_authentication_failures_total", status.authenticationFailures)
         page.family("busbar_key_paused_resources")
+        for key in router.keys.unavailableKeys.prefix(Self.maximumNames) {
+            page.sample("busbar_key_paused_resources", [("key", key.arn)], key.resources)
+        }
     }
 }
