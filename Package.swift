@@ -239,7 +239,7 @@ let testTargets: [Target] = [
     tests("SchedulesTests", ["Schedules"]),
     tests(
         "ServiceRegistryTests",
-        ["AccountMigration", "ExampleService", "MemoryPorts", "NodeSettings", "ServiceRegistry"]
+        ["AccountMigration", "ExampleService", "MemoryPorts", "NodeSettings", "ServiceRegistry", "TestSupport"]
     ),
     tests("SigV4Tests", ["SigV4"]),
     tests("SimulationTests", ["Simulation", "TestSupport"]),

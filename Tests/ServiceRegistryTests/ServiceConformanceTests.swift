@@ -5,6 +5,7 @@ import MemoryPorts
 import Router
 import ServiceHosting
 import ServiceKit
+import TestSupport
 import Testing
 
 @Suite struct ServiceConformanceTests {
@@ -25,9 +26,11 @@ import Testing
         #expect(Set(ServiceFixture.all.keys).isSubset(of: Self.registered))
     }
 
-    @Test(arguments: registered) func dataLastsUntilItIsPurged(service: String) throws {
+    @Test(arguments: registered, TestScale.isLong ? [true, false] : [true])
+    func dataLastsUntilItIsPurged(service: String, isEncrypted: Bool) throws {
         let fixture = try #require(ServiceFixture.all[service], "add a fixture for \(service) to ServiceFixture.all")
         try TestCluster.run { cluster in
+            cluster.isEncrypted = isEncrypted
             let (mover, purged, bystander) = (cluster.accounts[0], cluster.accounts[1], cluster.accounts[2])
             var east = try TestNode("east", hosting: Set(cluster.accounts), in: cluster, log: ReplicatedLog())
             var expected: [AccountID: (data: String, inventory: [String: Int])] = [:]

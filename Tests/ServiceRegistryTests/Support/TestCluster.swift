@@ -34,6 +34,8 @@ final class TestCluster {
     let inbox = Inbox()
     let accounts = ["111122223333", "444455556666", "777788889999"].compactMap { AccountID($0) }
     var nodes: [TestNode] = []
+    /// Each cell then has its own store key.
+    var isEncrypted = false
     private(set) var now = VirtualShard().now
     private let root = FileManager.default.temporaryDirectory.appending(path: "busbar-services-\(UUID())")
 

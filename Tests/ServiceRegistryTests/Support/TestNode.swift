@@ -2,6 +2,7 @@ import AWSWire
 import AccountMigration
 import Authorization
 import EmbeddedStore
+import Encryption
 import EventModel
 import Foundation
 import MemoryPorts
@@ -12,6 +13,7 @@ import SansIO
 import ServiceHosting
 import ServiceKit
 import StorePorts
+import TLS
 import Testing
 
 /// One run of a node with the registered services.
@@ -76,9 +78,15 @@ final class TestNode {
         for account in cluster.accounts { router.partners.registry.owners["aws.partner/\(account)"] = account }
         services.serve(on: front, router: router, digest: OpenSSLDigest())
         router.resourceStorage.sealer = Sealer(key: cell)
+        router.encryption.cipher = OpenSSLCipher()
+        router.encryption.sharesCiphertext = log != nil
+        if cluster.isEncrypted {
+            router.encryption.unlock(storeKey: Array((Array(cell.utf8) + [UInt8](0..<32)).prefix(32)))
+        }
         connectPeers()
         cluster.nodes.append(self)
         _ = try cluster.wait { router.start(completion: $0) }.get()
+        if cluster.isEncrypted { try cluster.wait { router.encryption.enable(completion: $0) }.get() }
     }
 
     private static func configuration(_ directory: String) throws -> EmbeddedStoreConfiguration {
@@ -145,7 +153,7 @@ final class TestNode {
 
     /// The rows of the configuration that mention an account, as `KEY VALUE`.
     func rows(of account: AccountID) throws -> [String] {
-        try cluster.wait { store.configuration(prefix: "", completion: $0) }.get()
+        try cluster.wait { router.encryption.configuration(prefix: "", completion: $0) }.get()
             .map { "\($0.key) \(String(decoding: $0.value, as: UTF8.self))" }.filter {
                 $0.contains(account.description)
             }
