@@ -33,7 +33,7 @@ install_promtool() {
     if is_debian_12; then unpack_packages prometheus prometheus; else unpack_packages prometheus promtool; fi
 }
 
-# install_from_conda PROGRAM PACKAGE: for servers that Debian lacks. Without a client for conda-forge, their tests are reported as skipped.
+# install_from_conda PROGRAM PACKAGE: for programs that Debian lacks. Without a client for conda-forge, their tests are reported as skipped.
 install_from_conda() {
     local client
     if [ -x "$tools/$1/bin/$1" ]; then return; fi
@@ -51,12 +51,9 @@ install_vault() {
 
 # Debian 12's ESLint predates the console's syntax. Without a client for conda-forge, Biome's check is reported as skipped.
 install_web_linters() {
-    local client
     command -v node >/dev/null || install_packages nodejs
     [ -d "$tools/typescript" ] || unpack_packages typescript node-typescript
-    if [ -x "$tools/biome/bin/biome" ]; then return; fi
-    client=$(command -v micromamba || command -v mamba || command -v conda) || return 0
-    "$client" create --yes --quiet --prefix "$tools/biome" --override-channels --channel conda-forge biome=2.4.10
+    install_from_conda biome biome=2.4.10
 }
 
 install_tinyproxy() {
