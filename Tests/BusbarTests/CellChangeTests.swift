@@ -38,7 +38,7 @@ struct CellChangeTests {
         #expect("\(joins)" == "this node becomes a member of the cell dev, with dev-2, dev-3")
         #expect(joins.refusal("no") == "this node stays alone: no")
         let leaves = try #require(CellChange(from: member.configuration, to: lone))
-        #expect("\(leaves)" == "this node becomes a lone node")
+        #expect("\(leaves)" == "this node becomes a single node")
         #expect(leaves.refusal("no") == "this node stays a member of its cell: no")
     }
 
@@ -84,7 +84,7 @@ struct CellChangeTests {
         }
         func obstacle(_ greetings: [CellGreeting]) -> String? { CellChange.obstacle(greetings, "a", in: cell) }
         #expect(obstacle([greeting("b"), greeting("c")]) == nil)
-        #expect(obstacle([greeting("c")]) == "no answer from b")
+        #expect(obstacle([greeting("c")]) == "no response from b")
         var other = greeting("b")
         other.hasStore = true
         #expect(obstacle([other, greeting("c")])?.hasPrefix("several nodes have data of their own: a, b.") == true)

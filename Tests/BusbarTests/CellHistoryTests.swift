@@ -71,7 +71,7 @@ import Testing
 
     @Test func theBackupMustHaveAPlaceInTheLog() throws {
         try bench.write(place: nil)
-        #expect(failure().contains("the backup was made of a lone node"))
+        #expect(failure().contains("the backup was made of a single node"))
         try bench.write(place: .init(mark: PlacedMark(index: 4, time: HistoryBench.time(1)), end: 50))
         #expect(failure().contains("ends before the backup of 1970-01-01T00:16:50Z"))
         try bench.write(place: .init(mark: PlacedMark(index: 4, time: .zero), end: 5))

@@ -123,14 +123,14 @@ import Testing
         ),
         ("members", #"{"add": {"name": "x", "address": "10.0.0.3:7401"}}"#, 409, "west-3 at 10.0.0.3:7401 is a member"),
         ("members", #"{"remove": "west-9"}"#, 404, "its members are west-1, west-2, west-3"),
-        ("members", #"{"remove": "west-1"}"#, 409, "make another member active first"),
+        ("members", #"{"remove": "west-1"}"#, 409, "hand over first"),
         (
             "members", #"{"remove": "west-2"}"#, 409,
-            "without west-2, the cell would stop: west-3 has not answered for 42 s"
+            "without west-2, the cell would stop: west-3 has not responded for 42 s"
         ),
         ("hand-over", #"{"to": 1}"#, 400, "the body must be"),
-        ("hand-over", #"{"to": "west-1"}"#, 409, "west-1 is active already"),
-        ("hand-over", #"{"to": "west-3"}"#, 409, "west-3 has not answered for 42 s"),
+        ("hand-over", #"{"to": "west-1"}"#, 409, "west-1 is already the leader"),
+        ("hand-over", #"{"to": "west-3"}"#, 409, "west-3 has not responded for 42 s"),
     ])
     func whatCannotBeIsRefused(path: String, body: String, status: Int, reason: String) {
         let control = ScriptedControl(.active(3))
@@ -156,8 +156,8 @@ import Testing
         status.members[2].silence = .seconds(42)
         status.members[2].lastIndex = 12_000
         let lines = CellCommand.lines(status.json)
-        #expect(lines[3] == "west-3  standby  10.0.0.3:7401  12,000      345, has not answered for 42 s")
-        #expect(lines[4] == "The cell stops when one more node fails: west-3 has not answered for 42 s.")
+        #expect(lines[3] == "west-3  standby  10.0.0.3:7401  12,000      345, has not responded for 42 s")
+        #expect(lines[4] == "The cell stops when one more node fails: west-3 has not responded for 42 s.")
         #expect(!CellCommand.standsLoss(status.json))
         #expect(!CellCommand.standsLoss(standby.json))
         for (place, format) in ([2, 1, 2] as [UInt8]).enumerated() { status.members[place].format = format }
@@ -165,7 +165,7 @@ import Testing
         #expect(
             CellCommand.lines(status.json)[4...5] == [
                 "The log of west-1 reaches back to 1970-01-01T00:16:40Z.",
-                "An upgrade is under way: west-2 has an earlier version than the others.",
+                "An upgrade is in progress: west-2 has an earlier version than the others.",
             ]
         )
     }
@@ -181,15 +181,17 @@ import Testing
         status.members[1].lastIndex = 500
         #expect(status.trouble(of: status.members[1]) == "needs a checkpoint")
         status.members[1].lastIndex = nil
-        #expect(status.trouble(of: status.members[1]) == "has not answered yet")
+        #expect(status.trouble(of: status.members[1]) == "has not responded yet")
         status.members[1].lastIndex = 12_345
         status.members[1].isFull = true
-        #expect(status.summary == "The cell stops when one more node fails: west-2 has too little room on its disk.")
+        #expect(
+            status.summary == "The cell stops when one more node fails: west-2 has too little free space on its disk."
+        )
         status.members[0].isFull = true
         #expect(status.spareMembers == -1)
         #expect(status.needFor("west-3") == nil, "both still take what makes room")
         status.role = .standby(active: nil)
-        #expect(status.summary.hasPrefix("No member is active"))
+        #expect(status.summary.hasPrefix("There is no leader"))
     }
 
     @Test func theMetricsTellOfEachMember() {

@@ -47,7 +47,7 @@ import Testing
         let link = AccountLink.remote(cell: "west", nodes: ["w1 through its uplink"])
         let lines = try way(link, try status(hasUplink: true, trouble: "w1: no answer in 10 s"))
         #expect(lines.contains("its uplink to this node is open"))
-        #expect(lines.contains("7 events wait for a request to it, 2 requests are under way"))
+        #expect(lines.contains("7 events wait for a request to it, 2 requests are in flight"))
         #expect(lines.contains("the way there is in trouble: w1: no answer in 10 s"))
         let well = try way(link, try status(hasUplink: false, trouble: nil))
         #expect(!well.contains { $0.contains("uplink to this node") || $0.contains("trouble") })

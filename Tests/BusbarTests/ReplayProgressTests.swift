@@ -30,7 +30,7 @@ import Testing
         ]
         #expect(
             ReplayProgress.result(view) == [
-                "COMPLETED: 2 events", "The archive is damaged in 1 place. The node's log names it.", "rule r   2",
+                "COMPLETED: 2 events", "The archive is corrupt in 1 place. The node's log names it.", "rule r   2",
                 "  arn:q  2",
             ]
         )

@@ -131,9 +131,9 @@ struct ReplicaMemberTests {
         active.replica?.remove(others[1], completion: note)
         #expect(
             answers == [
-                "this member is active; hand over first",
+                "this member is the leader; hand over first",
                 "node-\(others[0]) is a member with other data; remove it first",
-                "this member is not active", nil, nil, "too few of the other members answer",
+                "this member is not the leader", nil, nil, "too few of the other members respond",
             ]
         )
         #expect(net.problems.isEmpty)

@@ -100,7 +100,7 @@ struct StoreEndTests {
                 Issue.record("a store opened without \(name)")
             } catch let error as StoreError {
                 #expect(error.code == .corrupt)
-                #expect(error.message.contains("\(left.path)/\(name) is missing or damaged"))
+                #expect(error.message.contains("\(left.path)/\(name) is missing or corrupt"))
             }
         }
     }

@@ -234,7 +234,7 @@ import Testing
         #expect(try story(id).cause.text == "The event is in queue q, and nobody has received it.")
         memory.missing = ["west-2"]
         #expect(try !story(id).cause.text.contains("nobody"), "that member may know of a consumer")
-        #expect(try story(id).lines.last == "west-2 does not answer; its records are missing.")
+        #expect(try story(id).lines.last == "west-2 does not respond; its records are missing.")
         let unknown = try story("5c8a3f0e-0a5c-4e1b-9d53-0f4a3c2b1a00")
         #expect(unknown.cause.text.hasSuffix("but the records of west-2 are missing."))
     }

@@ -48,8 +48,8 @@ import Testing
     @Test(arguments: [
         (200, #"{"errorType":"E","errorMessage":"m"}"#, "ERROR_FROM_TARGET E: m"),
         (200, "Task timed out after 3.00 seconds", "TIMEOUT Sandbox.Timedout: Task timed out after 3.00 seconds"),
-        (502, "no", "ERROR_FROM_TARGET HTTP.502: f.test:9000 answered with status 502: no"),
-        (302, "", "ERROR_FROM_TARGET HTTP.302: f.test:9000 answered with status 302"),
+        (502, "no", "ERROR_FROM_TARGET HTTP.502: f.test:9000 responded with status 502: no"),
+        (302, "", "ERROR_FROM_TARGET HTTP.302: f.test:9000 responded with status 302"),
     ])
     func failuresAreRetried(status: Int, text: String, reason: String) {
         var count = 0
@@ -227,7 +227,7 @@ import Testing
         scene.put("shop")
         #expect(!scene.router.functions.isServed(function))
         let reason = scene.router.functions.whyUnserved(FunctionReference(function))
-        #expect(reason == "The URL of the function fails: f.test:9000 answered with status 503")
+        #expect(reason == "The URL of the function fails: f.test:9000 responded with status 503")
         isDown = false
         scene.shard.advance(by: .seconds(30))
         #expect(scene.router.functions.isServed(function))

@@ -369,12 +369,12 @@ import Testing
         }
         #expect(remains.contains("still has earlier data of account"), "\(remains)")
         let full = try refusal { $0.peers.machines[1].store.faults.isFull = true }
-        #expect(full.contains("no room"), "\(full)")
+        #expect(full.contains("no space"), "\(full)")
         let file = try refusal { $0.keepers[1].refusal = "there is no identity file" }
         #expect(file.contains("there is no identity file"), "\(file)")
         let large = try refusal { $0.keepers[0].identities = [UInt8](repeating: 0, count: 8 << 20) }
         #expect(large.contains("8 MB of users"), "\(large)")
         let down = try refusal { $0.peers.crash(1) }
-        #expect(down.contains("does not answer"), "\(down)")
+        #expect(down.contains("does not respond"), "\(down)")
     }
 }

@@ -49,7 +49,7 @@ import Testing
         let isOnQueue = { (line: String) in line.hasPrefix("3 events of this target wait, ") && line.hasSuffix(" bytes")
         }
         #expect(waiting.contains(where: isOnQueue), "\(waiting)")
-        #expect(waiting.last?.contains("no answer: ") == true, "\(waiting)")
+        #expect(waiting.last?.contains("no response: ") == true, "\(waiting)")
     }
 
     @Test func aWalkTellsTheLimitsOfTheQueueAndThatItIsFull() throws {

@@ -94,9 +94,9 @@ import Testing
     }
 
     @Test(arguments: [
-        ("SSH-2.0-x\r\n", "the answer does not begin with a status line"),
-        ("HTTP/2.0 200 OK\r\n", "the answer does not begin with a status line"),
-        ("HTTP/1.1 2000 OK\r\n", "the answer does not begin with a status line"),
+        ("SSH-2.0-x\r\n", "the response does not begin with a status line"),
+        ("HTTP/2.0 200 OK\r\n", "the response does not begin with a status line"),
+        ("HTTP/1.1 2000 OK\r\n", "the response does not begin with a status line"),
         ("HTTP/1.1 200 OK\r\nno colon\r\n", "a header field has no colon"),
         ("HTTP/1.1 200 OK\r\nname : x\r\n", "a header field has no valid name"),
         ("HTTP/1.1 200 OK\r\nx: a\rb\r\n", "a header field has no valid value"),

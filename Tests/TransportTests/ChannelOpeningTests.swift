@@ -38,7 +38,7 @@ import Testing
             #expect(stream.resets == [8])
             stream.onClose?(.reset(code: 8))
         }
-        #expect(text == "refused: the peer answered with status 503: full" + String(repeating: "A", count: 508))
+        #expect(text == "refused: the peer responded with status 503: full" + String(repeating: "A", count: 508))
     }
 
     @Test(arguments: [

@@ -155,7 +155,7 @@ import Testing
                 #expect(bytes == 1000)
                 let failure = try await failure(client, url, maximumResponseBytes: 999)
                 #expect(failure.kind == .broken && failure.mayHaveArrived && failure.status == 200)
-                #expect(failure.message == "localhost:\(server.port) sent an answer of more than 999 bytes")
+                #expect(failure.message == "localhost:\(server.port) sent a response of more than 999 bytes")
             }
         }
     }

@@ -211,7 +211,7 @@ import Transport
         try await withChannels { links, peer, accepted, _ in
             let error = await #expect(throws: PeerLinkError.self) { try await links.openChannel("/no", with: peer) }
             #expect(error?.code == .refused)
-            #expect(error?.message == "the peer answered with status 403: not you, [\"\(TestLinks.nodeURI)\"]")
+            #expect(error?.message == "the peer responded with status 403: not you, [\"\(TestLinks.nodeURI)\"]")
             #expect(accepted.channels.withLock { $0.isEmpty })
         }
     }

@@ -145,7 +145,7 @@ await_whole_cell() {
 demonstrate_cell() {
     local name endpoints=()
     for name in "${members[@]}"; do endpoints+=("http://127.0.0.1:$(member_port "$name" api)"); done
-    say "Events are put at all three addresses, and a rule sends them to a queue. Then the active node, $active, is killed"
+    say "Events are put at all three addresses, and a rule sends them to a queue. Then the leader, $active, is killed"
     AWS_ACCESS_KEY_ID=$access_key AWS_SECRET_ACCESS_KEY=$(cat "$cell/etc/secret") PYTHONDONTWRITEBYTECODE=1 \
         "$BUSBAR_PYTHON" "$root/deploy/lib/cell_demonstration.py" "$account" "${member_pids[$active]}" "${endpoints[@]}" ||
         die "the demonstration failed; the logs of the nodes are in ${cell#"$root"/}"

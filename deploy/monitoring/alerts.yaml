@@ -16,7 +16,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'The disk is full, and the node refuses new data.'
-          description: 'Make room on the disk, or empty queues that nobody needs. Messages can still be received and deleted.'
+          description: 'Free disk space, or empty queues that nobody needs. Messages can still be received and deleted.'
           page: docs/reference/configuration.md#disk-space
       - alert: BusbarStoreCorrupt
         expr: 'busbar_store_corrupt_files > 0'
@@ -104,7 +104,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'Archives keep no new events, because the disk is nearly full. Buses still take them.'
-          description: 'Make room on the disk.'
+          description: 'Free disk space.'
           page: docs/guides/archives.md#when-the-disk-is-nearly-full
       - alert: BusbarReplayFailed
         expr: 'increase(busbar_replays_failed_total[10m]) > 0'
@@ -223,8 +223,8 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: 'A member of a cell reaches no active member. If all members say so, the cell does not serve.'
-          description: 'Most members must run and reach each other. `busbar cell status` has the reason.'
+          summary: 'A member of a cell reaches no leader. If all members say so, the cell does not serve.'
+          description: 'A quorum of the members must run and reach each other. `busbar cell status` has the reason.'
           page: docs/operations/high-availability.md#when-a-node-fails
       - alert: BusbarCellAtRisk
         expr: 'busbar_cell_spare_members <= 0 and busbar_cell_members >= 3'
@@ -239,8 +239,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'The node in the label `member` does not answer, is far behind, or has too little room on its disk.'
-          description: 'Start it, or make room. If its machine will not come back, replace it.'
+          summary: 'The node in the label `member` does not respond, is far behind, or has too little free space on its disk.'
+          description: 'Start it, or free disk space. If its machine will not come back, replace it.'
           page: docs/operations/high-availability.md#replace-a-machine
       - alert: BusbarCellMemberUnfit
         expr: 'busbar_cell_unfit{cause!~"drained|version"} == 1'
@@ -263,7 +263,7 @@ groups:
         for: 0m
         labels: {severity: warning}
         annotations:
-          summary: 'The active member of a cell has changed several times in an hour.'
+          summary: 'The leader of a cell has changed several times in an hour.'
           description: 'The members lose each other. Look at the network, and at the disks of the members.'
           page: docs/operations/high-availability.md#when-a-node-fails
       - alert: BusbarCellCheckpointFailed
@@ -311,7 +311,7 @@ groups:
         for: 0m
         labels: {severity: warning}
         annotations:
-          summary: 'An edge is connected and does not answer.'
+          summary: 'An edge is connected and does not respond.'
           description: '`busbar_uplink_silent_seconds` names it. Look at its log.'
           page: docs/operations/edges.md#how-other-nodes-see-an-edge
       - alert: BusbarNodeMissing
@@ -327,7 +327,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'The node itself is slow, and answers other nodes late.'
+          summary: 'The node itself is slow, and responds to other nodes late.'
           description: 'Look at the load of its machine.'
           page: docs/operations/gossip.md
       - alert: BusbarClockWrong

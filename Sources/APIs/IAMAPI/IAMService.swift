@@ -32,7 +32,7 @@ package final class IAMService: APIService {
         let thumbprints = IgnoredField(
             "ThumbprintList",
             of: ["CreateOpenIDConnectProvider", "UpdateOpenIDConnectProviderThumbprint"],
-            "the issuer's certificate is verified with the authorities that the operator trusts"
+            "the issuer's certificate is verified with the CAs that the operator trusts"
         )
         return Self.outline.serving(
             Dictionary(uniqueKeysWithValues: all.map { ($0.key, serve($0.value, named: $0.key)) }),

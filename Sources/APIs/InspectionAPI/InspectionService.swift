@@ -23,7 +23,7 @@ package final class InspectionService: APIService {
     typealias Respond = (APIResult) -> Void
 
     let router: EventRouter
-    /// The searches of the history that each account has under way.
+    /// The searches of the history that each account has in flight.
     var searches: [AccountID: Int] = [:]
 
     private init(router: EventRouter) { self.router = router }

@@ -17,7 +17,7 @@ extension KeyService {
     private static let maximumContextBytes: Int = 8_192
     private static let invalidCiphertext: AWSError = AWSError(
         .invalidCiphertext,
-        "The ciphertext is damaged, or was made with another encryption context."
+        "The ciphertext is corrupt, or was made with another encryption context."
     )
 
     func encrypt(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {

@@ -25,7 +25,7 @@ extension Metric {
         case .failedInvocations:
             (.init("FailedInvocations", .counter, "Deliveries that ended without success."), [.rule])
         case .throttledRules:
-            (.init("ThrottledRules", .counter, "Deliveries put off, for want of room here."), Self.everywhere)
+            (.init("ThrottledRules", .counter, "Deliveries put off, for lack of capacity here."), Self.everywhere)
         case .invocationsSentToDLQ:
             (.init("InvocationsSentToDlq", .counter, "Deliveries moved to a dead-letter queue."), [.rule])
         case .invocationsFailedToBeSentToDLQ:
@@ -169,7 +169,7 @@ extension Metric {
             case .scheduleErrorsThrottled:
                 .init("TargetErrorThrottledCount", .counter, "Attempts that the target refused as too many.")
             case .scheduleThrottles:
-                .init("InvocationThrottleCount", .counter, "Invocations put off, for want of room here.")
+                .init("InvocationThrottleCount", .counter, "Invocations put off, for lack of capacity here.")
             case .scheduleDropped:
                 .init("InvocationDroppedCount", .counter, "Invocations given up without a dead letter.")
             case .scheduleSentToDLQ:

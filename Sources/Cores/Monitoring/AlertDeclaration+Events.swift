@@ -34,7 +34,7 @@ extension AlertDeclaration {
             when: "busbar_archives_stopped_seconds > 0",
             for: "1m",
             "Archives keep no new events, because the disk is nearly full. Buses still take them.",
-            "Make room on the disk.",
+            "Free disk space.",
             page: "guides/archives.md#when-the-disk-is-nearly-full"
         ),
         .init(

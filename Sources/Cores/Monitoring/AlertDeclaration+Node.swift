@@ -16,7 +16,7 @@ extension AlertDeclaration {
             when: "busbar_store_full == 1",
             for: "1m",
             "The disk is full, and the node refuses new data.",
-            "Make room on the disk, or empty queues that nobody needs. Messages can still be received and deleted.",
+            "Free disk space, or empty queues that nobody needs. Messages can still be received and deleted.",
             page: "reference/configuration.md#disk-space"
         ),
         .init(

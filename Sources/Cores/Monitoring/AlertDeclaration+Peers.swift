@@ -6,8 +6,8 @@ extension AlertDeclaration {
             .critical,
             when: "busbar_cell_has_active == 0",
             for: "30s",
-            "A member of a cell reaches no active member. If all members say so, the cell does not serve.",
-            "Most members must run and reach each other. `busbar cell status` has the reason.",
+            "A member of a cell reaches no leader. If all members say so, the cell does not serve.",
+            "A quorum of the members must run and reach each other. `busbar cell status` has the reason.",
             page: "operations/high-availability.md#when-a-node-fails"
         ),
         .init(
@@ -24,8 +24,8 @@ extension AlertDeclaration {
             .warning,
             when: "busbar_cell_member_up == 0",
             for: "10m",
-            "The node in the label `member` does not answer, is far behind, or has too little room on its disk.",
-            "Start it, or make room. If its machine will not come back, replace it.",
+            "The node in the label `member` does not respond, is far behind, or has too little free space on its disk.",
+            "Start it, or free disk space. If its machine will not come back, replace it.",
             page: "operations/high-availability.md#replace-a-machine"
         ),
         .init(
@@ -51,7 +51,7 @@ extension AlertDeclaration {
             .warning,
             when: "increase(busbar_cell_takeovers_total[1h]) > 2",
             for: "0m",
-            "The active member of a cell has changed several times in an hour.",
+            "The leader of a cell has changed several times in an hour.",
             "The members lose each other. Look at the network, and at the disks of the members.",
             page: "operations/high-availability.md#when-a-node-fails"
         ),
@@ -109,7 +109,7 @@ extension AlertDeclaration {
             .warning,
             when: "max_over_time(busbar_uplinks_silent[5m]) > 0",
             for: "0m",
-            "An edge is connected and does not answer.",
+            "An edge is connected and does not respond.",
             "`busbar_uplink_silent_seconds` names it. Look at its log.",
             page: "operations/edges.md#how-other-nodes-see-an-edge"
         ),
@@ -128,7 +128,7 @@ extension AlertDeclaration {
             .warning,
             when: "busbar_membership_local_health > 0",
             for: "10m",
-            "The node itself is slow, and answers other nodes late.",
+            "The node itself is slow, and responds to other nodes late.",
             "Look at the load of its machine.",
             page: "operations/gossip.md"
         ),

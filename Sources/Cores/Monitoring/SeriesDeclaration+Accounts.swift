@@ -28,7 +28,7 @@ extension SeriesDeclaration {
             "busbar_account_calls_under_way",
             .gauge,
             labels: ["account"],
-            "API calls of an account without an answer."
+            "API calls of an account without a response."
         ),
         .init("busbar_account_connections", .gauge, labels: ["account"], "Connections of an account."),
         .init("busbar_webhook_requests_total", .counter, labels: ["outcome"], "Requests to webhook sources."),
@@ -75,7 +75,7 @@ extension SeriesDeclaration {
         .init(
             "busbar_metrics_left_out_total",
             .counter,
-            "Figures of a minute that had no room under their own name in CloudWatch."
+            "Figures of a minute that did not fit under their own name in CloudWatch."
         ),
         .init(
             "busbar_cloudwatch_sum_total",

@@ -8,12 +8,12 @@ extension SeriesDeclaration {
         .init("busbar_archives", .gauge, "Archives."),
         .init("busbar_archived_events", .gauge, "Events in archives."),
         .init("busbar_archived_bytes", .gauge, unit: .bytes, "Disk bytes of archives."),
-        .init("busbar_archive_lost_events_total", .counter, "Events that an archive had no room for."),
+        .init("busbar_archive_lost_events_total", .counter, "Events that an archive had no space for."),
         .init(
             "busbar_archives_stopped_seconds",
             .gauge,
             unit: .seconds,
-            "Seconds since archives have no room; 0 while they do."
+            "Seconds since archives have no space; 0 while they do."
         ),
         .init("busbar_replays_active", .gauge, "Replays that are not over."),
         .init("busbar_replayed_events_total", .counter, "Events that came to a bus again."),
@@ -42,7 +42,7 @@ extension SeriesDeclaration {
             "busbar_deliveries_held_back_total",
             .counter,
             labels: byBus,
-            "Attempts not made, for want of room here."
+            "Attempts not made, for lack of capacity here."
         ),
         .init(
             "busbar_deliveries_dead_lettered_total",

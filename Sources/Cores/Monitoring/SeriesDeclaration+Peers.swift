@@ -65,9 +65,9 @@ extension SeriesDeclaration {
         .init("busbar_forward_verdicts_total", .counter, labels: ["verdict"], "Verdicts of other cells, by kind."),
         .init("busbar_forward_failures_total", .counter, labels: ["reason"], "Events without a verdict, by reason."),
         .init("busbar_forward_waiting", .gauge, labels: ["cell"], "Events that wait for a request, by cell."),
-        .init("busbar_forward_requests_allowed", .gauge, labels: ["cell"], "Requests that may be under way, by cell."),
+        .init("busbar_forward_requests_allowed", .gauge, labels: ["cell"], "Requests that may be in flight, by cell."),
         .init("busbar_peer_requests_total", .counter, "Requests to other nodes."),
-        .init("busbar_peer_requests_refused_total", .counter, "Requests for which there was no room."),
+        .init("busbar_peer_requests_refused_total", .counter, "Requests for which there was no capacity."),
         .init("busbar_peer_connections_open", .gauge, "Connections to other nodes."),
         .init("busbar_peer_connections_total", .counter, labels: ["step"], "Connections to other nodes, by step."),
         .init("busbar_peer_handshakes_total", .counter, labels: ["kind"], "TLS handshakes with other nodes."),
@@ -96,19 +96,19 @@ extension SeriesDeclaration {
             labels: ["node"],
             "1 for a node whose clock differs from most nodes' clocks by 10 s or more."
         ),
-        .init("busbar_uplinks_silent", .gauge, "Uplinks of edges that do not answer."),
+        .init("busbar_uplinks_silent", .gauge, "Uplinks of edges that do not respond."),
         .init(
             "busbar_uplink_silent_seconds",
             .gauge,
             unit: .seconds,
             labels: ["node"],
-            "How long an edge has not answered over its uplink."
+            "How long an edge has not responded over its uplink."
         ),
         .init(
             "busbar_uplink_silent_waiting",
             .gauge,
             labels: ["node"],
-            "Events that wait for an edge that does not answer."
+            "Events that wait for an edge that does not respond."
         ),
         .init(
             "busbar_forward_queue_fullest_permille",

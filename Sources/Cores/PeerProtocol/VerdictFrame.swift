@@ -117,11 +117,11 @@ public struct VerdictFrame: Sendable, Equatable {
     /// - Throws: ``FrameError`` if the bytes are not an answer.
     public init(decoding bytes: [UInt8], limits: FrameLimits = FrameLimits()) throws(FrameError) {
         guard bytes.count <= limits.frameBytes else {
-            throw FrameError(.tooLarge, "an answer of \(bytes.count) bytes")
+            throw FrameError(.tooLarge, "a response of \(bytes.count) bytes")
         }
         var reader = FrameReader(bytes)
         guard try reader.byte() == Self.mark.0, try reader.byte() == Self.mark.1 else {
-            throw FrameError(.notAFrame, "the bytes do not begin like an answer")
+            throw FrameError(.notAFrame, "the bytes do not begin like a response")
         }
         _ = try reader.byte()
         let code = try reader.byte()

@@ -248,7 +248,7 @@ public struct StoreError: Error, Equatable, Sendable, CustomStringConvertible {
         case .failed where message == Self.upgradeRequired: "The operator must \(Self.upgradeRequired)."
         case .failed: "The store of the node failed."
         case .conflict: "Another change came first."
-        case .corrupt: "Data in the store of the node is damaged."
+        case .corrupt: "Data in the store of the node is corrupt."
         case .closed: "The node is stopping."
         }
     }

@@ -127,7 +127,7 @@ public final class CellLog {
     private func damaged(_ index: UInt64, _ place: String) -> LogError {
         // A failed synchronisation removes entries.
         do throws(LogError) { _ = try progress.synchronised() } catch { return error }
-        return LogError(.corrupt, "entry \(index) is damaged or missing: \(place)")
+        return LogError(.corrupt, "entry \(index) is corrupt or missing: \(place)")
     }
 
     /// Writes entries at `index`, and first removes those that were there and after. They are on disk after the next

@@ -12,7 +12,7 @@ struct LogOpening {
         if state == nil {
             // The mark is written after the state, so without it nothing was ever used.
             guard numbers.isEmpty, !hasMark else {
-                throw LogError(.corrupt, "the file \"\(LogState.name)\" of the cell's log is missing or damaged")
+                throw LogError(.corrupt, "the file \"\(LogState.name)\" of the cell's log is missing or corrupt")
             }
             try LogState().write(files, isNew: true)
         }

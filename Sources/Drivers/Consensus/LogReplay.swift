@@ -113,7 +113,7 @@ struct LogReplay {
         guard synchronised > end else { return }
         throw LogError(
             .corrupt,
-            "\(LogFormat.fileName(end.file)) is damaged or incomplete at byte \(end.offset): entries from \(index.lastIndex + 1) "
+            "\(LogFormat.fileName(end.file)) is corrupt or incomplete at byte \(end.offset): entries from \(index.lastIndex + 1) "
                 + "on are lost, though the disk had everything up to byte \(synchronised.offset) of "
                 + LogFormat.fileName(synchronised.file)
         )

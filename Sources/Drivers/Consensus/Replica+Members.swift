@@ -12,7 +12,7 @@ extension Replica {
         defer { callOthers() }
         let answer = { (text: String?) in self.later { _ in completion(text) } }
         guard case .active = role, !isHandingOver else {
-            return answer("this member is not active")
+            return answer("this member is not the leader")
         }
         if let known = members.first(where: { $0.id == member.id }) {
             if known.votes, !isChangingMembers { return answer(nil) }
@@ -32,20 +32,20 @@ extension Replica {
         defer { callOthers() }
         let answer = { (text: String?) in self.later { _ in completion(text) } }
         guard case .active = role, !isHandingOver else {
-            return answer("this member is not active")
+            return answer("this member is not the leader")
         }
-        guard member != id else { return answer("this member is active; hand over first") }
+        guard member != id else { return answer("this member is the leader; hand over first") }
         guard members.contains(where: { $0.id == member }) else { return answer(isChangingMembers ? Self.busy : nil) }
         let rest = members.filter { $0.id != member }
         let voters = rest.filter(\.votes)
         guard voters.filter({ $0.id == id || hasAnswered($0.id) }).count > voters.count / 2 else {
-            return answer("too few of the other members answer")
+            return answer("too few of the other members respond")
         }
         if let refusal = change(to: rest) { return answer(refusal) }
         pendingRemoval = (member, completion)
     }
 
-    private static var busy: String { "another change of members is under way" }
+    private static var busy: String { "another change of members is in progress" }
 
     /// Submits new members. Returns why that is not possible.
     private func change(to members: [CellMember]) -> String? {
@@ -81,7 +81,7 @@ extension Replica {
     func settleChanges() {
         guard !pendingAdditions.isEmpty || pendingRemoval != nil else { return }
         if !isLeading {
-            let text = "another member became active meanwhile; look at the members there"
+            let text = "another member became the leader meanwhile; look at the members there"
             for addition in pendingAdditions { later { _ in addition.completion(text) } }
             if let removal = pendingRemoval { later { _ in removal.completion(text) } }
             pendingAdditions = []

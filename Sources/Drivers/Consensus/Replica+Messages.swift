@@ -144,7 +144,7 @@ extension Replica {
             heardAt = clock.uptime.milliseconds
             missesActive = false
             guard skipCommitted(&append, engine) else {
-                return fail(LogError(.conflict, "a committed entry differs from the active member's"))
+                return fail(LogError(.conflict, "a committed entry differs from the leader's"))
             }
         }
         // The algorithm can only take new members at the beginning, and only when the change before is committed.

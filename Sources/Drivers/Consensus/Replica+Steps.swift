@@ -1,5 +1,5 @@
 extension Replica {
-    static var conflict: LogError { LogError(.conflict, "a committed entry differs from the active member's") }
+    static var conflict: LogError { LogError(.conflict, "a committed entry differs from the leader's") }
 
     /// Gives the algorithm an event, and does what follows from it. Returns the failure, which has changed nothing.
     @discardableResult

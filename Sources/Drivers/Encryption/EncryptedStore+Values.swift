@@ -40,7 +40,7 @@ extension EncryptedStore {
             guard error == .erased else {
                 throw StoreError(.failed, "the data key of \(name(of: location.place)) is unavailable")
             }
-            // Deliveries that were under way when the key was deleted must still be able to wait, move and end.
+            // Deliveries that were in flight when the key was deleted must still be able to wait, move and end.
             switch location {
             case .parked, .retryState: return erasedValue(count: bytes.count, under: id)
             case .intake where StoredPayload.isErased(bytes): return erasedValue(count: bytes.count, under: id)

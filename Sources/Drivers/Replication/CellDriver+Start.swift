@@ -84,7 +84,7 @@ extension CellDriver {
         case .failed: restart(.failed("the log cannot be opened: \(error)"))
         case .corrupt, .conflict:
             // This member may have acknowledged what is lost, so it must not vote as if it still had everything.
-            putLogAside(error, remedy: "the log is damaged. Remove this member from the cell, and add it again")
+            putLogAside(error, remedy: "the log is corrupt. Remove this member from the cell, and add it again")
             restart(.failed("the log cannot be used"))
         }
     }

@@ -308,7 +308,7 @@ package final class CellDriver {
 
     /// Begins to hand over to a member, or to the fittest. Returns why that is not possible.
     package func beginHandOver(to name: String?) -> String? {
-        guard phase == .active, queue != nil, let replica else { return "this member is not active" }
+        guard phase == .active, queue != nil, let replica else { return "this member is not the leader" }
         let others = replica.members.filter { $0.id != setup.own.id && $0.votes }
         guard let name else {
             guard !others.isEmpty else { return "no other member can take over" }
@@ -392,7 +392,7 @@ package final class CellDriver {
         } catch {
             // A member that is not active any more begins anew at once. Until then, its store waits.
             guard error == .full else { return nil }
-            let full = StoreError(.full, "most members of the cell have too little room on their disks")
+            let full = StoreError(.full, "most members of the cell have too little free space on their disks")
             for submission in taken { queue.refused(submission.number, full) }
             return nil
         }
@@ -401,7 +401,7 @@ package final class CellDriver {
     /// Gives up changes that too few members take, so that the store can close.
     package func endChanges() {
         hasEndedChanges = true
-        queue?.end(StoreError(.closed, "too few members of the cell answer"))
+        queue?.end(StoreError(.closed, "too few members of the cell respond"))
     }
 
     /// The store of the active member has ended, which may be what this member wanted.
@@ -467,7 +467,7 @@ package final class CellDriver {
             appliedIndex: queue?.appliedIndex ?? applier?.appliedIndex ?? 0,
             logSince: reach.since,
             obstacle: isStandingBy && isStoreCorrupt
-                ? "its store is damaged and waits for a copy of the active node's" : nil,
+                ? "its store is corrupt and waits for a copy of the leader's" : nil,
             describe: fitness.describe
         )
     }

@@ -74,7 +74,7 @@ extension EventRouter {
                 let text =
                     local.contains(index)
                     ? "The event was not written in time; it may be delivered all the same."
-                    : "The cell of the bus did not answer in time; the event may have reached it."
+                    : "The cell of the bus did not respond in time; the event may have reached it."
                 call.note(.internalFailure(text), index)
             }
         }

@@ -120,7 +120,7 @@ final class FunctionNode {
         case .success(let response):
             let object = (try? JSONValue(parsing: response.body))?.object
             if response.status == 200, let object { return .success(object) }
-            let strange = "it answers with status \(response.status); is it the API listener of a node?"
+            let strange = "it responds with status \(response.status); is it the API listener of a node?"
             let text = object?["Message"]?.string ?? strange
             return .failure(Failure(description: text, status: response.status))
         }

@@ -237,7 +237,7 @@ extension FunctionWorker {
             exchange = nil
             switch result {
             case .success(let invocation):
-                if failures > 0 { job.say("the node answers again") }
+                if failures > 0 { job.say("the node responds again") }
                 (isKnown, failures) = (true, 0)
                 if invocation["RequestId"] == nil { ask() } else { begin(invocation) }
             case .failure(let failure):
@@ -353,7 +353,7 @@ extension FunctionWorker {
     }
 
     private func withdraw(_ reply: any HTTPReply) {
-        refuse(403, "InvalidStateTransition", "The program does not wait for this answer any more.", reply)
+        refuse(403, "InvalidStateTransition", "The program does not wait for this response any more.", reply)
     }
 
     private func take(_ request: HTTPRequest, _ id: Substring, isError: Bool, _ reply: any HTTPReply) {

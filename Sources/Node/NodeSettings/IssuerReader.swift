@@ -20,7 +20,7 @@ enum IssuerReader {
             } else if reader.has("tokenFile"), !reader.has("authorities") {
                 reader.miss(
                     "authorities",
-                    "is missing: the token is sent only to servers that these authorities verify"
+                    "is missing: the token is sent only to servers that these CAs verify"
                 )
             }
             if checksFiles { checkFiles(of: issuer, reader) }

@@ -85,6 +85,6 @@ package struct SealingKey: Sendable {
     }
 
     private static func wrong(_ keyID: String) -> Failure {
-        Failure(description: "the secret of \(keyID) cannot be decrypted: another sealing key, or damage")
+        Failure(description: "the secret of \(keyID) cannot be decrypted: another sealing key, or corruption")
     }
 }

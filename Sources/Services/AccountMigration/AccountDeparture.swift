@@ -130,7 +130,7 @@ final class AccountDeparture {
             return store { [self] in proceed() }
         }
         guard let source else {
-            status.text = "waiting until nothing is under way for the account"
+            status.text = "waiting until nothing is in progress for the account"
             return AccountData(account, moves).whenAtRest { [self] fault in
                 if let fault { return giveUp(fault) }
                 self.source = AccountSource(account, to: cell, moves)
@@ -185,7 +185,7 @@ final class AccountDeparture {
                     return hear(MoveAnswer(.refused, text), to: sent)
                 }
                 guard let answer = try? MoveAnswer(decoding: reply.body) else {
-                    guard sent == .offer else { return lose(sent, "cell \(cell) answers with status \(reply.status)") }
+                    guard sent == .offer else { return lose(sent, "cell \(cell) responds with status \(reply.status)") }
                     let text = "cell \(cell) runs an earlier release, which cannot take accounts. Upgrade it first"
                     return hear(MoveAnswer(.refused, text), to: sent)
                 }
@@ -222,7 +222,7 @@ final class AccountDeparture {
 
     private func lose(_ sent: MoveDeparture.Sent, _ text: String) {
         // Nothing has happened yet, so the operator decides whether to try again.
-        guard isStored else { return end(fault ?? "cell \(cell) does not answer: \(text)") }
+        guard isStored else { return end(fault ?? "cell \(cell) does not respond: \(text)") }
         status.text = "waiting for cell \(cell): \(text)"
         let step = state.lost(sent)
         if step == .again { later { [self] in act(step) } } else { act(step) }
@@ -274,7 +274,7 @@ final class AccountDeparture {
         links.exchange(body, path: PeerPath.move, with: node.address, timeout: Self.timeout) { [self] result in
             guard case .success(let reply) = result, let answer = try? MoveAnswer(decoding: reply.body),
                 answer.status == .done
-            else { return forgetLater("cell \(cell) does not answer") }
+            else { return forgetLater("cell \(cell) does not respond") }
             moves.note(nil, of: account) { [self] result in
                 guard case .success = result else { return later { [self] in forget() } }
                 source = nil

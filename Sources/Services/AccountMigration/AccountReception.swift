@@ -123,7 +123,7 @@ final class AccountReception {
         let figures = context.store.statistics
         let needed = services.all.reduce(2 * offer.bytes + Self.spareBytes) { $0 + $1.reservedBytes(for: offer) }
         guard !figures.isFull, figures.freeBytes.map({ $0 > needed }) ?? true else {
-            return refuse("the disk of the cell has no room for \(offer.bytes >> 20) MB")
+            return refuse("the disk of the cell has no space for \(offer.bytes >> 20) MB")
         }
         guard let keeper = moves.keeper else { return refuse("the cell keeps no identities") }
         keeper.check(account, isLeaving: false) { [self] text in

@@ -39,7 +39,7 @@ struct ArchiveCommand: AsyncParsableCommand {
                 let answer = try client.exchange("/archives/export", JSONValue.object(request).bytes)
                 guard let end = answer.firstIndex(of: 0x0A), let head = try? JSONValue(parsing: Array(answer[..<end]))
                 else {
-                    throw AdminClient.Failure(description: "the answer of the node is not complete")
+                    throw AdminClient.Failure(description: "the response of the node is not complete")
                 }
                 try StandardStreams.export(answer[(end + 1)...])
                 for line in (head.object?["damage"]?.array ?? []).compactMap(\.string) {

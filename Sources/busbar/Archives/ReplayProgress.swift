@@ -53,7 +53,7 @@ struct ReplayProgress {
         if let reason = view["reason"]?.string { lines.append(reason) }
         if let damaged = view["damaged"]?.integer, damaged > 0 {
             let places = damaged == 1 ? "place. The node's log names it." : "places. The node's log names them."
-            lines.append("The archive is damaged in \(damaged) \(places)")
+            lines.append("The archive is corrupt in \(damaged) \(places)")
         }
         guard let matches = view["matches"]?.array else { return lines }
         if matches.isEmpty { return lines + ["No rule would get them."] }

@@ -99,7 +99,7 @@ struct AdminClient {
     private func failure(_ status: Int, _ answer: JSONObject?) -> any Error {
         let text =
             answer?["error"]?.string
-            ?? "it answers with status \(status); is it the admin address of a node of this release?"
+            ?? "it responds with status \(status); is it the admin address of a node of this release?"
         if status == 401 || status == 403 {
             return Denied(description: "\(url): \(text)\(status == 401 ? advice : "")")
         }
@@ -157,7 +157,7 @@ struct AdminClient {
             let status = String(decoding: answer[..<end.lowerBound], as: UTF8.self).split(separator: " ").dropFirst()
                 .first.flatMap({ Int($0) })
         else {
-            throw Failure(description: "\(url) gives no HTTP answer; if the node serves it with TLS, write https://")
+            throw Failure(description: "\(url) gives no HTTP response; if the node serves it with TLS, write https://")
         }
         let lines = String(decoding: answer[..<end.lowerBound], as: UTF8.self).components(separatedBy: "\r\n")
         let headers = lines.dropFirst().compactMap { line -> HTTPField? in
@@ -177,7 +177,7 @@ struct AdminClient {
             return try handle.readToEnd() ?? Data()
         } catch {
             // The system's text for a broken connection says nothing.
-            let text = "the node has ended the connection, or has not answered for \(Self.patience) s"
+            let text = "the node has ended the connection, or has not responded for \(Self.patience) s"
             throw Failure(description: "\(url): \(text)")
         }
     }

@@ -6,8 +6,8 @@ import NodeSettings
 struct AdminCredentials: ParsableArguments {
     @Option(
         help: """
-            For an https address: the PEM file of the authority to trust; BUSBAR_ADMIN_CA sets another default than the \
-            system's authorities.
+            For an https address: the PEM file of the CA to trust; BUSBAR_ADMIN_CA sets another default than the \
+            system's CAs.
             """
     )
     var ca: String?

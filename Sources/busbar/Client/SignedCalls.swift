@@ -45,7 +45,7 @@ struct SignedCalls {
         }
         let object = (try? JSONValue(parsing: response.body))?.object
         if response.status == 200, let object { return object }
-        let strange = "it answers with status \(response.status); is it the API listener of a node?"
+        let strange = "it responds with status \(response.status); is it the API listener of a node?"
         let text = object?["message"]?.string ?? object?["Message"]?.string ?? strange
         let type = object?["__type"]?.string ?? ""
         throw Failure(description: "\(settings.endpoint): \(text)", isMissing: type.contains("ResourceNotFound"))

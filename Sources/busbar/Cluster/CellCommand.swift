@@ -31,7 +31,7 @@ struct CellCommand: AsyncParsableCommand {
             if view["active"]?.string != nil {
                 // The active member probes the others. A standby passes the question on.
                 do { view = try client.get("/cell/members") } catch {
-                    problem = "The active member does not answer: \(error)"
+                    problem = "The leader does not respond: \(error)"
                 }
             }
             if json {
@@ -88,13 +88,13 @@ struct CellCommand: AsyncParsableCommand {
     struct HandOver: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "hand-over",
-            abstract: "Make another member active, for example before the machine of the active one is restarted.",
+            abstract: "Make another member the leader, for example before the leader's machine is restarted.",
             discussion: CommandScope.cell.help(
-                "Waits until it serves. Clients notice only a short delay. Stopping the active member does the same."
+                "Waits until it serves. Clients notice only a short delay. Stopping the leader does the same."
             )
         )
 
-        @Argument(help: "The member that becomes active; without it, one that is fit and up to date.")
+        @Argument(help: "The member that becomes the leader; without it, one that is fit and up to date.")
         var name: String?
 
         @OptionGroup var node: AdminOptions
@@ -103,7 +103,7 @@ struct CellCommand: AsyncParsableCommand {
             let client = try node.client()
             let watch = HandOverWatch(before: try client.get("/cell/members"), wanted: name)
             _ = try client.post("/cell/hand-over", name.map { ["to": .string($0)] } ?? [:])
-            print("\(try await watch.wait(asking: client)) is active now.")
+            print("\(try await watch.wait(asking: client)) is now the leader.")
         }
     }
 }

@@ -31,7 +31,7 @@ extension ClusterCommand {
             abstract: "Give all nodes a fresh key, let all use it, and take the former keys away.",
             discussion: CommandScope.cell.help(
                 """
-                Name the admin address of one member of every cell, and of every lone node: the key ring belongs to the cell. \
+                Name the admin address of one member of every cell, and of every single node: the key ring belongs to the cell. \
                 All of them are asked first, and nothing is changed unless each \
                 answers and no known node is missing or down. Then each step is done on all nodes before the next begins, \
                 so that gossip never pauses; a step that fails on one node ends the command, and it can be run again, \

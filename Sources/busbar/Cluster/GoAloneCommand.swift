@@ -10,7 +10,7 @@ import StorePorts
 struct GoAloneCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "go-alone",
-        abstract: "Turn a stopped member into a lone node, because the other members are lost.",
+        abstract: "Turn a stopped member into a single node, because the other members are lost.",
         discussion: CommandScope.node.help(
             """
             Run it as the user of the node, after you have removed cell.members from the configuration. The store gets every \

@@ -29,7 +29,7 @@ struct HandOverWatch {
         else { return nil }
         guard leader != before["active"]?.string, leader == wanted ?? leader else {
             throw AdminClient.Failure(
-                description: "the handover failed, and \(leader) is active; run `busbar cell status`"
+                description: "the handover failed, and \(leader) is the leader; run `busbar cell status`"
             )
         }
         return leader

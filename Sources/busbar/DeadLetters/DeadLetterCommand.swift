@@ -10,7 +10,7 @@ struct DeadLetterCommand: AsyncParsableCommand {
         abstract: "Show dead letters, send them to their targets again, or remove them.",
         discussion: """
             A dead letter is an event that could not be delivered. It waits in the dead-letter queue of its target until somebody \
-            mends the cause and redrives it:
+            fixes the cause and redrives it:
 
               busbar dlq list                          # what went wrong, and how often
               busbar dlq peek orders-dead              # the letters with their events and errors

@@ -16,19 +16,19 @@ struct ExplainCommand: AsyncParsableCommand {
         )
     )
 
-    @Argument(help: "The event's id, as PutEvents has answered it.")
+    @Argument(help: "The event's id, as PutEvents returned it.")
     var event: String
 
     @OptionGroup var node: AdminOptions
     @OptionGroup var tenant: TenantOptions
 
-    @Flag(help: "Print the answer as JSON.")
+    @Flag(help: "Print the response as JSON.")
     var json = false
 
     func run() async throws {
         guard EventStory.isID(event) else {
             throw ValidationError(
-                "'\(event)' is no event id. PutEvents answers with one, like 5c8a3f0e-0a5c-4e1b-9d53-0f4a3c2b1a00."
+                "'\(event)' is no event id. PutEvents returns one, like 5c8a3f0e-0a5c-4e1b-9d53-0f4a3c2b1a00."
             )
         }
         var calls = try tenant.calls(beside: node)

@@ -16,7 +16,7 @@ extension PolicyCommand {
                 """
                 With --policy or --identity-policy the files decide. Without them a running node is asked, and its \
                 accounts, buses and queues decide; about a bus of another cell it asks that cell, and the exit status is 2 \
-                when that one did not answer.
+                when that one did not respond.
                 """
             )
         )
@@ -56,7 +56,7 @@ extension PolicyCommand {
 
         @OptionGroup var node: AdminOptions
 
-        @Flag(help: "Print the answer as JSON.")
+        @Flag(help: "Print the response as JSON.")
         var json = false
 
         func run() async throws {

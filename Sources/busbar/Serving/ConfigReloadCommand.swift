@@ -18,7 +18,7 @@ extension ConfigCommand {
 
         @OptionGroup var node: AdminOptions
 
-        @Flag(help: "Print the answer as JSON.")
+        @Flag(help: "Print the response as JSON.")
         var json = false
 
         @Flag(help: "Replace the cell's settings and declared accounts with those of this member's configuration file.")

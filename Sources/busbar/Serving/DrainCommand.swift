@@ -7,12 +7,12 @@ struct DrainCommand: AsyncParsableCommand {
         commandName: "drain",
         abstract: "Make a node take nothing new, and wait until it has delivered what it has.",
         discussion: """
-            Callers and other nodes get answers that make them try again later. Consumers can still receive and delete \
+            Callers and other nodes get responses that make them try again later. Consumers can still receive and delete \
             messages. The exit status is 0 when nothing waits for delivery any more. A restart ends the draining, \
             except that of --cell.
 
             Scope: node with --node, cell with --cell. Without either, a standby drains only itself, but a leader makes the \
-            whole cell refuse events until it restarts or another member leads. For a lone node, all three are the same.
+            whole cell refuse events until it restarts or another member leads. For a single node, all three are the same.
             """
     )
 

@@ -42,7 +42,7 @@ struct FunctionCommand: AsyncParsableCommand {
         var region: String?
         @Option(help: "The profile with the access key.")
         var profile: String?
-        @Option(help: "For an https URL: the PEM file of the authority to trust, instead of the system's.")
+        @Option(help: "For an https URL: the PEM file of the CA to trust, instead of the system's.")
         var ca: String?
         @Option(help: "The URL of an HTTP proxy through which to reach the node.")
         var proxy: String?

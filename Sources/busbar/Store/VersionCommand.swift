@@ -22,7 +22,7 @@ struct VersionCommand: ParsableCommand {
     @Option(help: "The data directory of a node.")
     var store: String?
 
-    @Option(name: [.customShort("o"), .long], help: "The form of the answer: text or json.")
+    @Option(name: [.customShort("o"), .long], help: "The form of the response: text or json.")
     var output = Output.text
 
     func run() throws {

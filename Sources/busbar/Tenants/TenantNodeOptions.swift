@@ -38,7 +38,7 @@ struct TenantNodeOptions: ParsableArguments {
             view["role"]?.string == "standby"
         else { return }
         if view["active"]?.string != nil, try followsCell(files) { return }
-        let place = view["active"]?.string.map { "on the machine of the active one, \($0)" } ?? "when a node is active"
+        let place = view["active"]?.string.map { "on the machine of the leader, \($0)" } ?? "when the cell has a leader"
         throw AdminClient.Failure(
             description: "\(files.configuration.node) stands by. Run the command \(place). Nothing was changed."
         )
@@ -63,7 +63,7 @@ struct TenantNodeOptions: ParsableArguments {
         guard let client = try client(files), try client.getIfAvailable("/accounts") != nil else {
             let place = admin ?? Self.address(of: files.configuration) ?? "its admin address"
             TenantCommand.say("")
-            TenantCommand.say("The node does not answer at \(place). It \(change) after its next start or reload.")
+            TenantCommand.say("The node does not respond at \(place). It \(change) after its next start or reload.")
             return
         }
         let answer = try client.post("/config/reload")

@@ -24,7 +24,7 @@ struct BenchCommand: AsyncParsableCommand {
         @Option(help: "The peer listener to dial, as HOST:PORT.")
         var seed: String
 
-        @Option(help: "The file with the trusted authorities.")
+        @Option(help: "The file with the trusted CAs.")
         var roots: String
 
         @Argument(help: "Certificates, each NAME.pem with NAME.key beside it.")

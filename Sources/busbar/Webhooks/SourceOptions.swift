@@ -11,7 +11,7 @@ struct SourceClientOptions: ParsableArguments {
     var profile: String?
     @Option(help: "The region of the source and its bus.")
     var region: String?
-    @Option(help: "A PEM file with the authority of the listener's certificate.")
+    @Option(help: "A PEM file with the CA of the listener's certificate.")
     var ca: String?
     @Flag(help: "Print JSON.")
     var json: Bool = false

@@ -82,7 +82,7 @@ boot(second)
 cell.await_whole()
 
 part("hand-over returns when the successor serves")
-command(first, 0, f"{second.name} is active now", "cell", "hand-over", second.name)
+command(first, 0, f"{second.name} is now the leader", "cell", "hand-over", second.name)
 check(second.view()["serving"], second.view())
 
 part("a leader whose clock jumps hands over, and does not get the leadership back")

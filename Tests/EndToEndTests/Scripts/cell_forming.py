@@ -32,7 +32,7 @@ def has(member, *bodies):
 
 def await_waiting(member):
     """Waits until a new node misses only the lone one."""
-    until(f"{member.name} waits", lambda: member.view().get("obstacle") == f"no answer from {first.name}", 60)
+    until(f"{member.name} waits", lambda: member.view().get("obstacle") == f"no response from {first.name}", 60)
 
 
 def make_active():
@@ -101,7 +101,7 @@ part("a reload leaves it alone while the new nodes do not run")
 load = Load([first])
 load.await_more()
 first.is_alone = False
-reload(1, f"this node stays alone: no answer from {names}")
+reload(1, f"this node stays alone: no response from {names}")
 
 part("while clients go on, a reload makes it a member of a cell")
 for member in (second, third):
@@ -120,7 +120,7 @@ reload(1, f"this node stays a member of its cell: the cell still has {names}")
 part("without them, a reload makes it a lone node")
 remove_others()
 alone = "the cell had no other members: this is a lone node now"
-become("this node becomes a lone node", lambda: any(line["message"] == alone for line in first.log()))
+become("this node becomes a single node", lambda: any(line["message"] == alone for line in first.log()))
 
 part("no call of a client with retries has failed, and everything is there")
 print("figures", load.finish())

@@ -106,7 +106,7 @@ def member():
     node.ports["peers"] = ports[0]
     manager.launch(node)
     manager.until("READY", "1")
-    manager.until("STATUS", "waiting for the cell to form: no answer from home-2, home-3")
+    manager.until("STATUS", "waiting for the cell to form: no response from home-2, home-3")
     manager.until("WATCHDOG")
     node.signal(signal.SIGTERM)
     manager.until("STOPPING", "1")

@@ -42,7 +42,7 @@ def hosted():
 part("the first tenant of a node that has not been started yet")
 answer, remark = tenant("add", FIRST, "--endpoint", "http://127.0.0.1", "--json")
 check(json.loads(answer)["accessKeyId"].startswith("AKIA"), answer)
-check("does not answer" in remark, remark)
+check("does not respond" in remark, remark)
 centre.start()
 
 part("an edge that names no cells, and an event for an account that nobody hosts yet")

@@ -137,7 +137,7 @@ struct ArchiveWalk {
     static func report(_ archive: UInt64, from first: Int64, to last: Int64, _ error: StoreError? = nil) -> String {
         let minutes = first == last ? "the minute \(time(first))" : "the minutes \(time(first)) to \(time(last))"
         let cause = error.map { ": \($0.message)" } ?? ""
-        return "archive \(archive) lost events of \(minutes), because the store's files are damaged\(cause)"
+        return "archive \(archive) lost events of \(minutes), because the store's files are corrupt\(cause)"
     }
 
     private static func time(_ minute: Int64) -> String {

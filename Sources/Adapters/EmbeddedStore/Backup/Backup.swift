@@ -60,7 +60,7 @@ public struct Backup: Sendable {
 
     func compare(_ found: BackupManifest.File, with expected: BackupManifest.File) throws(StoreError) {
         guard found != expected else { return }
-        throw StoreError(.corrupt, "\(path)/\(expected.path) is damaged")
+        throw StoreError(.corrupt, "\(path)/\(expected.path) is corrupt")
     }
 
     /// Copies the backup into a data directory, and compares every file with the manifest.
@@ -127,6 +127,6 @@ public struct Backup: Sendable {
         }
         unlink(DataDirectory.corruptionRecord(in: directory))
         let code = copier.files.synchroniseDirectory(directory)
-        guard code == 0 else { throw fileError(code, "cannot synchronise \(directory)") }
+        guard code == 0 else { throw fileError(code, "cannot fsync \(directory)") }
     }
 }

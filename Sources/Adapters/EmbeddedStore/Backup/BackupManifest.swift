@@ -78,7 +78,7 @@ public struct BackupManifest: Sendable, Equatable {
     /// - Throws: what is wrong with it, in words that follow the name of the backup.
     init(_ text: [UInt8]) throws(StoreError) {
         guard let object = (try? JSONValue(parsing: text))?.object, let format = object["format"]?.integer else {
-            throw StoreError(.corrupt, "has a damaged \(Self.name)")
+            throw StoreError(.corrupt, "has a corrupt \(Self.name)")
         }
         guard format == Self.format else {
             throw StoreError(.corrupt, "has format \(format), which this version cannot read")

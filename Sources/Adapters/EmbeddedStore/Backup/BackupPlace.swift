@@ -56,7 +56,7 @@ struct BackupPlace {
         let code = files.synchroniseDirectory(parent)
         guard code == 0 else {
             DirectoryEntry.removeTree(path)
-            throw fileError(code, "cannot synchronise \(parent)")
+            throw fileError(code, "cannot fsync \(parent)")
         }
     }
 }

@@ -126,7 +126,7 @@ struct FileCopier: Sendable {
         }
         for folder in folders.sorted() {
             let code = files.synchroniseDirectory(folder)
-            guard code == 0 else { throw fileError(code, "cannot synchronise \(folder)") }
+            guard code == 0 else { throw fileError(code, "cannot fsync \(folder)") }
         }
     }
 

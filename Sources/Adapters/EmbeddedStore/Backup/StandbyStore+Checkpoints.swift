@@ -67,7 +67,7 @@ extension CheckpointInstallation {
         guard linked >= 0 else { throw fileError(errno, "cannot open \(target)") }
         defer { close(linked) }
         let code = files.synchronise(linked)
-        guard code == 0 else { throw fileError(code, "cannot synchronise \(target)") }
+        guard code == 0 else { throw fileError(code, "cannot fsync \(target)") }
         return found
     }
 }

@@ -158,7 +158,7 @@ public final class StandbyStore {
         do throws(StoreError) {
             try journal.synchronise()
             let code = sequences.synchronise()
-            guard code == 0 else { throw fileError(code, "cannot synchronise \(directory.sequences)") }
+            guard code == 0 else { throw fileError(code, "cannot fsync \(directory.sequences)") }
         } catch {
             // The system may have dropped what it could not put on disk.
             failure = error

@@ -51,6 +51,6 @@ struct CheckpointInstallation {
 
     private func synchronise() throws(StoreError) {
         let code = files.synchroniseDirectory(data)
-        guard code == 0 else { throw fileError(code, "cannot synchronise \(data)") }
+        guard code == 0 else { throw fileError(code, "cannot fsync \(data)") }
     }
 }

@@ -28,7 +28,7 @@ final class DataDirectory {
         for directory in [path, path + "/journal"] {
             if mkdir(directory, 0o700) == 0 {
                 let code = files.synchroniseName(of: directory)
-                guard code == 0 else { throw fileError(code, "cannot synchronise the name of \(directory)") }
+                guard code == 0 else { throw fileError(code, "cannot fsync the name of \(directory)") }
             } else if errno != EEXIST {
                 throw fileError(errno, "cannot create \(directory)")
             }

@@ -10,7 +10,7 @@ public struct EmbeddedStoreConfiguration: Sendable, Equatable {
     /// only one segment is left, appends fail with `full` until segments become free. The last segment is for notes.
     public var journalLimitBytes: Int
     /// Bytes of appends that may wait for the disk or be written at one time: 96 MB. Above this, appends fail with `full`. No
-    /// append may be larger. Callers that limit what each account has under way do so below this.
+    /// append may be larger. Callers that limit what each account has in flight do so below this.
     public var pendingAppendBytes: Int
     /// Determines the sizes of RocksDB's memory tables: 16 MB. A table has at most half of it, and all tables together have 1.5 times
     /// as much.

@@ -77,7 +77,7 @@ final class SequenceFile: Sendable {
         guard best.turn > 0 || !isExpected else {
             throw StoreError(
                 .corrupt,
-                "\(path) is missing or damaged, though the store was open before"
+                "\(path) is missing or corrupt, though the store was open before"
             )
         }
         if count < slotBytes * 2 {

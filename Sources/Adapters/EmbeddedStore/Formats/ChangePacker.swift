@@ -86,7 +86,7 @@ final class ChangePacker: Sendable {
                 count = found == Int(size) ? found : 0
             }
         }
-        guard !change.isEmpty else { throw StoreError(.corrupt, "a packed change in the cell's log is damaged") }
+        guard !change.isEmpty else { throw StoreError(.corrupt, "a packed change in the cell's log is corrupt") }
         return change
     }
 }

@@ -54,7 +54,7 @@ final class JournalFile: Sendable {
         guard named == 0 else {
             Glibc.close(descriptor)
             unlink(path)
-            throw fileError(named, "cannot synchronise the name of \(path)")
+            throw fileError(named, "cannot fsync the name of \(path)")
         }
         return JournalFile(path: path, descriptor: descriptor, byteCount: byteCount)
     }
@@ -159,7 +159,7 @@ final class JournalReader {
         let whole = try bytes(at: offset, count: JournalFormat.frameHeaderBytes + Int(header.payloadBytes))
         let payload = UnsafeRawBufferPointer(rebasing: whole[JournalFormat.frameHeaderBytes...])
         guard Checksum.crc32c(payload) == header.payloadChecksum else {
-            throw StoreError(.corrupt, "damaged journal frame at \(offset) of \(file.path)")
+            throw StoreError(.corrupt, "corrupt journal frame at \(offset) of \(file.path)")
         }
         return (header, payload)
     }

@@ -87,7 +87,7 @@ struct JournalScan {
                 free.append(file)
                 continue
             }
-            note("the header of segment \(number) in \(file.path) is damaged" + Self.harmless)
+            note("the header of segment \(number) in \(file.path) is corrupt" + Self.harmless)
             headed.append(Candidate(file: file, number: number, header: nil))
         }
         headed.sort { $0.number < $1.number }
@@ -232,12 +232,12 @@ struct JournalScan {
         }
         let excuse = isLastWrite ? Self.unacknowledged : ""
         guard header.recordCount > 0 else {
-            note("\(place): damaged notes of finished deliveries; some may be repeated" + excuse)
+            note("\(place): corrupt notes of finished deliveries; some may be repeated" + excuse)
             return
         }
         let last = header.firstSequence + UInt64(header.recordCount) - 1
         highestSequence = max(highestSequence, last)
-        note("\(place): damaged; held the events \(header.firstSequence) to \(last)" + excuse)
+        note("\(place): corrupt; held the events \(header.firstSequence) to \(last)" + excuse)
     }
 
     /// The end of a report about corruption that has cost no event.
@@ -251,7 +251,7 @@ struct JournalScan {
     /// Reports the damaged places for which the next event is now known.
     private mutating func closeDamage(before next: UInt64?) {
         for damage in openDamage {
-            var line = "\(damage.place): damaged; may have held "
+            var line = "\(damage.place): corrupt; may have held "
             if let next {
                 line += "events between \(damage.after) and \(next)"
             } else {

@@ -111,10 +111,10 @@ struct StandbyJournal {
         for number in unsynchronised.sorted() {
             guard let file = segments[number] else { continue }
             let code = operations.synchroniseInPieces(file.descriptor, byteCount: file.byteCount)
-            guard code == 0 else { throw fileError(code, "cannot synchronise \(file.path)") }
+            guard code == 0 else { throw fileError(code, "cannot fsync \(file.path)") }
         }
         let code = operations.synchroniseDirectory(directory)
-        guard code == 0 else { throw fileError(code, "cannot synchronise \(directory)") }
+        guard code == 0 else { throw fileError(code, "cannot fsync \(directory)") }
         unsynchronised = []
     }
 }

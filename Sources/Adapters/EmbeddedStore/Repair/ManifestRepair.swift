@@ -50,7 +50,7 @@ struct ManifestRepair {
             )
         }
         guard database.space.files().allSatisfy({ $0.level > 0 }) else {
-            throw StoreError(.failed, "cannot rewrite the tables. The disk needs room for a second copy of them")
+            throw StoreError(.failed, "cannot rewrite the tables. The disk needs space for a second copy of them")
         }
         return database
     }

@@ -63,7 +63,7 @@ struct RocksLogCheck {
         let detail =
             status.st_size < durable.byteCount
             ? "has \(status.st_size) bytes, but \(durable.byteCount) were on disk"
-            : try durable.firstDamage(at: path).map { "is damaged at byte \($0)" }
+            : try durable.firstDamage(at: path).map { "is corrupt at byte \($0)" }
         return detail.map { Corruption(file: "rocksdb/" + name, detail: "\(path) \($0)") }
     }
 

@@ -78,7 +78,7 @@ struct RocksSpace {
         guard hasLog else { return try flush() }
         var message: UnsafeMutablePointer<CChar>?
         rocksdb_flush_wal(database, 1, &message)
-        if let error = RocksDatabase.takeError(message, "cannot synchronise the log") { throw error }
+        if let error = RocksDatabase.takeError(message, "cannot fsync the log") { throw error }
     }
 
     /// Rewrites the files with the keys of a part without removed rows. RocksDB's own thread does the work, a few

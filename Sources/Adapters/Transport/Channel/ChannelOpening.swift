@@ -64,7 +64,7 @@ final class ChannelOpening {
         let error: PeerLinkError
         if let refusal {
             let text = String(decoding: refusal.text, as: UTF8.self)
-            error = PeerLinkError(.refused, "the peer answered with status \(refusal.status): \(text)")
+            error = PeerLinkError(.refused, "the peer responded with status \(refusal.status): \(text)")
         } else {
             switch end {
             case .reset(code: 0x7): error = PeerLinkError(.refused, "the peer refused the channel before it began")

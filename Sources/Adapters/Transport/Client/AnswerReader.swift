@@ -163,7 +163,7 @@ struct AnswerReader {
         let isVersion1 = line.count >= 12 && line.starts(with: "HTTP/1.".utf8) && line[8] == 0x20
         guard isVersion1, line.count == 12 || line[12] == 0x20, let status = Self.number(line[9..<12], radix: 10),
             status >= 100
-        else { return "the answer does not begin with a status line" }
+        else { return "the response does not begin with a status line" }
         response = HTTPResponse(status: status)
         keepsFields = needsFields || status / 100 != 2
         (fields, framing) = (0, nil)

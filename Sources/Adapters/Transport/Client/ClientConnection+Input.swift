@@ -196,9 +196,9 @@ extension ClientConnection {
     private func limitError(_ limit: HTTP2Limit, _ status: Int, _ stream: ClientStream) -> ClientFailure {
         let what =
             switch limit {
-            case .body: "an answer of more than \(bodyLimit(of: stream)) bytes"
-            case .headers: "an answer with a header over the limit"
-            default: "answers over the limit of the connection"
+            case .body: "a response of more than \(bodyLimit(of: stream)) bytes"
+            case .headers: "a response with a header over the limit"
+            default: "responses over the limit of the connection"
             }
         var failure = ClientFailure(.broken, "\(target.endpoint) sent \(what)", mayHaveArrived: true)
         if limit == .body, status != 0 { failure.status = status }

@@ -152,7 +152,7 @@ extension ClientConnection {
     private func checkStreams(_ now: UInt64) {
         for stream in streams where stream.deadline <= now {
             cancel(stream)
-            let text = "\(target.endpoint) did not answer in time"
+            let text = "\(target.endpoint) did not respond in time"
             stream.fail(ClientFailure(.timedOut, text, mayHaveArrived: true))
         }
     }

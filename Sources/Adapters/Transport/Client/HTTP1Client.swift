@@ -28,7 +28,7 @@ final class HTTP1Client {
     /// Takes bytes from the server.
     func receive(_ bytes: UnsafeRawBufferPointer, on connection: ClientConnection) {
         guard let stream = exchange?.stream, !connection.holdsRequest else {
-            return giveUp(connection, "answered without a request")
+            return giveUp(connection, "responded without a request")
         }
         do {
             let used = try exchange?.reader.take(bytes)
@@ -44,7 +44,7 @@ final class HTTP1Client {
                 let limit = connection.bodyLimit(of: stream)
                 giveUp(
                     connection,
-                    "sent an answer of more than \(limit) bytes",
+                    "sent a response of more than \(limit) bytes",
                     status: exchange?.reader.response.status
                 )
             }

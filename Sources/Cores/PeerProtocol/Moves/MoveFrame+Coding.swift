@@ -330,7 +330,7 @@ extension MoveAnswer {
         let mark = (try reader.byte(), try reader.byte())
         let version = try reader.byte()
         guard mark == Self.mark, MoveFrame.versions.contains(version), let status = Status(rawValue: try reader.byte())
-        else { throw FrameError(.malformed, "not an answer about a move") }
+        else { throw FrameError(.malformed, "not a response about a move") }
         self.init(status, try reader.text(reader.skip(reader.remaining), limit: 8_192, "a reason"))
         self.version = version
     }

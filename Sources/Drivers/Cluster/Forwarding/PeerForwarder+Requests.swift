@@ -234,7 +234,7 @@ extension PeerForwarder {
     /// Handles an answer that is not a frame. It comes from something in front of the receiver, or from a node that
     /// does not know frames; its status tells whether the request was passed on.
     private func takeUnreadable(_ reply: PeerReply, _ error: FrameError, _ request: PeerRequest) {
-        let text = "The answer of status \(reply.status) cannot be read: \(error)."
+        let text = "The response of status \(reply.status) cannot be read: \(error)."
         switch reply.status {
         case 413: takeApart(request, VerdictFrame(status: .tooLarge, message: text), reply.identity)
         case 400...407, 421, 429, 503: retryAtAnotherNode(request, ForwardFailure(.refused, text))

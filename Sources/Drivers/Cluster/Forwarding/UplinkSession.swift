@@ -144,7 +144,7 @@ public final class UplinkSession {
         lastNumber += 1
         let number = lastNumber
         let timer = clock.schedule(after: timeout) { [weak self] in
-            self?.answer(number, .failure(PeerLinkError(.timedOut, "No answer on the uplink.", mayHaveArrived: true)))
+            self?.answer(number, .failure(PeerLinkError(.timedOut, "No response on the uplink.", mayHaveArrived: true)))
         }
         let bytes = ChannelMessage(kind, number: number, body: body).encoded
         // The request is recorded first, because the channel may close while it accepts the message.

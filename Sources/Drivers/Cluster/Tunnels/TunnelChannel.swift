@@ -61,7 +61,7 @@ final class TunnelChannel: PeerChannel {
     func send(_ message: [UInt8]) {
         guard !isClosing else { return }
         guard message.count <= Self.maximumMessageBytes, unsentBytes + message.count <= Self.maximumUnsentBytes else {
-            return stream.fail(TunnelEnd(.quota, "The tunnel has no room for a message of \(message.count) bytes."))
+            return stream.fail(TunnelEnd(.quota, "The tunnel has no capacity for a message of \(message.count) bytes."))
         }
         write(UInt32(message.count), message)
     }

@@ -23,7 +23,7 @@ package enum CellForming {
         if let decision = decideByLogs(own, others) { return decision }
         let names = Set(others.map(\.name))
         let missing = cell.members.map(\.name).filter { $0 != own.name && !names.contains($0) }
-        guard missing.isEmpty else { return .wait("no answer from \(missing.joined(separator: ", "))") }
+        guard missing.isEmpty else { return .wait("no response from \(missing.joined(separator: ", "))") }
         if let other = others.first(where: { $0.configured != own.configured }) {
             return .wait("the configuration of \(other.name) names other members or addresses")
         }

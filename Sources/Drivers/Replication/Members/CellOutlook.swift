@@ -26,13 +26,14 @@ extension CellStatus {
 
     /// Why the cell cannot count on a member at the moment, in words that follow its name; nil if it can.
     package func trouble(of member: MemberStatus) -> String? {
-        let lack = member.isCorrupt ? "has a corrupt store" : member.isFull ? "has too little room on its disk" : nil
+        let lack =
+            member.isCorrupt ? "has a corrupt store" : member.isFull ? "has too little free space on its disk" : nil
         guard !member.isActive else { return lack }
         if let silence = member.silence, silence > Self.longestSilence {
-            return "has not answered for \(silence.components.seconds) s"
+            return "has not responded for \(silence.components.seconds) s"
         }
         guard let last = member.lastIndex, let missing = missingEntries(of: member) else {
-            return "has not answered yet"
+            return "has not responded yet"
         }
         guard member.isPresent else { return "has stopped or is disconnected" }
         if last < commitIndex, last + 1 < firstIndex { return "needs a checkpoint" }
@@ -85,7 +86,8 @@ extension CellStatus {
         let earlier = members.filter { $0.format ?? newest < newest }.map(\.member.name)
         guard !earlier.isEmpty else { return nil }
         let verb = earlier.count == 1 ? "has" : "have"
-        return "An upgrade is under way: \(earlier.joined(separator: ", ")) \(verb) an earlier version than the others."
+        return
+            "An upgrade is in progress: \(earlier.joined(separator: ", ")) \(verb) an earlier version than the others."
     }
 
     /// Whether the cell stands the loss of a node now, in a sentence.
@@ -94,9 +96,9 @@ extension CellStatus {
             return "This node \(members.isEmpty ? "takes no part in the cell" : "cannot take over") yet: \(obstacle)."
         }
         guard let active else {
-            return "No member is active at the moment: most of them must run and reach each other."
+            return "There is no leader at the moment: a quorum of the members must run and reach each other."
         }
-        guard let spareMembers else { return "\(active) is active, and knows how the others are." }
+        guard let spareMembers else { return "\(active) is the leader, and knows how the others are." }
         let troubles = troubles(of: members).joined(separator: ", and ")
         switch spareMembers {
         case 1: return "The cell goes on when any one node fails\(reservation)."

@@ -67,7 +67,7 @@ package final class CellFetching {
                     let end = CellCheckpointEnd(decoding: reply.body),
                     end.index == index
                 else {
-                    self?.failed("the active member does not know entry \(index) any more")
+                    self?.failed("the leader does not know entry \(index) any more")
                     return
                 }
                 self?.setup.log.notice("the checkpoint is here", metadata: ["entry": "\(index)"])

@@ -27,7 +27,7 @@ final class CellInvitations {
         links.exchange([], path: CellGreeting.path, with: peer, timeout: Self.timeout) { [board = setup.board] result in
             switch result {
             case .failure(let error):
-                completion("\(member.name) at \(member.endpoint) does not answer: \(error.message)")
+                completion("\(member.name) at \(member.endpoint) does not respond: \(error.message)")
             case .success(let reply):
                 guard reply.status == 200, let greeting = CellGreeting(reply.body), greeting.name == member.name else {
                     return completion("\(member.name) at \(member.endpoint) does not take part in a cell yet")

@@ -16,7 +16,7 @@ package enum RestartReason: Sendable, Equatable, CustomStringConvertible {
 
     package var description: String {
         switch self {
-        case .lostRole: "this member is not active any more"
+        case .lostRole: "this member is not the leader any more"
         case .handedOver: "another member took over"
         case .changed(let text): text
         case .replaced: "this member got a checkpoint"

@@ -171,7 +171,7 @@ package final class LocalBusTarget: TargetKind {
             )
         case .queueFull(let full): return .failed(.throttled("The queue for \(full) is full.", peers?.retryAfterFull))
         case .overQuota(let excess): return .failed(DeliveryFailure(excess))
-        case .later(let delay, _): return .failed(.throttled("There is no room for the event now.", delay))
+        case .later(let delay, _): return .failed(.throttled("There is no capacity for the event now.", delay))
         case .underWay: return .failed(.throttled("The event is being taken in already.", nil))
         }
     }

@@ -186,7 +186,7 @@ extension IntakeRefusal {
         case .unknownBus: "the bus does not exist"
         case .loop(let failure), .denied(let failure): failure.message
         case .underWay: "the event is being taken in already"
-        case .later: "there is no room for the event now"
+        case .later: "there is no capacity for the event now"
         case .queueFull(let target): "the queue for \(target) is full"
         case .overQuota(let excess): excess.description
         case .key(let fault): fault.message

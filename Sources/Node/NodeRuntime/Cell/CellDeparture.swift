@@ -89,7 +89,7 @@ private final class Departure {
             let names = others.joined(separator: ", ")
             let text = """
                 this node belongs to a cell with \(names), but its configuration names no `cell.members`. Add them, or first make \
-                it the only member: run `busbar cell remove` for each of the others while this node is active. If the others \
+                it the only member: run `busbar cell remove` for each of the others while this node is the leader. If the others \
                 are lost, run `busbar cell go-alone`
                 """
             return promise.fail(StartFailure(description: text))

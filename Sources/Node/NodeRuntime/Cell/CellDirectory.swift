@@ -47,7 +47,7 @@ package struct CellDirectory: Sendable {
         if let text = try? String(contentsOfFile: name, encoding: .utf8) {
             guard let id = UInt64(text.trimmingCharacters(in: .whitespacesAndNewlines)), id != 0 else {
                 throw StartFailure(
-                    description: "\(name) is damaged; without it, the member must be removed and added again"
+                    description: "\(name) is corrupt; without it, the member must be removed and added again"
                 )
             }
             self.id = id

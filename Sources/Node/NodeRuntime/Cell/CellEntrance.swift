@@ -86,7 +86,7 @@ final class CellEntrance {
         }
         checkpoints.make = { [weak self, setup] directory, completion in
             guard let store = self?.core?.store else {
-                return completion(.failure(StoreError(.closed, "this member is not active")))
+                return completion(.failure(StoreError(.closed, "this member is not the leader")))
             }
             setup.log.notice("making a checkpoint for a member that is too far behind")
             let make = { store.checkpoint(to: directory, completion: completion) }

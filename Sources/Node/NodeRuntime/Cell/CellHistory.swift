@@ -81,13 +81,14 @@ package final class CellHistory {
     package func place(of backup: BackupManifest, until time: Timestamp?) throws(StoreError) -> BackupManifest.LogPlace
     {
         guard let place = backup.log else {
-            let text = "the backup was made of a lone node, so no log of a cell continues it: restore it without --log"
+            let text =
+                "the backup was made of a single node, so no log of a cell continues it: restore it without --log"
             throw StoreError(.failed, text)
         }
         guard place.mark.index >= log.firstIndex else { throw try tooShort(backup) }
         guard place.end <= log.lastIndex else {
             let text = "the log in \(path) ends before the backup of \(backup.time), or belongs to another cell"
-            throw StoreError(.failed, text + ": use the log of the node that was active last")
+            throw StoreError(.failed, text + ": use the log of the node that led last")
         }
         guard let first = try entries(from: place.mark.index).first, first.kind == .change,
             StoreMark(first.data)?.time == place.mark.time

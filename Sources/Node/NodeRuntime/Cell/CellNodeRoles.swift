@@ -189,7 +189,7 @@ final class CellNode: Sendable {
             ServiceManager.own.show("active")
             return node
         } catch {
-            let reason = RestartReason.failed("the node cannot start as the active member: \(error)")
+            let reason = RestartReason.failed("the node cannot start as the leader: \(error)")
             setup.cellLoop.execute { driver.value.restart(reason) }
             return nil
         }

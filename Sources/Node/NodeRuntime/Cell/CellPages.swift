@@ -111,7 +111,7 @@ final class CellPages {
     private func remove(_ name: String, _ status: CellStatus, _ reply: any HTTPReply) {
         guard isMember(name, of: status, reply) else { return }
         guard name != status.active else {
-            let text = "\(name) is active; make another member active first, with busbar cell hand-over"
+            let text = "\(name) is the leader; hand over first, with busbar cell hand-over"
             return MaintenanceEndpoints.refuse(text, status: 409, reply)
         }
         if let reason = status.needFor(name) { return MaintenanceEndpoints.refuse(reason, status: 409, reply) }
@@ -131,7 +131,7 @@ final class CellPages {
         if let name {
             guard isMember(name, of: status, reply) else { return }
             guard name != status.active else {
-                return MaintenanceEndpoints.refuse("\(name) is active already", status: 409, reply)
+                return MaintenanceEndpoints.refuse("\(name) is already the leader", status: 409, reply)
             }
         }
         let heirs = status.members.filter { !$0.isActive && $0.member.votes && (name == nil || name == $0.member.name) }
@@ -176,6 +176,6 @@ extension CellStatus {
             return "this node was removed from the cell"
         }
         if active != nil { return nil }
-        return obstacle ?? "no member of the cell is active"
+        return obstacle ?? "the cell has no leader"
     }
 }

@@ -109,7 +109,7 @@ final class CellPeerHandler: HTTPStreamHandler {
 
     /// Other cells then try the next node of this one.
     private static var notServing: HTTPResponse {
-        let verdict = VerdictFrame(status: .notServing, message: "another node of the cell is active")
+        let verdict = VerdictFrame(status: .notServing, message: "another node of the cell is the leader")
         let type = HTTPField("content-type", "application/octet-stream")
         return HTTPResponse(status: 503, headers: [type], body: verdict.encoded())
     }

@@ -193,7 +193,7 @@ extension CellRelay {
             passage.reply.send(answer.response)
         case .success(let reply) where reply.status == 413: refuse(passage, .tooLarge)
         // Only status 200 comes from a handler of the active member.
-        case .success(let reply): tryAgain(passage, PeerLinkError(.refused, "it answered with status \(reply.status)"))
+        case .success(let reply): tryAgain(passage, PeerLinkError(.refused, "it responded with status \(reply.status)"))
         case .failure(let error) where error.mayHaveArrived: refuse(passage, .outcomeUnknown)
         case .failure(let error) where error.code == .overloaded: refuse(passage, .busy)
         case .failure(let error) where error.code == .closed: refuse(passage, .noActive)

@@ -109,7 +109,7 @@ final class CheckpointFetch {
             switch result {
             case .success(let reply) where reply.status == 200:
                 guard let offer = CheckpointOffer(decoding: reply.body) else {
-                    return retry("the answer cannot be read")
+                    return retry("the response cannot be read")
                 }
                 failures = 0
                 // Other members still fetch an earlier one. The active member makes another when they have it.
@@ -233,7 +233,7 @@ final class CheckpointFetch {
     private func fetchAgain(_ file: Int) {
         damages[file, default: 0] += 1
         guard damages[file, default: 0] < Self.mostRepetitions else {
-            let text = "\(files[file].path) came damaged \(Self.mostRepetitions) times from \(active.endpoint)"
+            let text = "\(files[file].path) arrived corrupt \(Self.mostRepetitions) times from \(active.endpoint)"
             return end(.failure(StoreError(.corrupt, text)))
         }
         progress.done -= files[file].byteCount
@@ -268,6 +268,6 @@ final class CheckpointFetch {
 
     private static func text(of reply: PeerReply) -> String {
         let text = String(decoding: reply.body.prefix(500), as: UTF8.self).split(separator: "\n").first
-        return text.map(String.init) ?? "it answers with status \(reply.status)"
+        return text.map(String.init) ?? "it responds with status \(reply.status)"
     }
 }

@@ -102,7 +102,7 @@ final class CheckpointSource {
     }
 
     private func begin() {
-        guard let make else { return finish(.failure(StoreError(.closed, "this member is not active"))) }
+        guard let make else { return finish(.failure(StoreError(.closed, "this member is not the leader"))) }
         state = .making
         let (directory, id) = (directory, UInt64.random(in: 1 ... .max))
         let place = "\(directory)/\(String(id, radix: 16))"

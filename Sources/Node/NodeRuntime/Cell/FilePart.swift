@@ -46,7 +46,7 @@ package enum FilePart {
     static func synchronise(_ path: String) throws(StoreError) {
         let file = try open(path, O_RDONLY)
         defer { close(file) }
-        guard fsync(file) == 0 else { throw error("cannot synchronise", path) }
+        guard fsync(file) == 0 else { throw error("cannot fsync", path) }
     }
 
     /// The bytes that may still be written in a directory; nil if that is not known.

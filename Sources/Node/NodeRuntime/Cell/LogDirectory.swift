@@ -44,7 +44,7 @@ final class LogDirectory: LogFilePort, Sendable {
         while fsync(directory) != 0 {
             // Some file systems cannot do this for a directory, and have nothing to do.
             if errno == EINVAL || errno == EROFS { return }
-            if errno != EINTR { throw Self.error(errno, "cannot synchronise \(path)") }
+            if errno != EINTR { throw Self.error(errno, "cannot fsync \(path)") }
         }
     }
 
@@ -118,7 +118,7 @@ final class LogDirectory: LogFilePort, Sendable {
     func synchronise(_ name: String) throws(LogError) {
         let file = try file(name)
         while fdatasync(file.descriptor) != 0 {
-            if errno != EINTR { throw Self.error(errno, "cannot synchronise \(path)/\(name)") }
+            if errno != EINTR { throw Self.error(errno, "cannot fsync \(path)/\(name)") }
         }
         guard !file.isNameOnDisk.load(ordering: .relaxed) else { return }
         try synchroniseDirectory(path)

@@ -14,18 +14,18 @@ enum RelayRefusal {
     fileprivate var error: AWSError {
         switch self {
         case .noActive:
-            AWSError(.serviceUnavailable, "No node of this cell can answer at present. Try again in a moment.")
+            AWSError(.serviceUnavailable, "No node of this cell can respond at present. Try again in a moment.")
         case .busy:
             AWSError(
                 .serviceUnavailable,
-                "Too many requests wait for the active node of this cell. Try again in a moment."
+                "Too many requests wait for the leader of this cell. Try again in a moment."
             )
         case .tooLarge:
             AWSError(.requestTooLarge, "The request is longer than nodes of this cell take from each other.")
         case .outcomeUnknown:
             AWSError(
                 .outcomeUnknown,
-                "The active node of this cell did not answer. The request may have taken effect or not."
+                "The leader of this cell did not respond. The request may have taken effect or not."
             )
         }
     }

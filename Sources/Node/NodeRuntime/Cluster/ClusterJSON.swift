@@ -96,7 +96,7 @@ extension MembershipEvent {
     var text: String {
         switch self {
         case .joined(let member): "\(member.identity) joined from \(member.description.peer)"
-        case .suspected(let member, let accuser): "\(member.identity) does not answer, says \(accuser)"
+        case .suspected(let member, let accuser): "\(member.identity) does not respond, says \(accuser)"
         case .recovered(let member): "\(member.identity) has shown that it is alive"
         case .died(let member): "\(member.identity) is held dead"
         case .left(let member): "\(member.identity) has left"

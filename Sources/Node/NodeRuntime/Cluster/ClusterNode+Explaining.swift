@@ -30,7 +30,7 @@ struct RemoteAccountStatus {
         var lines = ["account \(account) is hosted by \(link.text)"]
         if let status {
             if status.hasUplink { lines.append("its uplink to this node is open") }
-            lines.append("\(status.waiting) events wait for a request to it, \(status.requests) requests are under way")
+            lines.append("\(status.waiting) events wait for a request to it, \(status.requests) requests are in flight")
             if status.isCompressing { lines.append("what is sent there is compressed, where its nodes take that") }
             if let trouble = status.trouble { lines.append("the way there is in trouble: \(trouble)") }
         } else {

@@ -33,7 +33,7 @@ final class IssuerClient: WebIdentityPort {
     func fetch(_ request: HTTPClientRequest, settings: IssuerSettings?, completion: @escaping Completion) {
         if let settings { return fetchConfigured(request, settings, completion) }
         guard let guarded else {
-            let failure = HTTPClientFailure(.handshake, "the node has no authorities to verify servers with")
+            let failure = HTTPClientFailure(.handshake, "the node has no CAs to verify servers with")
             return shard.assumeIsolated().execute { completion(.failure(failure)) }
         }
         guarded.send(request, timeout: Self.timeout, maximumResponseBytes: Self.maximumBytes, completion: completion)

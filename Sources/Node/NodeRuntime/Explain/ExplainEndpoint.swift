@@ -17,7 +17,7 @@ struct ExplainEndpoint {
         }
         let id = String(request.target.dropFirst(Self.path.utf8.count))
         guard EventStory.isID(id) else {
-            let text = "an event's id looks like 5c8a3f0e-0a5c-4e1b-9d53-0f4a3c2b1a00; PutEvents answers with it"
+            let text = "an event's id looks like 5c8a3f0e-0a5c-4e1b-9d53-0f4a3c2b1a00; PutEvents returns it"
             reply.send(AdminResponse.json(["error": .string(text)], status: 400))
             return true
         }

@@ -41,7 +41,7 @@ package struct JoinClient {
         let store = try CertificateStore(files: files)
         if let other = store.authorities.first(where: { !token.roots.contains($0.fingerprint) }) {
             throw JoinFailure(
-                "\(layout.roots) has an authority that the token does not pin, \(other.subject); use the cell's peers.roots"
+                "\(layout.roots) has a CA that the token does not pin, \(other.subject); use the cell's peers.roots"
             )
         }
         let uris = store.ownChain.first?.identity.uris ?? []

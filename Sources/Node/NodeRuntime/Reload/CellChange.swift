@@ -30,7 +30,7 @@ enum CellChange: Equatable, Sendable, CustomStringConvertible {
         switch self {
         case .member(let cell, let others):
             "this node becomes a member of the cell \(cell), with \(others.joined(separator: ", "))"
-        case .lone: "this node becomes a lone node"
+        case .lone: "this node becomes a single node"
         }
     }
 

@@ -94,11 +94,11 @@ final class SpanExporter {
             counters.sent += count - rejected
             if rejected > 0 { lose(rejected, "the collector has rejected them") }
         case .success(let response) where !Self.passingStatuses.contains(response.status):
-            lose(count, "the collector answered with status \(response.status)")
+            lose(count, "the collector responded with status \(response.status)")
         case .success(let response):
             var requested = Duration.zero
             if case .wait(let delay)? = RetryAfter.read(response, now: clock.wall) { requested = delay }
-            return keep(spans, "the collector answered with status \(response.status)", atLeast: requested)
+            return keep(spans, "the collector responded with status \(response.status)", atLeast: requested)
         case .failure(let failure): return keep(spans, failure.description)
         }
         pause = Self.shortestPause

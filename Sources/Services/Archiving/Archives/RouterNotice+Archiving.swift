@@ -16,7 +16,7 @@ extension RouterNotice {
 
     /// An archive is damaged; the text names the minute whose events are lost.
     static func archiveDamaged(archive: String, damage: String) -> RouterNotice {
-        let message = "an archive is damaged"
+        let message = "an archive is corrupt"
         let fields = ["archive": archive, "damage": damage]
         return .service(ServiceNotice(kind: "archiveDamaged", .error, message, fields: fields))
     }

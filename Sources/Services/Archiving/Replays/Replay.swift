@@ -53,7 +53,7 @@ public struct Replay: Sendable, Equatable {
     /// Why the replay is in its state, and whether events are missing; nil when there is nothing to tell.
     public var stateReason: String? {
         guard counts.damaged > 0 else { return reason }
-        let damage = "Events are missing, because the archive is damaged. The node's log names their minutes."
+        let damage = "Events are missing, because the archive is corrupt. The node's log names their minutes."
         return reason.map { "\(damage) \($0)" } ?? damage
     }
 

@@ -67,8 +67,8 @@ struct LocalStory {
 
 extension StorySearch.Limits {
     fileprivate var notes: [String] {
-        var notes = damaged > 0 ? ["Parts of the history are damaged and could not be read."] : []
-        notes += missing.sorted().map { "\($0) does not answer; its records are missing." }
+        var notes = damaged > 0 ? ["Parts of the history are corrupt and could not be read."] : []
+        notes += missing.sorted().map { "\($0) does not respond; its records are missing." }
         if isCut { notes.append("The history has more on this event than is read for one question.") }
         if lacksRuleChanges {
             notes.append("The rules were changed too often since then: some may be shown in a later form.")

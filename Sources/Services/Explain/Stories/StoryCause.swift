@@ -85,8 +85,8 @@ struct StoryCause {
             text: "The history of this cell has no event with the id \(id). \(reach).",
             advice: isForPeer
                 ? "if the account has moved since then, ask its former cell, which keeps the history: busbar explain \(id)"
-                : "take the EventId from the answer of PutEvents, and ask a node of the cell that has the bus. An entry that was "
-                    + "refused has no id; its answer has the reason."
+                : "take the EventId from the response of PutEvents, and ask a node of the cell that has the bus. An entry that was "
+                    + "refused has no id; its response has the reason."
         )
     }
 }
@@ -235,7 +235,7 @@ extension StoryCause {
                 0, Cause(kind: .targetMissing, text: text, advice: "create the bus, or give the rule another target.")
             )
         case .waiting where target.code.isEmpty:
-            return (2, Cause(kind: .underWay, text: "The delivery to \(short(target.arn)) is under way."))
+            return (2, Cause(kind: .underWay, text: "The delivery to \(short(target.arn)) is in flight."))
         case .waiting: return (1, waiting(target, rule))
         case .delivered: return delivered(target)
         case .unknown:
@@ -286,7 +286,7 @@ extension StoryCause {
                 kind: .targetRefused,
                 text:
                     "Target \(place) of rule \(rule.name) did not take the event\(tries): \(sentence(target.message))",
-                advice: "mend the target."
+                advice: "fix the target."
             )
         }
     }
@@ -350,7 +350,7 @@ extension StoryCause {
                 kind: .cellAway,
                 text:
                     "The cell of account \(owner) cannot be reached, so the event waits for \(place): \(sentence(target.message))",
-                advice: "start that cell, or mend the network to it. The event then goes there by itself.\(next)"
+                advice: "start that cell, or fix the network to it. The event then goes there by itself.\(next)"
             )
         }
         if target.code == "THROTTLING" {
@@ -364,7 +364,7 @@ extension StoryCause {
         return Cause(
             kind: .targetFailing,
             text: "Target \(place) of rule \(rule.name) fails, so the event waits: \(sentence(target.message))",
-            advice: "mend the target. The event is tried again by itself.\(next)"
+            advice: "fix the target. The event is tried again by itself.\(next)"
         )
     }
 

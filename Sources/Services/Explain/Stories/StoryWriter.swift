@@ -263,7 +263,7 @@ extension EventStory.TargetPart {
             notes.append("\(EventStory.text(end.at)) given up: \(end.reason)")
         case .discarded:
             outcome = .discarded
-            let reason = isArchive ? "the archive was deleted, or had no room" : end.reason
+            let reason = isArchive ? "the archive was deleted, or had no space" : end.reason
             notes.append("\(EventStory.text(end.at)) discarded: \(reason)")
         }
         guard code.isEmpty, let colon = end.failure.firstIndex(of: ":") else { return }

@@ -218,7 +218,7 @@ public final class FunctionCaller {
             return response.hasFunctionFailed ? .failed(response.functionError) : .succeeded(response.body)
         case .success(let response):
             let text = String(decoding: response.body.prefix(500), as: UTF8.self)
-            let status = "\(request.authority) answered with status \(response.status)"
+            let status = "\(request.authority) responded with status \(response.status)"
             return error("HTTP.\(response.status)", text.isEmpty ? status : "\(status): \(text)")
         }
     }
@@ -244,7 +244,7 @@ extension FunctionCaller {
         if case .works = sign { return isNew ? noteWorks(service) : () }
         let reason =
             switch result {
-            case .success(let response): "\(authority) answered with status \(response.status)"
+            case .success(let response): "\(authority) responded with status \(response.status)"
             case .failure(let failure): "\(authority): \(failure.message)"
             }
         switch sign {

@@ -41,7 +41,7 @@ enum AnswerRules {
         guard !(200..<300).contains(response.status) else { return .delivered }
         let said = words(of: response.body, call.allSecrets)
         let kind = kind(of: response.status)
-        var text = "\(call.request.authority) answered with status \(response.status)"
+        var text = "\(call.request.authority) responded with status \(response.status)"
         if (300..<400).contains(response.status) { text += ", and redirects are not followed" }
         var failure = DeliveryFailure(
             code: kind.code,

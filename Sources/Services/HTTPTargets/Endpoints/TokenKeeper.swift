@@ -202,7 +202,7 @@ final class TokenKeeper {
                 refuse(kind, failure)
             case .settled, .delivered, .discarded:
                 guard case .success(let response) = result, let token = read(response, for: connection) else {
-                    let text = "No token: \(call.request.authority) answered without an access_token."
+                    let text = "No token: \(call.request.authority) responded without an access_token."
                     return refuse(.other, DeliveryFailure(code: "NO_PERMISSIONS", message: text, isRetryable: true))
                 }
                 completion(.success(token))
