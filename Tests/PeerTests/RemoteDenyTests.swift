@@ -43,10 +43,14 @@ import Testing
         #expect("\(scene.offer([entry], to: 1, as: 0))".contains("explicit deny"))
     }
 
-    @Test(arguments: ["aws", "aws-cn"]) func theSenderChecksItsOwnPolicies(partition: String) throws {
+    @Test(
+        arguments: ["aws", "aws-cn"],
+        ["'Resource':'\(arn)'", "'Resource':'*','Condition':{'StringEquals':{'aws:ResourceTag/env':'prod'}}"]
+    )
+    func theSenderChecksItsOwnPolicies(partition: String, fields: String) throws {
         var role = PrincipalDeclaration(kind: .role, name: "out")
         var user = PrincipalDeclaration(kind: .user, name: "alice")
-        role.policies = [policy(denying: "'Resource':'\(Self.arn)'")]
+        role.policies = [policy(denying: fields)]
         user.policies = role.policies
         role.trustPolicy =
             #"{"Statement":{"Effect":"Allow","Principal":{"Service":"events.amazonaws.com"},"Action":"sts:AssumeRole"}}"#
@@ -68,5 +72,18 @@ import Testing
         let text = #"{"source":"s","detail-type":"t","detail":{}}"#
         let event = try HypotheticalEvent(Array(text.utf8), from: a, region: bus.region, now: router.now)
         #expect(router.simulate(event, by: user.arn(in: a), of: a, to: bus).outcome == .refused)
+    }
+
+    /// A rule lacks these keys within a cell too.
+    @Test(arguments: ["{'IpAddress':{'aws:SourceIp':'192.0.2.0/24'}}", "{'Null':{'aws:UserAgent':'false'}}"])
+    func aDenyOnAnUnknownKeyRefusesCallersButNotRules(condition: String) throws {
+        let text = policy(denying: "'Resource':'*','Condition':\(condition)", principal: "'Principal':'*',")
+        scene.cell(1).router.putPolicy(text, on: scene.bus(b)) { _ in }
+        scene.run(.seconds(1))
+        let forwarded = try #require(scene.entry(1))
+        var put = try #require(scene.entry(2))
+        (put.rule, put.hops) = ("", [])
+        #expect(scene.offer([forwarded], to: 1, as: 0) == [.accepted])
+        #expect("\(scene.offer([put], to: 1, as: 0))".contains("unknown across cells"))
     }
 }

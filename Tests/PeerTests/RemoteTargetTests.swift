@@ -77,7 +77,9 @@ import Testing
         #expect("\(report.violations)".contains("missing at function"))
     }
 
-    @Test(arguments: [0, 1]) func aCrashAtAnyMomentLeavesOneMessage(crashed: Int) {
+    /// The outage and the retry delay stay within the five minutes for which the queue itself recognizes a repeat.
+    @Test(arguments: [(0, 0), (1, 0), (1, 180)])
+    func aCrashAtAnyMomentLeavesOneMessage(crashed: Int, outageSeconds: Int) {
         for step in 0..<30 {
             let scene = twoCells()
             let queue = openQueue("q", of: b, on: 1, in: scene)
@@ -93,6 +95,7 @@ import Testing
             while !isAcknowledged { scene.run(.microseconds(500)) }
             scene.run(.microseconds(500 * step))
             scene.crash(crashed)
+            if outageSeconds > 0 { scene.run(.seconds(outageSeconds)) }
             scene.restart(crashed)
             scene.run(.seconds(60))
             #expect(scene.numbers(b, on: 1) == ["1"], "step \(step)")
