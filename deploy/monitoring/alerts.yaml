@@ -211,7 +211,7 @@ groups:
           description: 'The label `key` names it. Ask its account whether that is intended.'
           page: docs/operations/encryption.md#monitoring
       - alert: BusbarCiphertextAltered
-        expr: 'busbar_encryption_authentication_failures_total > 0'
+        expr: 'increase(busbar_encryption_authentication_failures_total[1h]) > 0'
         for: 1m
         labels: {severity: critical}
         annotations:

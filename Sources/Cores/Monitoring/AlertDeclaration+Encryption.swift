@@ -22,7 +22,7 @@ extension AlertDeclaration {
         .init(
             "BusbarCiphertextAltered",
             .critical,
-            when: "busbar_encryption_authentication_failures_total > 0",
+            when: "increase(busbar_encryption_authentication_failures_total[1h]) > 0",
             for: "1m",
             "Stored data has failed authentication.",
             "Run `busbar store scrub`, and find out who can write the data directory.",

@@ -115,11 +115,11 @@ package final class ConfigurationReader {
 
     /// The value of a key; nil when the file does not have the key. A key without a value is a problem: what it is about would
     /// otherwise be as if the key were not there, and a listener without its `tls`, or a user without a boundary.
-    func value(_ key: String) -> Node? {
+    func value(_ key: String, expecting expected: String = "one") -> Node? {
         known.append(key)
         guard let value = mapping?[key] else { return nil }
         guard value.null == nil else {
-            note("has no value: write one, or remove the key", key: key)
+            note("has no value: write \(expected), or remove the key", key: key)
             return nil
         }
         return value
@@ -217,8 +217,8 @@ package final class ConfigurationReader {
         return nil
     }
 
-    package func nested(_ key: String) -> ConfigurationReader? {
-        value(key).map { ConfigurationReader($0, path: name(key), problems: problems) }
+    package func nested(_ key: String, expecting expected: String = "one") -> ConfigurationReader? {
+        value(key, expecting: expected).map { ConfigurationReader($0, path: name(key), problems: problems) }
     }
 
     package func list(_ key: String) -> [ConfigurationReader] {

@@ -11,14 +11,15 @@ struct EncryptionReader {
     private static let serviceAccountToken: String = "/var/run/secrets/kubernetes.io/serviceaccount/token"
 
     func read(_ root: ConfigurationReader) -> EncryptionSettings? {
-        guard let reader = root.nested("encryption") else { return nil }
+        guard let reader = root.nested("encryption", expecting: "rootKey") else { return nil }
         defer { reader.finish() }
         let previous = reader.list("previousRootKeys").compactMap(source)
         if previous.count > Self.maximumPreviousKeys {
             reader.note("may have at most \(Self.maximumPreviousKeys) entries", key: "previousRootKeys")
         }
-        if !reader.has("rootKey") { reader.miss("rootKey") }
-        return reader.nested("rootKey").flatMap(source).map { .init(rootKey: $0, previousRootKeys: previous) }
+        let current = reader.nested("rootKey", expecting: "file, vault or awsKms")
+        if current == nil { reader.miss("rootKey") }
+        return current.flatMap(source).map { .init(rootKey: $0, previousRootKeys: previous) }
     }
 
     private func source(_ reader: ConfigurationReader) -> RootKeySource? {
