@@ -94,7 +94,8 @@ final class StoryWriter {
                 part.reasons = ["its pattern matches the event now, but the rule was changed since then"]
             }
         } else {
-            part.failures = explanation.branches.compactMap(\.failure)
+            // A field that a truncated excerpt lacks may have been in the event.
+            part.failures = explanation.branches.compactMap(\.failure).filter { !isCut || !$0.values.isEmpty }
             part.reasons = part.failures.map(\.description)
             if isCut { part.reasons.append("the history has only the beginning of what the rules read of the event") }
         }
