@@ -163,7 +163,7 @@ let modules: [Target] = [
         ]
     ),
     library(.apis, "SourcesAPI", ["ServiceHosting", "WebhookSources"]),
-    library(.adapters, "Compression", ["CZlib", "SansIO"]),
+    library(.adapters, "Compression", ["CZlib", "CZstd", "SansIO"]),
     library(
         .adapters,
         "EmbeddedStore",
@@ -210,6 +210,7 @@ let testTargets: [Target] = [
     tests("ConsensusTests", ["Simulation", "TestSupport"]),
     tests("DeliveryTests", ["Delivery", "MemoryPorts"]),
     tests("EmbeddedStoreTests", ["EmbeddedStore", "MemoryPorts", "TestSupport"]),
+    tests("EncryptionTests", ["Compression", "Encryption", "TLS"]),
     tests("EndToEndTests", ["TestSupport", "busbar"], exclude: ["Scripts"]),
     tests("EventModelTests", ["EventModel"]),
     tests("EventPatternTests", ["EventPattern", "TestSupport"]),

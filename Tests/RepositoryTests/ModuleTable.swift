@@ -51,7 +51,7 @@ enum ModuleTable {
         "TLS": system.union(["COpenSSL", "NIOCore", "NIOPosix"]),
         "Transport": networking,
         "EmbeddedStore": system.union(["CStore", "CRocksDB", "CZstd"]),
-        "Compression": ["CZlib"],
+        "Compression": ["CZlib", "CZstd"],
         "NodeSettings": process.union(["Yams"]),
         "ClientCredentials": process,
         "RootKeys": process,

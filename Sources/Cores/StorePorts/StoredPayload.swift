@@ -15,6 +15,8 @@ package enum StoredPayload {
     package static let prefixBytes: Int = 8
     /// What encryption adds to a value.
     package static let overhead: Int = 60
+    /// The largest plaintext of a compressed value.
+    package static let maximumExpanded: Int = 4 << 20
 
     package static func marker(of bytes: UnsafeRawBufferPointer) -> Marker? {
         guard bytes.count >= prefixBytes, bytes[0] == 0xFF else { return nil }
@@ -35,10 +37,13 @@ package enum StoredPayload {
 }
 
 extension UnsafeRawBufferPointer {
-    /// The size of a stored value before encryption. It never exceeds `count`.
+    /// The size of a stored value before encryption. It is bounded, because nothing has authenticated it yet.
     package var plaintextCount: Int {
         guard StoredPayload.isEncrypted(self) else { return count }
-        return Swift.min(count, Int(UInt32(bigEndian: loadUnaligned(fromByteOffset: 4, as: UInt32.self))))
+        return Swift.min(
+            Swift.max(count, StoredPayload.maximumExpanded),
+            Int(UInt32(bigEndian: loadUnaligned(fromByteOffset: 4, as: UInt32.self)))
+        )
     }
 }
 

@@ -1,7 +1,8 @@
 import SansIO
 import StorePorts
 
-/// The start of an encrypted value. The ciphertext and the tag follow it.
+/// The start of an encrypted value. The ciphertext and the tag follow it. A ciphertext that is shorter than its plaintext
+/// was compressed first.
 ///
 /// Big-endian: the marker and the size of the plaintext (4 bytes each), the account and the number of the data key (8 each), the
 /// salt (16), and a counter (4). The last 12 bytes are the nonce.
@@ -59,14 +60,13 @@ struct CiphertextHeader {
 }
 
 extension CiphertextHeader {
-    /// Nil unless the bytes begin with a whole encrypted value.
+    /// Nil unless the bytes begin with an encrypted value.
     init?(_ bytes: UnsafeRawBufferPointer) {
         guard bytes.count >= StoredPayload.overhead, StoredPayload.marker(of: bytes) == .encrypted else { return nil }
         count = Int(bytes.integer(at: 4) as UInt32)
         key = DataKeyID(account: bytes.integer(at: 8), number: bytes.integer(at: 16))
         salt = WordPair(bytes.integer(at: 24), bytes.integer(at: 32))
         counter = bytes.integer(at: 40)
-        guard count <= bytes.count - StoredPayload.overhead else { return nil }
     }
 }
 

@@ -8,6 +8,8 @@ import StorePorts
 package final class EncryptedStore {
     /// Set it before ``unlock(storeKey:)``.
     package var cipher: (any CipherPort)?
+    /// Compresses large payloads before they are encrypted. Set it with ``cipher``.
+    package var compressor: (any CompressionPort)?
     /// Finds the resource that owns a queue, a target or an archive; nil for data of the node.
     package var resource: (StorePlace) -> KeyedResource? = { _ in nil }
     /// Whether rows reuse the ciphertext of their event. That saves replication in a cell, and only costs time elsewhere.
@@ -47,7 +49,7 @@ package final class EncryptedStore {
     /// Sets the key from which all account keys are derived. It cannot change once encryption is enabled.
     package func unlock(storeKey: [UInt8]) {
         guard !isEnabled else { return }
-        values = cipher.map { ValueCipher($0, storeKey: storeKey) }
+        values = cipher.map { ValueCipher($0, storeKey: storeKey, compressor: compressor) }
         values?.storedKey = { [weak self] id throws(CipherFailure) in
             guard let ring = self?.ring else { throw .noKey }
             return try ring.material(of: id)

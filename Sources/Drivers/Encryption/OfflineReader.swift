@@ -5,7 +5,9 @@ import StorePorts
 package struct OfflineReader {
     private let values: ValueCipher
 
-    package init(storeKey: [UInt8], cipher: any CipherPort) { values = ValueCipher(cipher, storeKey: storeKey) }
+    package init(storeKey: [UInt8], cipher: any CipherPort, compressor: (any CompressionPort)? = nil) {
+        values = ValueCipher(cipher, storeKey: storeKey, compressor: compressor)
+    }
 
     /// Nil if the value fails authentication, or is under a customer key.
     package func open(_ value: [UInt8], at location: ValueLocation) -> [UInt8]? {

@@ -22,6 +22,7 @@ final class ValueCipher {
     let cipher: any CipherPort
     /// Unwraps the keys of the ``KeyRing``.
     var storedKey: (DataKeyID) throws(CipherFailure) -> [UInt8] = { _ throws(CipherFailure) in throw .noKey }
+    private let compressor: (any CompressionPort)?
     private let storeKey: [UInt8]
     private var writers: [DataKeyID: Subkey] = [:]
     private var readers: [DataKeyID: [WordPair: Subkey]] = [:]
@@ -32,8 +33,11 @@ final class ValueCipher {
 
     /// A subkey takes about 2 KB. At this limit the cache starts again.
     private static let maximumCached: Int = 8_192
+    /// On its own, a smaller payload shrinks too little to pay for the CPU time.
+    private static let minimumCompressed: Int = 4_096
 
-    init(_ cipher: any CipherPort, storeKey: [UInt8]) {
+    init(_ cipher: any CipherPort, storeKey: [UInt8], compressor: (any CompressionPort)? = nil) {
+        self.compressor = compressor
         self.cipher = cipher
         self.storeKey = storeKey
     }
@@ -54,14 +58,15 @@ final class ValueCipher {
         let subkey = try writer(id)
         let header = CiphertextHeader(count: plaintext.count, key: id, salt: subkey.salt, counter: subkey.counter)
         subkey.counter += 1
-        subkey.bytes += plaintext.count
-        let size = plaintext.count + StoredPayload.overhead
+        let body = isHead ? plaintext : compressed(plaintext, at: location)
+        subkey.bytes += body.count
+        let size = body.count + StoredPayload.overhead
         let value = [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
             let bytes = UnsafeMutableRawBufferPointer(buffer)
             header.write(to: bytes)
             let output = UnsafeMutableRawBufferPointer(rebasing: bytes[CiphertextHeader.byteCount..<size])
             let succeeded = header.authenticate(at: location, isHead: isHead) { nonce, associated in
-                plaintext.withUnsafeBytes { subkey.key.encrypt($0, nonce: nonce, associated: associated, into: output) }
+                body.withUnsafeBytes { subkey.key.encrypt($0, nonce: nonce, associated: associated, into: output) }
             }
             count = succeeded ? size : 0
         }
@@ -82,22 +87,34 @@ final class ValueCipher {
         throws(CipherFailure) -> (bytes: [UInt8], key: DataKeyID)
     {
         guard let header = value.withUnsafeBytes({ CiphertextHeader($0) }),
-            value.count == header.count + StoredPayload.overhead
+            value.count <= header.count + StoredPayload.overhead
         else { throw .notAuthentic }
         let subkey = try reader(header.key, salt: header.salt)
         var succeeded = false
-        let plaintext = [UInt8](unsafeUninitializedCapacity: header.count) { buffer, count in
-            let output = UnsafeMutableRawBufferPointer(start: buffer.baseAddress, count: header.count)
+        let size = value.count - StoredPayload.overhead
+        let body = [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
+            let output = UnsafeMutableRawBufferPointer(start: buffer.baseAddress, count: size)
             succeeded = header.authenticate(at: location, isHead: isHead) { nonce, associated in
                 value.withUnsafeBytes { bytes in
                     let text = UnsafeRawBufferPointer(rebasing: bytes[CiphertextHeader.byteCount...])
                     return subkey.key.decrypt(text, nonce: nonce, associated: associated, into: output)
                 }
             }
-            count = succeeded ? header.count : 0
+            count = succeeded ? size : 0
         }
         guard succeeded else { throw .notAuthentic }
+        guard size < header.count else { return (body, header.key) }
+        guard let plaintext = compressor?.expand(body[...], count: header.count) else { throw .notAuthentic }
         return (plaintext, header.key)
+    }
+
+    /// Configuration rows stay uncompressed: they mix secrets with text that callers choose, so their size would leak.
+    private func compressed(_ plaintext: [UInt8], at location: ValueLocation) -> [UInt8] {
+        guard (Self.minimumCompressed...StoredPayload.maximumExpanded).contains(plaintext.count),
+            location.place != .configuration, let smaller = compressor?.compress(plaintext[...]),
+            smaller.count < plaintext.count
+        else { return plaintext }
+        return smaller
     }
 
     private func writer(_ id: DataKeyID) throws(CipherFailure) -> Subkey {

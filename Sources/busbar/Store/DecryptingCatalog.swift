@@ -1,3 +1,4 @@
+import Compression
 import EmbeddedStore
 import Encryption
 import NodeRuntime
@@ -37,7 +38,7 @@ struct DecryptingCatalog: RepairCatalog {
         }
         do {
             let key = try RootKeyCheck.open(WrappedStoreKey(decoding: rows[0].value), with: configuration)
-            reader = OfflineReader(storeKey: key.bytes, cipher: OpenSSLCipher())
+            reader = OfflineReader(storeKey: key.bytes, cipher: OpenSSLCipher(), compressor: ZstdCompressor())
         } catch {
             throw StoreError(.failed, "The store is corrupt, and cannot be examined: \(error)")
         }

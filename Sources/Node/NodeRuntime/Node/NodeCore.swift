@@ -4,6 +4,7 @@ import Accounting
 import Archiving
 import Authorization
 import Cluster
+import Compression
 import EmbeddedStore
 import Encryption
 import EventModel
@@ -141,6 +142,7 @@ final class NodeCore {
 
     private func connectEncryption(isInCell: Bool) {
         router.encryption.cipher = OpenSSLCipher()
+        router.encryption.compressor = ZstdCompressor()
         router.encryption.sharesCiphertext = isInCell
         router.encryption.onHistoryKey = { [history] in history?.encrypt(with: $0) }
         router.encryption.onCorruption = { [store] in store.report($0) }
