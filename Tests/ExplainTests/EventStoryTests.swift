@@ -56,6 +56,14 @@ import Testing
         #expect(story.cause.kind == .inQueue)
     }
 
+    @Test func aFieldBeyondTheExcerptIsNotCalledMissing() throws {
+        let pattern = #"{"detail":{"long":[{"prefix":"x"}],"n":[5]}}"#
+        scene.putRule("miss", pattern: pattern, on: scene.bus(), targets: [(scene.createQueue("q"), [:])])
+        let id = try put("shop", detail: #"{"long":"\#(String(repeating: "x", count: 2_000))","n":3}"#)
+        let reasons = try story(id).arrivals.first?.rules.first?.reasons
+        #expect(reasons == ["the history has only the beginning of what the rules read of the event"])
+    }
+
     /// Adjacent events with the same bus and rules are counted and noted together.
     @Test func eachEventOfACallHasItsOwnStoryAndCounts() throws {
         scene.createBus(scene.bus("other"))
