@@ -47,6 +47,7 @@ enum ModuleTable {
         "XMLReader": ["CExpat"],
         "Consensus": ["CRaft", "Synchronization"],
         "Replication": ["Synchronization"],
+        "MemoryPorts": ["Synchronization"],
         "HTTP2": ["CNghttp2", "Glibc"],
         "TLS": system.union(["COpenSSL", "NIOCore", "NIOPosix"]),
         "Transport": networking,

@@ -194,7 +194,9 @@ extension EmbeddedStore {
 
     /// Applies configuration changes, all or none.
     public func configure(_ changes: [ConfigurationChange], completion: @escaping StoreCompletion<Void>) {
-        if let unreserved { return later { completion(.failure(unreserved)) } }
+        if let error = unreserved ?? changes.compactMap(refuseRow).first {
+            return later { completion(.failure(error)) }
+        }
         submit(
             .whenSynchronised,
             at: .configuration,

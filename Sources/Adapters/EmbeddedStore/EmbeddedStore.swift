@@ -46,6 +46,9 @@ public final class EmbeddedStore: StorePort {
     /// Tells the account whose turn an operation uses.
     public var payer: ((StorePlace) -> UInt64?)?
 
+    /// Can refuse a change of the configuration before it is written.
+    package var refuseRow: (ConfigurationChange) -> StoreError? = { _ in nil }
+
     /// Whether several accounts use the store. Then the journal's thread has short time slices (``ThreadTurns``), the shard handles
     /// results of the RocksDB thread for a short time only before it does other work, and quiet accounts go first (``DiskPrecedence``).
     public var isShared = false {

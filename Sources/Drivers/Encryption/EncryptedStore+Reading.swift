@@ -21,6 +21,7 @@ extension EncryptedStore {
                     records[index].event = event
                     continue
                 }
+                status.erasedValues += 1
                 base.resolve(record.targets.map { DeliveryRef(event: record.sequence, target: $0) })
             } catch {
                 damage.append("event \(record.sequence): \(error.message)")
@@ -121,7 +122,9 @@ extension EncryptedStore {
         }
         guard !erased.isEmpty else { return plain }
         // If this fails, a later receive finds them again.
-        base.delete(queue: queue, keys: erased) { _ in }
+        base.delete(queue: queue, keys: erased) { [weak self, count = erased.count] result in
+            if case .success = result { self?.status.erasedValues += UInt64(count) }
+        }
         plain.nextVisibleAt = now
         return plain
     }

@@ -105,6 +105,14 @@ package final class EncryptedStore {
         }
     }
 
+    /// Refuses a row that bypasses this store and would count as corrupt at the next start.
+    package func refusal(ofDirect change: ConfigurationChange) -> StoreError? {
+        guard isEnabled, change.value?.withUnsafeBytes(StoredPayload.isEncrypted) == false,
+            !PlaintextRows.contains(change.key)
+        else { return nil }
+        return StoreError(.failed, "the row \(change.key) must be encrypted")
+    }
+
     func save(
         _ phase: EncryptionStatus.Phase,
         with rows: [ConfigurationChange],

@@ -21,6 +21,8 @@ package struct EncryptionStatus: Equatable, Sendable {
     package var obstacle: String?
     /// The values that failed authentication since the start.
     package var authenticationFailures: UInt64 = 0
+    /// The messages and recovered events that were dropped since the start, because their key was deleted.
+    package var erasedValues: UInt64 = 0
 
     package init() {}
 }

@@ -4,7 +4,8 @@ import StorePorts
 /// of them before it has the store key. Any other unencrypted row counts as corrupt.
 package enum PlaintextRows {
     private static let prefixes: [String] = [
-        "cell-state/", "drain/", "edge-crl/", "edge/", "encryption/root", "identity/", "invitation/", "leader/",
+        "cell-state/", "drain/", "edge-crl/", "edge-invitation/", "edge/", "encryption/root", "identity/",
+        "invitation/", "leader/",
         PurgeRequest.key,
     ]
 

@@ -67,6 +67,7 @@ extension NodeEncryption {
         page.single("busbar_encryption_enabled", status.phase == .off ? 0 : 1)
         page.single("busbar_encryption_converting", status.phase == .off || status.phase == .on ? 0 : 1)
         page.single("busbar_encryption_authentication_failures_total", status.authenticationFailures)
+        page.single("busbar_encryption_erased_total", status.erasedValues)
         page.family("busbar_key_paused_resources")
         for key in router.keys.unavailableKeys.prefix(Self.maximumNames) {
             page.sample("busbar_key_paused_resources", [("key", key.arn)], key.resources)

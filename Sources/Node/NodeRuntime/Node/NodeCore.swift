@@ -146,6 +146,7 @@ final class NodeCore {
         router.encryption.sharesCiphertext = isInCell
         router.encryption.onHistoryKey = { [history] in history?.encrypt(with: $0) }
         router.encryption.onCorruption = { [store] in store.report($0) }
+        store.refuseRow = { [weak encryption = router.encryption] in encryption?.refusal(ofDirect: $0) }
     }
 
     private func connectAdmin() {
