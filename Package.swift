@@ -210,7 +210,7 @@ let testTargets: [Target] = [
     tests("ConsensusTests", ["Simulation", "TestSupport"]),
     tests("DeliveryTests", ["Delivery", "MemoryPorts"]),
     tests("EmbeddedStoreTests", ["EmbeddedStore", "MemoryPorts", "TestSupport"]),
-    tests("EncryptionTests", ["Compression", "Encryption", "TLS"]),
+    tests("EncryptionTests", ["Compression", "Encryption", "MemoryPorts", "TLS"]),
     tests("EndToEndTests", ["TestSupport", "busbar"], exclude: ["Scripts"]),
     tests("EventModelTests", ["EventModel"]),
     tests("EventPatternTests", ["EventPattern", "TestSupport"]),

@@ -1,3 +1,4 @@
+import Compression
 import SansIO
 import StorePorts
 import TLS
@@ -11,7 +12,7 @@ import Testing
     private let place = ValueLocation.parked(DeliveryRef(event: 1, target: 2))
 
     private static func start(_ byte: UInt8 = 7) -> ValueCipher {
-        ValueCipher(OpenSSLCipher(), storeKey: Array(repeating: byte, count: 32))
+        ValueCipher(OpenSSLCipher(), storeKey: Array(repeating: byte, count: 32), compressor: ZstdCompressor())
     }
 
     private func hex(_ bytes: [UInt8]) -> String { bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() }

@@ -26,8 +26,8 @@ extension RouterContext {
     }
 
     /// Whether a bus is bound to a customer key.
-    func hasCustomerKey(bus arn: String) -> Bool {
-        guard keyRing.hasBindings, let bus = BusAddress(arn: arn) else { return false }
+    func hasCustomerKey(_ bus: BusAddress) -> Bool {
+        guard keyRing.hasBindings else { return false }
         return keyRing.customerKey(of: KeyedResource(.bus, region: bus.region, account: bus.account, name: bus.name))
             != nil
     }

@@ -200,7 +200,7 @@ package final class BusIntake {
         guard let history = context.history else {
             return place.matcher.match(event.bytes, from: event.start, only: path.rules)
         }
-        if context.hasCustomerKey(bus: path.bus) {
+        if context.hasCustomerKey(path.destination) {
             // The history outlives the deletion of a key, so it gets only the metadata.
             history.latest.write(beginningOf: event.bytes[event.start...])
             return place.matcher.match(event.bytes, from: event.start, only: path.rules)
