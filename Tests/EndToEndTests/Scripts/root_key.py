@@ -67,7 +67,7 @@ command(node, 0, "busbar encryption rotate", "doctor")
 chance = random.Random(46)
 for _ in range(harness.rounds(1, long=20)):
     use(node, *chance.sample([first, second], 2))
-    calls = node.metrics()["busbar_root_key_calls_total"] + chance.randrange(2)
+    calls = node.metrics()["busbar_root_key_calls_total"]
     with subprocess.Popen([cluster.BUSBAR, "encryption", "rotate", "--admin", node.admin_url]):
         until("the rotation begins", lambda calls=calls: node.metrics()["busbar_root_key_calls_total"] > calls)
         node.kill()
