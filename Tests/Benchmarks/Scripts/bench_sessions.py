@@ -32,14 +32,16 @@ def entries(count: int, size: int) -> bytes:
 class Node:
     """A node without an audit log and a history, which would grow with every call."""
 
-    def __init__(self, program: str, folder: pathlib.Path, others: dict[str, Credentials] | None = None) -> None:
+    def __init__(
+        self, program: str, folder: pathlib.Path, others: dict[str, Credentials] | None = None, settings: dict[str, object] | None = None,
+    ) -> None:
         roots = {ACCOUNT: ROOT, **(others or {})}
         self.folder = folder
         configuration = {
             "cell": "bench", "node": "bench-1", "data": str(folder / "data"), "listeners": [{"host": "127.0.0.1", "port": 0}],
             "accounts": [{"id": account, "keys": [{"id": key.access_key, "secret": key.secret_key}]} for account, key in roots.items()],
             "admin": {"host": "127.0.0.1", "port": 0},
-            "log": {"format": "json"}, "audit": {"enabled": False}, "store": {"historyMegabytes": 0},
+            "log": {"format": "json"}, "audit": {"enabled": False}, "store": {"historyMegabytes": 0}, **(settings or {}),
         }
         (folder / "busbar.yaml").write_text(json.dumps(configuration))
         command = [program, "serve", "--config", str(folder / "busbar.yaml")]
