@@ -66,7 +66,7 @@ struct CorruptibleStore {
         let messages = numbers.map { number in
             var message = QueueMessage.sample(number)
             message.content = content(number, bytes)
-            message.group = Catalog().group(of: message.content, in: queue)
+            message.group = Catalog().group(of: message.content, key: message.key, in: queue)
             return message
         }
         return QueueSend(queue: queue, messages: messages, durable: true)
