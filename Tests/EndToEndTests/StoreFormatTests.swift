@@ -36,6 +36,10 @@ extension DurabilityTests {
             expectSuccess(try await runWithOwnNodes("identity_store.py"))
         }
 
+        @Test func aStoreOfFormat3OpensWhole() async throws {
+            expectSuccess(try await runWithOwnNodes("encrypted_store.py"))
+        }
+
         @Test func theLogOfACellOfAnEarlierReleaseOpensWhole() async throws {
             expectSuccess(
                 try await runWithCluster("cell_store.py", (1...3).map { "west/west-\($0)=111122223333" })
