@@ -30,7 +30,11 @@ struct EncryptionReader {
 
     private func file(_ reader: ConfigurationReader) -> RootKeySource? {
         guard let path = secretFile("file", reader) else { return nil }
-        do { _ = try RootKeySource.key(inFile: path) } catch { reader.note("cannot be used: \(error)", key: "file") }
+        do {
+            if Set(try RootKeySource.key(inFile: path)).count < 8 {
+                reader.warn("has a key that is not random: rotate to one from `openssl rand -hex 32`", key: "file")
+            }
+        } catch { reader.note("cannot be used: \(error)", key: "file") }
         let resolved = { (path: String) in URL(fileURLWithPath: path).resolvingSymlinksInPath().path }
         if let data, resolved(path).hasPrefix(resolved(data) + "/") {
             reader.note("must be outside the data directory, whose copies would contain the key", key: "file")

@@ -65,7 +65,12 @@ struct BackupCommand: AsyncParsableCommand {
             }
             let size = BackupCommand.size(files: view["files"]?.integer ?? 0, bytes: view["bytes"]?.integer ?? 0)
             print("\(path): \(size), as of \(view["time"]?.string ?? "")")
-            if let rootKey = view["rootKey"]?.string { StandardStreams.say(RootKeyCheck.reminder(rootKey)) }
+            guard let rootKey = view["rootKey"]?.string else { return }
+            StandardStreams.say(RootKeyCheck.reminder(rootKey))
+            // A nightly job must not replace good backups with ones that nobody can open.
+            if let error = try client.get("/encryption/check")["rootKeyError"]?.string {
+                throw Failure(description: "The backup is kept, but the node could not open it now: \(error)")
+            }
         }
     }
 

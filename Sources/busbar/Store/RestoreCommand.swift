@@ -61,7 +61,7 @@ struct RestoreCommand: AsyncParsableCommand {
         CellDirectory.noteReplacedStore(in: directory)
         try InviterFile.remove(in: directory)
         for line in lines { print(line) }
-        if let advice = RootKeyCheck.advice(forRestored: directory, file: config) { StandardStreams.say(advice) }
+        if let advice = RootKeyCheck.advice(forStoreIn: directory, file: config) { StandardStreams.say(advice) }
     }
 
     /// Restores a backup, and repeats the changes in a log. Returns what there is to say.

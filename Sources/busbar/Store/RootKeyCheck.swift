@@ -17,8 +17,8 @@ enum RootKeyCheck {
             .key
     }
 
-    /// What a restored store still needs; nil if nothing. The key may be installed later, so this is no failure.
-    static func advice(forRestored directory: String, file: String?) -> String? {
+    /// What a closed store still needs; nil if nothing. The key may be installed later, so this is no failure.
+    static func advice(forStoreIn directory: String, file: String?) -> String? {
         do {
             guard let wrapped = try WrappedStoreKey.read(in: directory) else { return nil }
             guard let file else { return "The store is encrypted, and needs the root key \(wrapped.rootKey)." }

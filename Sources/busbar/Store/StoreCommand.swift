@@ -64,7 +64,13 @@ struct StoreCommand: AsyncParsableCommand {
         func run() async throws {
             let directory = try location.directory()
             let report = try prepare(directory, location).report
-            guard !report.findings.isEmpty else { return print("The store in \(directory) is intact.") }
+            guard !report.findings.isEmpty else {
+                print("The store in \(directory) is intact.")
+                if let advice = RootKeyCheck.advice(forStoreIn: directory, file: location.config) {
+                    StandardStreams.say(advice)
+                }
+                return
+            }
             if CellDirectory.exists(in: directory) {
                 for finding in report.findings { print("Corrupt: \(finding.file): \(finding.detail)") }
                 print(

@@ -13,6 +13,7 @@ from root_key_scene import (
     expect_message,
     expect_refusal,
     new_key,
+    secret_file,
     store_message,
     use,
 )
@@ -64,6 +65,7 @@ part("a crash during a rotation loses nothing")
 use(node, second, first)
 node.start()
 command(node, 0, "busbar encryption rotate", "doctor")
+command(node, 0, arn, "doctor")
 chance = random.Random(46)
 for _ in range(harness.rounds(1, long=20)):
     use(node, *chance.sample([first, second], 2))
@@ -84,6 +86,7 @@ expect_message(node.start())
 
 part("a running node recovers from the loss of its key file")
 Path(second["file"]).unlink()
+command(node, 1, "could not open it", "backup", str(WORK / "keyless"))
 command(node, 1, "cannot be used", "encryption", "status")
 equal(node.metrics()["busbar_root_key_usable"], 0)
 expect_message(node)
@@ -94,6 +97,9 @@ expect_message(node.start())
 node.stop()
 
 part("a backup needs the key of its time")
+weak = use(node, {"file": secret_file("zero.key", "0" * 64)})
+busbar(0, "not random", "config", "check", weak)
+busbar(0, "does not open", "store", "check", "--config", weak)
 file = use(node, second)
 busbar(0, "intact", "store", "check", "--config", file)
 busbar(0, first["file"], "backup", "verify", backup)
