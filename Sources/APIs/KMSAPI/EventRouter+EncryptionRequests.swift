@@ -7,7 +7,7 @@ import Router
 import ServiceKit
 
 extension EventRouter {
-    /// The ARNs of keys, and of the resources whose owners have asked for encryption. Schedules are not in memory, and are left out.
+    /// The ARNs of keys, and of the resources whose owners have asked for encryption. The schedule driver lists its own.
     package func resourcesAskingForEncryption(limit: Int) -> [String] {
         let state = catalog.state
         var found = state.storedBuses.filter { $0.bus.kmsKeyIdentifier != nil }.map(\.address.arn)

@@ -21,6 +21,8 @@ struct RemoteOperation {
 
     let name: String
     var call: APICall
+    /// The key that the caller's own policies allow: see ``RemoteKeyCheck``.
+    var checkedKey: String?
 
     var encoded: [UInt8] {
         var fields = RemotePrincipal(call.caller.subject, sourceARN: call.caller.source).json
@@ -32,6 +34,7 @@ struct RemoteOperation {
         fields.put("userAgent", call.userAgent)
         fields.put("referer", call.referer)
         fields.put("traceHeader", call.traceHeader)
+        fields.put("checkedKey", checkedKey)
         fields["isSecure"] = .bool(call.isSecure)
         fields["input"] = .object(call.input)
         return JSONValue.object(fields).bytes
@@ -60,6 +63,7 @@ extension RemoteOperation {
         )
         caller.source = principal.sourceARN.isEmpty ? nil : principal.sourceARN
         self.name = name
+        checkedKey = fields["checkedKey"]?.string
         call = APICall(
             caller: caller,
             region: region,

@@ -62,10 +62,14 @@ final class RemoteOperationClient: APIService {
             CallFrame(method: method, account: owner, source: source, body: body)
         }
         var isCancelled = false
+        var hasClientEnded = false
         if access.wait > .zero {
             // Otherwise the long poll of a client that has gone would hide the next message.
             let endWait = { [methods] in forwarder.call(frame(methods.endWait, id), timeout: Self.timeout) { _ in } }
-            call.onClientEnd(endWait)
+            call.onClientEnd {
+                hasClientEnded = true
+                endWait()
+            }
             call.onCancel {
                 isCancelled = true
                 endWait()
@@ -84,6 +88,15 @@ final class RemoteOperationClient: APIService {
             case .failure(var failure):
                 if !bytes.isEmpty { failure.mayHaveArrived = true }
                 answer(.failure(Self.error(failure, owner)))
+            case .success(let part) where bytes.isEmpty && part.first == RemoteKeyCheck.marker:
+                guard request.checkedKey == nil, let key = RemoteKeyCheck(part) else {
+                    return answer(.failure(AWSError(.serviceUnavailable, "The key of the queue has changed.")))
+                }
+                if let error = key.refusal(of: call, access, router: router) { return answer(.failure(error)) }
+                var checked = request
+                checked.checkedKey = key.key
+                if hasClientEnded { checked.call.input["WaitTimeSeconds"] = 0 }
+                run(checked, operation, access, forwarder, answer)
             case .success(let part):
                 absent.noteResponse(of: owner, now: now)
                 bytes += part.dropFirst()

@@ -21,6 +21,7 @@ final class RemoteOperationServer {
 
     private weak var service: (any CrossAccountService)?
     private weak var front: APIFront?
+    private weak var router: EventRouter?
     private let signingName: String
     private let clock: any ClockPort
     private var endWaits: [Key: () -> Void] = [:]
@@ -33,6 +34,7 @@ final class RemoteOperationServer {
         let model = service.model
         self.service = service
         self.front = front
+        self.router = router
         signingName = model.signingName
         clock = front.clock
         let methods = RemoteOperation.Methods(service: model.name)
@@ -52,7 +54,9 @@ final class RemoteOperationServer {
     }
 
     private func run(_ incoming: IncomingCall, respond: @escaping (CallResponse) -> Void) {
-        guard let front, let service, let served = front.services[signingName] else { return respond(.unsupported) }
+        guard let front, let router, let service, let served = front.services[signingName] else {
+            return respond(.unsupported)
+        }
         guard let request = RemoteOperation(incoming, now: clock.now) else {
             return respond(.rejected("The request is malformed, or names a principal of another account."))
         }
@@ -60,6 +64,9 @@ final class RemoteOperationServer {
         var call = request.call
         guard let access = service.foreignAccess(of: request.name, call), access.resource.account == incoming.account
         else { return respond(.rejected("The request names no resource of account \(incoming.account).")) }
+        if let check = RemoteKeyCheck(for: call, access, router: router), check.key != request.checkedKey {
+            return respond(.success(check.encoded))
+        }
         let (source, throttling) = (call.caller.account, served.model.throttling)
         let key = Key(account: source, requestID: Array(call.requestID.utf8))
         let answer = { [self] (result: APIResult) in respond(part(of: RemoteOperation.encode(result)[...], key)) }

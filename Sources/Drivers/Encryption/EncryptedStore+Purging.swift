@@ -3,9 +3,16 @@ import StorePorts
 
 extension EncryptedStore {
     /// Removes overwritten and deleted configuration rows, such as keys, from the files of all members, in the background.
-    package func purgeFiles() {
+    package func purgeFiles() { preparePurge()?.start() }
+
+    /// A purge to store in the same write as a deletion, so that no crash separates them. Call `start` after that write.
+    package func preparePurge() -> (change: ConfigurationChange, start: () -> Void)? {
         // A conversion ends with a purge of its own.
-        if !acceptsPlaintext { begin(PurgeRequest(number: nextSequence(), includesPayloads: status.phase == .purging)) }
+        guard !acceptsPlaintext else { return nil }
+        let request = PurgeRequest(number: nextSequence(), includesPayloads: status.phase == .purging)
+        // From here on, the end of an earlier purge must not remove the row.
+        pendingPurge = request
+        return (request.change, { [self] in if pendingPurge != nil { watchPurge() } })
     }
 
     func begin(_ request: PurgeRequest) {

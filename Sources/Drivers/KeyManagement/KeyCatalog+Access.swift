@@ -22,19 +22,40 @@ extension KeyCatalog {
         guard let address = addresses[arn], let key = keys[address], key.state == .enabled else {
             return fault(of: arn)
         }
+        // Like a queue without a policy, a key without one serves the rules of its own account.
+        if case .service(_, _, address.account) = user.subject, key.policy == nil, !isStrict { return nil }
+        return fault(on: resource(address), access, for: scope, region: address.region, by: user)
+    }
+
+    package func aliasNames(ofARN arn: String) -> [String] { addresses[arn].map(aliasNames(of:)) ?? [] }
+
+    /// The key of a resource in another cell, as policies see it.
+    package func foreignKey(_ arn: String, aliases: [String], of owner: PolicyResource) -> PolicyResource {
+        var key = PolicyResource(arn: arn, account: owner.account, region: ARN(arn)?.region ?? "")
+        key.attributes = ManagedKey.conditionKeys
+        key.attributes.append(("kms:ResourceAliases", aliases.map { "alias/\($0)" }))
+        return key
+    }
+
+    /// Why policies refuse the use of a key, whatever its state.
+    package func fault(
+        on resource: PolicyResource,
+        _ access: KeyAccess,
+        for scope: KeyScope,
+        region: String,
+        by user: KeyUser
+    ) -> KeyFault? {
         let names = scope.names
         var conditions = user.conditions
-        if case .service(_, _, let account) = user.subject {
-            // Like a queue without a policy, a key without one serves the rules of its own account.
-            if key.policy == nil, account == address.account, !isStrict { return nil }
-        } else {
-            conditions.append(("kms:ViaService", ["\(names.service).\(address.region).amazonaws.com"]))
+        switch user.subject {
+        case .service: break
+        default: conditions.append(("kms:ViaService", ["\(names.service).\(region).amazonaws.com"]))
         }
-        let (resource, context) = (resource(address), EncryptionContext([(names.key, names.arn)]).conditionKeys)
+        let context = EncryptionContext([(names.key, names.arn)]).conditionKeys
         for action in access.actions {
             let all = action == "kms:DescribeKey" ? conditions : conditions + context
             let request = AccessRequest(subject: user.subject, action: action, resource: resource, context: all)
-            if case .denied(let text) = decider.decide(request) { return KeyFault(arn, .denied(text)) }
+            if case .denied(let text) = decider.decide(request) { return KeyFault(resource.arn, .denied(text)) }
         }
         return nil
     }

@@ -8,6 +8,8 @@ import StorePorts
 /// Rotates and deletes keys when their time comes, and keeps them from moving to an unencrypted cell.
 final class KeyLifecycle: DurableService {
     private static let interval: Duration = .seconds(60)
+    /// The wall clock can be wrong at a start. This is the operator's time to correct it before a loaded key is deleted.
+    private static let minimumRunningTime: Duration = .seconds(12 * 3_600)
 
     let name: String = "kms-lifecycle"
     private let catalog: KeyCatalog
@@ -15,6 +17,8 @@ final class KeyLifecycle: DurableService {
     private var clock: any ClockPort { storage.clock }
     /// When each key is due, by the steady clock. A wall clock that jumps ahead must not erase data early.
     private var due: [ResourceKey: Timestamp] = [:]
+    /// The keys whose postponed deletion has been logged.
+    private var announced: Set<ResourceKey> = []
     private var isRunning: Bool = false
     private var isArmed: Bool = false
 
@@ -22,7 +26,9 @@ final class KeyLifecycle: DurableService {
         self.catalog = catalog
         catalog.keys.onReplace = { [weak self] address, old, new in
             guard let self, old?.due != new?.due else { return }
-            due[address] = new?.due.map { self.clock.now + ($0 - self.clock.wall) }
+            let minimum: Duration = old == nil && new?.state.deletionDate != nil ? Self.minimumRunningTime : .zero
+            due[address] = new?.due.map { self.clock.now + max($0 - self.clock.wall, minimum) }
+            announced.remove(address)
             arm(after: Self.interval)
         }
     }
@@ -43,7 +49,7 @@ final class KeyLifecycle: DurableService {
     private func sweep() {
         guard isRunning else { return }
         let now = clock.now
-        var hasDeleted = false
+        announcePostponedDeletions()
         let addresses = due.filter { $0.value <= now }.keys.sorted { $0.text < $1.text }
         addresses[...].forEachInTurn { [self] address, next in
             advance(address) { [self] result in
@@ -53,13 +59,25 @@ final class KeyLifecycle: DurableService {
                         ["key": address.kmsARN, "reason": "\(error)"]
                     )
                 }
-                if catalog[address] == nil { hasDeleted = true }
                 clock.yield { next(.success(())) }
             }
         } completion: { [self] (_: Result<Void, StoreError>) in
-            if hasDeleted { catalog.encryption.purgeFiles() }
             isArmed = false
             arm(after: Self.interval)
+        }
+    }
+
+    private func announcePostponedDeletions() {
+        let (now, wall) = (clock.now, clock.wall)
+        let postponed = due.filter { address, time in
+            time > now + Self.interval && catalog[address]?.state.deletionDate.map { $0 <= wall } == true
+        }
+        for (address, time) in postponed.sorted(by: { $0.key.text < $1.key.text }) {
+            guard announced.insert(address).inserted else { continue }
+            catalog.warn(
+                "the deletion date of a key has passed: check the clock before its data is erased",
+                ["key": address.kmsARN, "secondsLeft": "\((time - now).components.seconds)"]
+            )
         }
     }
 
@@ -92,6 +110,9 @@ final class KeyLifecycle: DurableService {
         catalog.ring.erase(key: address.kmsARN) { [self] result in
             if case .failure(let error) = result { return completion(.failure(.store(error))) }
             catalog.warn("the waiting period of a key has ended, and its data is erased", ["key": address.kmsARN])
+            if let purge = catalog.encryption.preparePurge() {
+                writes.append(PreparedWrite(change: purge.change, apply: purge.start))
+            }
             storage.commit(writes, of: address.account, completion: completion)
         }
     }

@@ -57,4 +57,9 @@ package struct PreparedWrite {
     let change: ConfigurationChange
     /// Updates the table in memory.
     let apply: () -> Void
+
+    package init(change: ConfigurationChange, apply: @escaping () -> Void) {
+        self.change = change
+        self.apply = apply
+    }
 }

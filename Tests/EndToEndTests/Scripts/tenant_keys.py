@@ -9,7 +9,20 @@ from pathlib import Path
 import boto3
 import cluster
 import harness
-from harness import A, B, bus_arn, check, entry, equal, fails, part, put, queue_arn, receive, until
+from harness import (
+    A,
+    B,
+    bus_arn,
+    check,
+    entry,
+    equal,
+    fails,
+    part,
+    put,
+    queue_arn,
+    receive,
+    until,
+)
 from source_scene import Tenant, post
 
 GUIDE = (Path(__file__).resolve().parents[3] / "docs/guides/keys.md").read_text()
@@ -70,8 +83,31 @@ key, url = recipe["key"], f"/{A}/orders"
 receive(sqs, url)
 policy = json.loads(kms.get_key_policy(KeyId=key)["Policy"])
 policy["Statement"] += [json.loads(BLOCKS["json"].replace(A, account)) for account in (A, B)]
+policy["Statement"].append({"Effect": "Allow", "Principal": {"AWS": B}, "Action": "kms:*", "Resource": "*"})
 kms.put_key_policy(KeyId=key, Policy=json.dumps(policy))
 data_key = kms.generate_data_key(KeyId="alias/orders", KeySpec="AES_256", EncryptionContext={"a": "b"})
+
+part("a caller of another cell needs the key in its own policies")
+sqs.add_permission(QueueUrl=url, Label="b", AWSAccountIds=[B], Actions=["*"])
+iam = boto3.Session(*credentials[B], region_name=harness.REGION).client("iam", endpoint_url=address(east))
+iam.create_user(UserName="bob")
+access = iam.create_access_key(UserName="bob")["AccessKey"]
+credentials["bob"] = (access["AccessKeyId"], access["SecretAccessKey"])
+bob = clients(east, "bob")[2]
+
+
+def set_policy(name, effect, action, resource):
+    document = {"Version": "2012-10-17", "Statement": [{"Effect": effect, "Action": action, "Resource": resource}]}
+    iam.put_user_policy(UserName="bob", PolicyName=name, PolicyDocument=json.dumps(document))
+
+
+set_policy("queues", "Allow", "sqs:*", "*")
+fails("KMS.AccessDeniedException", key, bob.send_message, QueueUrl=url, MessageBody="refused")
+set_policy("key", "Allow", "kms:*", key)
+bob.send_message(QueueUrl=url, MessageBody="allowed")
+equal(receive(bob, url)["Body"], "allowed")
+set_policy("deny", "Deny", "kms:Decrypt", key)
+fails("KMS.AccessDeniedException", key, bob.receive_message, QueueUrl=url)
 
 part("every way in fails or waits")
 _, sender, sender_sqs = clients(east, B)
@@ -90,7 +126,7 @@ sqs.send_message(QueueUrl=url, MessageBody=json.dumps({"id": "stored"}))
 
 kms.disable_key(KeyId=key)
 expect_pause()
-post(hook["Url"], b"{}", {"Authorization": f"Bearer {hook['Secret']}", "Content-Type": "application/json"}, status=503)
+post(hook["Url"], "{}", {"Authorization": f"Bearer {hook['Secret']}", "Content-Type": "application/json"}, status=503)
 for response in (sender.put_events(Entries=[entry(0, bus_arn(A, "orders"))]), sender.put_partner_events(Entries=[entry(0, source=source)])):
     check(key in response["Entries"][0]["ErrorMessage"], response)
 [local], [remote] = put(events, entry(1)), put(sender, entry(2))

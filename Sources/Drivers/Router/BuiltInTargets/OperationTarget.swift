@@ -1,6 +1,8 @@
 import Authorization
 import Delivery
 import EventModel
+import SansIO
+import StorePorts
 
 /// An operation of this node's own services, with the schedule's `Input` as its members (spec: patterns §8.7).
 final class OperationTarget: TargetKind {
@@ -11,6 +13,8 @@ final class OperationTarget: TargetKind {
     static let isLocal = false
 
     let target: RuleTarget
+    /// When an operation last failed for an unavailable key of the target's own account.
+    private(set) var lastKeyRefusal: Timestamp?
     private let context: RouterContext
     private var arn: String { target.revision.target.arn }
 
@@ -71,7 +75,13 @@ final class OperationTarget: TargetKind {
             var call = common
             call.input = input
             call.bytes = payload.body.count
-            operations.run(call) { failure in
+            operations.run(call) { [self] failure in
+                if let text = failure?.message, KeyFault.isPause(text),
+                    text.split(separator: " ").lazy.compactMap({ ARN(String($0)) }).first?.account
+                        == target.account.description
+                {
+                    lastKeyRefusal = context.clock.now
+                }
                 results.add(DeliveryResult(index, failure.map { .failed($0.waitingForKey()) } ?? .delivered))
             }
             return nil

@@ -27,6 +27,8 @@ package final class TargetDispatcher {
     package var retired = RetiredRevisions()
     /// The targets to wake when a key changes, by its ARN.
     var waitingForKeys: [String: Set<UInt64>] = [:]
+    /// The targets that need or needed a key of their own account.
+    var keyWaits: [UInt64: KeyWait] = [:]
 
     init(_ context: RouterContext) {
         self.context = context
@@ -54,6 +56,7 @@ package final class TargetDispatcher {
 
     func forget(_ key: UInt64) {
         prepared[key] = nil
+        keyWaits[key] = nil
         guard let owner = context.catalog.state.revision(key).flatMap(Self.owner) else { return }
         targetsByOwner[owner]?.remove(key)
         if targetsByOwner[owner]?.isEmpty == true { targetsByOwner[owner] = nil }
@@ -99,9 +102,9 @@ extension TargetDispatcher: DeliveryDispatcher {
         if let owner = kind.target.owner, !type(of: kind).isExternal,
             let policy = context.retryPolicy(of: kind.target, to: owner, acceptedAt: acceptedAt)
         {
-            return extending(policy, of: kind)
+            return extending(policy, of: kind, key)
         }
-        return extending(kind.retryPolicy(acceptedAt: acceptedAt), of: kind)
+        return extending(kind.retryPolicy(acceptedAt: acceptedAt), of: kind, key)
     }
 
     package func backlogLimits(of key: UInt64) -> BacklogLimits? { target(key)?.limits }

@@ -38,6 +38,15 @@ extension NodeCore {
 
     /// Checks the intake and the other cells, and connects to each of their nodes.
     func diagnose(adding found: Diagnosis, completion: @escaping (Diagnosis) -> Void) {
+        guard let encryption = admin.encryption else { return diagnoseServing(adding: found, completion: completion) }
+        encryption.checkSchedules(of: configuration.cell) { [self] findings in
+            var diagnosis = found
+            diagnosis.findings += findings
+            diagnoseServing(adding: diagnosis, completion: completion)
+        }
+    }
+
+    private func diagnoseServing(adding found: Diagnosis, completion: @escaping (Diagnosis) -> Void) {
         var diagnosis = found
         diagnosis.findings += servingFindings + (fleet?.findings ?? [])
         diagnosis.findings += admin.encryption?.findings(of: configuration.cell) ?? []
