@@ -118,11 +118,12 @@ node.start().stop()
 data = Path(node.directory, "data")
 corrupt(largest(data, "rocksdb/*.sst"))
 busbar(1, "use --config", "store", "repair", "--data", data)
-busbar(0, ":large (19 remain)", "store", "repair", "--config", file)
+# Two compressed messages share a block.
+busbar(0, ":large (18 remain)", "store", "repair", "--config", file)
 for table in data.glob("rocksdb/*.sst"):
     if b"ciphertext" in table.read_bytes():
         corrupt(table, "remove")
 busbar(1, "--key-from", "store", "repair", "--config", file)
 busbar(0, "is repaired", "store", "repair", "--config", file, "--key-from", backup)
 node.start()
-equal(number_of(sqs.receive_message(QueueUrl=sqs.get_queue_url(QueueName="large")["QueueUrl"])["Messages"][0]), 1)
+equal(number_of(sqs.receive_message(QueueUrl=sqs.get_queue_url(QueueName="large")["QueueUrl"])["Messages"][0]), 2)
