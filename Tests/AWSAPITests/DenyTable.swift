@@ -223,11 +223,15 @@ struct DenyTable {
             ("ListQueueSizes ListDeadLetterQueues", none, "", nil),
             ("GetLinkPolicy", rule, "'bus':'b','rule':'r','target':'t'", "events:ListTargetsByRule"),
             ("GetScheduleTimes", schedule, "'schedule':'s'", "scheduler:GetSchedule"),
-            ("SampleArchive", Resource(arn: scene.arn("events", "archive/a")), "'archive':'a'", nil),
+            (
+                "SampleArchive", Resource(arn: scene.arn("events", "archive/a")), "'archive':'a'",
+                "events:DescribeArchive"
+            ),
             ("GetDeadLetterCauses TestRedrive", queue, "'queue':'@'", "sqs:GetQueueAttributes"),
             ("PeekMessages PeekDeadLetters", queue, "'queue':'@'", "sqs:ReceiveMessage"),
             ("RedriveDeadLetters PurgeDeadLetters", queue, "'queue':'@'", "sqs:DeleteMessage"),
         ]
+        add("RedriveDeadLetters", queue, "'queue':'@'", action: "sqs:ReceiveMessage")
         add("ListQueueSizes ListDeadLetterQueues", Resource(arn: scene.arn("sqs", "*")), action: "sqs:ListQueues")
         for (names, resource, fields, other) in table {
             for name in names.split(separator: " ") { add(String(name), resource, fields, action: "busbar:\(name)") }

@@ -1,6 +1,7 @@
 import AWSWire
 import Authorization
 import Encryption
+import EventModel
 import KeyManagement
 import Router
 import StorePorts
@@ -44,6 +45,13 @@ struct CallerAccess {
         else { return }
         if case .denied(let text) = fault.reason { throw AWSError(.accessDenied, text) }
         throw AWSError(.illegalStatus, fault.message)
+    }
+
+    /// The same caller in the region of a resource. Policies may confine it to some regions.
+    func inRegion(of arn: String) -> CallerAccess {
+        var there = call
+        there.region = ARN(arn)?.region ?? call.region
+        return CallerAccess(call: there, router: router)
     }
 
     func resource(_ arn: String) -> PolicyResource {

@@ -37,7 +37,7 @@ extension InspectionService {
         request.choice.rule = input.string("rule", length: 1...1_600)
         request.choice.before = input.time("before")
         try input.finish()
-        try require(action.queueAction, onExisting: queue, call)
+        for needed in action.queueActions { try require(needed, onExisting: queue, call) }
         let access = access(of: call)
         if action == .peek { try access.requireWholeEvents(on: call.anyResource) }
         if action == .peek || action == .redrive {
@@ -79,12 +79,13 @@ extension LetterRequest.Action {
         }
     }
 
-    /// The action of SQS that the caller needs too.
-    fileprivate var queueAction: String {
+    /// The actions of SQS that the caller needs too.
+    fileprivate var queueActions: [String] {
         switch self {
-        case .count, .plan: "sqs:GetQueueAttributes"
-        case .peek: "sqs:ReceiveMessage"
-        case .redrive, .purge: "sqs:DeleteMessage"
+        case .count, .plan: ["sqs:GetQueueAttributes"]
+        case .peek: ["sqs:ReceiveMessage"]
+        case .redrive: ["sqs:ReceiveMessage", "sqs:DeleteMessage"]
+        case .purge: ["sqs:DeleteMessage"]
         }
     }
 }

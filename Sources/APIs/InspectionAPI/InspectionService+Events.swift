@@ -23,10 +23,7 @@ extension InspectionService {
         let access = access(of: call)
         try access.requireWholeEvents(on: call.anyResource)
         let reader = StoryReader(account: account, principal: call.caller.arn) { place in
-            // A story crosses regions, and policies may confine the caller to some.
-            var there = call
-            there.region = ARN(place)?.region ?? call.region
-            let access = CallerAccess(call: there, router: access.router)
+            let access = access.inRegion(of: place)
             let resource = access.resource(place)
             guard BusAddress(arn: place) != nil else { return access.allows("sqs:GetQueueAttributes", on: resource) }
             let actions =
@@ -39,9 +36,27 @@ extension InspectionService {
         searches[account, default: 0] += 1
         router.story(of: id, for: reader) { [self] story in
             searches[account] = searches[account].flatMap { $0 > 1 ? $0 - 1 : nil }
+            do throws(AWSError) {
+                try Self.requireTargets(in: story, access)
+            } catch {
+                return respond(.failure(error))
+            }
             var output = story.json
+            // As text too, because a browser's JSON parser rounds large numbers.
+            output["excerpts"] = .array(story.arrivals.map { .string(JSONValue.object($0.event).text) })
             output["lines"] = .array(story.lines.map(JSONValue.string))
             respond(.success(output))
+        }
+    }
+
+    /// The cause, the advice and later hops all name targets, so a story cannot be shown without them.
+    private static func requireTargets(in story: EventStory, _ caller: CallerAccess) throws(AWSError) {
+        for arrival in story.arrivals {
+            guard let bus = BusAddress(arn: arrival.bus), bus.account == caller.call.caller.account else { continue }
+            let access = caller.inRegion(of: arrival.bus)
+            for rule in arrival.rules where !rule.targets.isEmpty {
+                try access.require("events:ListTargetsByRule", on: access.resource(bus.ruleARN(rule.name)))
+            }
         }
     }
 
@@ -58,6 +73,7 @@ extension InspectionService {
         let from = input.time("from") ?? Timestamp(milliseconds: .min)
         let limit = input.integer("limit", range: 1...100) ?? 100
         try input.finish()
+        try access(of: call).require("events:DescribeArchive", on: router.resources.archive(address).resource)
         guard let archive = router.catalog.state.archive(address) else {
             throw AWSError(.resourceNotFound, "Archive \(address.name) does not exist.")
         }

@@ -34,26 +34,44 @@ package final class InspectionService: APIService {
             _ name: String,
             _ audit: AuditRule = AuditRule(.read),
             on resource: @escaping (APICall) throws(AWSError) -> Resolved<Address>,
+            fields: [String],
             _ run: @escaping (Address, APICall, @escaping Respond) throws(AWSError) -> Void
         ) {
-            operations[name] = AuthorizedOperation(action: "busbar:\(name)", audit: audit, resource: resource, run: run)
+            operations[name] = AuthorizedOperation(
+                action: "busbar:\(name)",
+                audit: audit,
+                resource: resource,
+                run: { address, call, respond throws(AWSError) in
+                    try Self.refuseUnknownFields(of: call.input, known: fields)
+                    try run(address, call, respond)
+                }
+            )
         }
-        add("GetMap", on: account, getMap)
-        add("GetLinkPolicy", on: rule, getLinkPolicy)
-        add("GetScheduleTimes", on: schedule, getScheduleTimes)
-        add("ListQueueSizes", on: account, listQueueSizes)
-        add("ListDeadLetterQueues", on: account, listDeadLetterQueues)
-        add("TestPattern", on: account, testPattern)
-        add("TestTransformer", on: account, testTransformer)
-        add("ExplainEvent", .data, on: account, explainEvent)
-        add("SampleArchive", .data, on: archive, sampleArchive)
-        add("PeekMessages", .data, on: queue, peekMessages)
+        add("GetMap", on: account, fields: ["bus", "limit"], getMap)
+        add("GetLinkPolicy", on: rule, fields: ["bus", "rule", "target"], getLinkPolicy)
+        add("GetScheduleTimes", on: schedule, fields: ["group", "schedule"], getScheduleTimes)
+        add("ListQueueSizes", on: account, fields: ["prefix", "after", "limit"], listQueueSizes)
+        add("ListDeadLetterQueues", on: account, fields: [], listDeadLetterQueues)
+        add("TestPattern", on: account, fields: ["pattern", "events"], testPattern)
+        add("TestTransformer", on: account, fields: ["bus", "rule", "target", "event"], testTransformer)
+        add("ExplainEvent", .data, on: account, fields: ["id"], explainEvent)
+        add("SampleArchive", .data, on: archive, fields: ["archive", "from", "limit"], sampleArchive)
+        add("PeekMessages", .data, on: queue, fields: ["queue", "after", "limit"], peekMessages)
+        let fields = ["queue", "reason", "rule", "target", "before", "after", "end", "limit"]
         for action in [LetterRequest.Action.count, .peek, .plan, .redrive, .purge] {
-            add(action.operation, action.audit, on: queue) { [self] queue, call, respond throws(AWSError) in
+            add(action.operation, action.audit, on: queue, fields: fields) {
+                [self] queue, call, respond throws(AWSError) in
                 try pageOfLetters(action, queue, call, respond: respond)
             }
         }
         return Self.outline.serving(operations, decider: router.decider)
+    }
+
+    /// Ignoring a misspelled filter would widen a purge or a redrive to the whole queue.
+    private static func refuseUnknownFields(of input: JSONObject, known: [String]) throws(AWSError) {
+        guard let unknown = input.members.first(where: { !known.contains($0.key) }) else { return }
+        let choice = known.isEmpty ? "no fields" : known.joined(separator: ", ")
+        throw .validation("Unknown field '\(unknown.key.prefix(64))'. This operation takes \(choice).")
     }
 
     func access(of call: APICall) -> CallerAccess { CallerAccess(call: call, router: router) }

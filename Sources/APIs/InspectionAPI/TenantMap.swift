@@ -1,6 +1,7 @@
 import AWSWire
 import Authorization
 import EventModel
+import KeyManagement
 import Metrics
 import Router
 import SansIO
@@ -36,6 +37,7 @@ private struct TenantMap {
     let activity: RuleActivity
 
     private static let maximumBuses: Int = 100
+    private static let maximumPaused: Int = 100
     private var router: EventRouter { access.router }
     private var state: CatalogState { router.catalog.state }
 
@@ -53,11 +55,16 @@ private struct TenantMap {
             candidates += state.ruleNames(on: bus).prefix(limit).map { (bus: bus, rule: $0) }
         }
         let rules = candidates.filter { seen.insert($0.bus.ruleARN($0.rule)).inserted }.prefix(limit)
+        let paused = router.keys.pausedResources(of: access.call.caller.account, in: access.call.region)
+        let shown = paused.prefix(Self.maximumPaused).filter { showsKey(of: $0.arn) }.map { one -> JSONValue in
+            .object(["resource": .string(one.arn), "key": .string(one.key), "reason": .string(one.reason)])
+        }
+        let hasMore = overview.otherTargets > 0 || problems.count < overview.targets.count || shown.count < paused.count
         return [
             "time": .integer(router.now.milliseconds), "countedSince": .integer(activity.since.milliseconds),
             "buses": .array(buses.map { json(of: $0) }), "hasMoreBuses": .bool(names.count > Self.maximumBuses),
             "rules": .array(rules.compactMap { json(of: $0.rule, on: $0.bus) }),
-            "hasMoreProblems": .bool(overview.otherTargets > 0 || problems.count < overview.targets.count),
+            "hasMoreProblems": .bool(hasMore), "paused": .array(shown),
             "problems": .array(problems.map { .object($0.json(router)) }),
         ]
     }
@@ -78,6 +85,22 @@ private struct TenantMap {
             return bus == nil && access.allows("scheduler:ListSchedules", on: access.call.anyResource)
         }
         return (bus ?? place.name) == place.name && isVisible(place) && showsTargets(of: problem.rule)
+    }
+
+    private func showsKey(of arn: String) -> Bool {
+        if let place = BusAddress.rule(arn: arn)?.bus {
+            return (bus ?? place.name) == place.name && isVisible(place) && showsTargets(of: arn)
+        }
+        let resource = access.resource(arn)
+        if let place = BusAddress(arn: arn) {
+            return (bus ?? place.name) == place.name && isVisible(place)
+                && access.allows("events:DescribeEventBus", on: resource)
+        }
+        let readers = [
+            "sqs": "sqs:GetQueueAttributes", "events": "events:DescribeArchive", "scheduler": "scheduler:GetSchedule",
+        ]
+        guard bus == nil, let action = readers[ARN(arn)?.service ?? ""] else { return false }
+        return access.allows(action, on: resource)
     }
 
     private func showsTargets(of rule: String) -> Bool {

@@ -78,14 +78,49 @@ extension KeyCatalog {
         refusals.note(fault, resource, at: storage.clock.now)
     }
 
+    /// What ``unavailableKeys`` pause in one account and region, by ARN. A key may belong to another account.
+    package func pausedResources(of account: AccountID, in region: String) -> [(
+        arn: String, key: String, reason: String
+    )] {
+        var found: [String: (key: String, reason: String)] = [:]
+        for (key, refusal) in refusals.current(at: storage.clock.now).sorted(by: { $0.key < $1.key }) {
+            for text in refusal.resources {
+                guard let arn = ARN(text), arn.account == account.description, arn.region == region else { continue }
+                found[text] = (key, refusal.reason)
+            }
+        }
+        for key in ring.boundKeys {
+            guard let fault = fault(of: key) else { continue }
+            for resource in ring.resources(boundTo: key)
+            where resource.account == account && resource.region == region && isInUse(resource) {
+                found[resource.arn] = (key, fault.summary)
+            }
+        }
+        return found.sorted { $0.key < $1.key }.map { ($0.key, $0.value.key, $0.value.reason) }
+    }
+
     /// The keys that pause a resource, by ARN. Denials, schedules and connections count only while they hold something up.
     package var unavailableKeys: [(arn: String, reason: String, resources: Int)] {
-        var found = refusals.current(at: storage.clock.now)
+        var found = refusals.current(at: storage.clock.now).mapValues {
+            (reason: $0.reason, resources: $0.resources.count)
+        }
         for arn in ring.boundKeys {
             guard let fault = fault(of: arn) else { continue }
             let count = ring.resources(boundTo: arn).count(where: isInUse)
             if count > 0 { found[arn] = (fault.summary, count) }
         }
         return found.sorted { $0.key < $1.key }.map { ($0.key, $0.value.reason, $0.value.resources) }
+    }
+}
+
+extension KeyedResource {
+    fileprivate var arn: String {
+        let (service, prefix) =
+            switch kind {
+            case .bus: ("events", "event-bus/")
+            case .archive: ("events", "archive/")
+            case .queue: ("sqs", "")
+            }
+        return "arn:\(ARN.partition(of: region)):\(service):\(region):\(account):\(prefix)\(name)"
     }
 }

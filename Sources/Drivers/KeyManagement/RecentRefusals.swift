@@ -25,8 +25,8 @@ struct RecentRefusals {
 
     mutating func forget(_ key: String) { entries[key] = nil }
 
-    mutating func current(at now: Timestamp) -> [String: (reason: String, resources: Int)] {
+    mutating func current(at now: Timestamp) -> [String: (reason: String, resources: Set<String>)] {
         entries = entries.filter { now - $0.value.time < .seconds(60) }
-        return entries.mapValues { ($0.reason, $0.resources.count) }
+        return entries.mapValues { ($0.reason, $0.resources) }
     }
 }

@@ -15,6 +15,13 @@ from harness import REGION, A, B, bus_arn, check, equal, part, queue_arn, until
 node = start_node()
 a, b = Tenant(node, A), Tenant(node, B)
 
+
+def subject(operation, **fields):
+    """The one of these fields that the operation takes."""
+    name = {"ExplainEvent": "id", "SampleArchive": "archive"}.get(operation, "queue")
+    return {name: fields[name]}
+
+
 part("every file is embedded, and has a strict policy")
 web = ROOT / "Sources/System/CConsole/web"
 for file in (path for path in web.rglob("*") if path.suffix in (".js", ".css", ".html", ".svg")):
@@ -84,17 +91,25 @@ reader = a.reader()
 equal({rule["name"] for rule in reader("GetMap", limit=2)["rules"]}, {"invoices", "masked"}, "failing rules come first")
 equal(reader("TestRedrive", queue="dead")["groups"][0]["reason"], "NO_RESOURCE")
 for operation in ("RedriveDeadLetters", "PurgeDeadLetters", "PeekDeadLetters", "PeekMessages", "ExplainEvent", "SampleArchive"):
-    reader(operation, "AccessDenied", queue="dead", id=failed, archive="all")
+    reader(operation, "AccessDenied", **subject(operation, queue="dead", id=failed, archive="all"))
 equal(a.depth("dead"), 1)
 
-part("a Deny on a bus or on fields holds")
+part("a misspelled filter removes nothing")
+for operation in ("PurgeDeadLetters", "RedriveDeadLetters"):
+    a(operation, "Unknown field 'Rule'", queue="dead", Rule="other")
+a("ListDeadLetterQueues", "takes no fields", queue="dead")
+equal(a.depth("dead"), 1)
+
+part("a Deny on a bus, on targets or on fields holds")
 everything = {"Effect": "Allow", "Action": "*", "Resource": "*"}
 barred = a.user("barred", policy(everything, {"Effect": "Deny", "Action": "*", "Resource": bus_arn(A, "default")}))
 check("invoices" not in json.dumps([barred("GetMap"), barred("ExplainEvent", id=failed)]))
+targetless = a.user("targetless", policy(everything, {"Effect": "Deny", "Action": "events:ListTargetsByRule", "Resource": "*"}))
+targetless("ExplainEvent", "events:ListTargetsByRule", id=failed)
 hiding = {"Effect": "Deny", "Action": "busbar:TailEvents", "Resource": "*", "Condition": {"StringLike": {"busbar:Member": "detail.card"}}}
 filtered = a.user("filtered", policy(everything, hiding))
 for operation in ("ExplainEvent", "SampleArchive", "PeekDeadLetters"):
-    filtered(operation, "busbar:Member", queue="dead", id=failed, archive="all")
+    filtered(operation, "busbar:Member", **subject(operation, queue="dead", id=failed, archive="all"))
 
 part("drafts, samples and times")
 [event] = until("the archive has the event", lambda: a("SampleArchive", archive="all")["events"])
@@ -133,10 +148,15 @@ check("card-number" in a("PeekMessages", queue="sealed")["messages"][0]["body"])
 keyless = a.user("keyless", policy(everything, {"Effect": "Deny", "Action": "kms:Decrypt", "Resource": "*"}))
 views = ("PeekMessages", "PeekDeadLetters", "RedriveDeadLetters", "SampleArchive")
 for operation in views:
-    keyless(operation, "kms:Decrypt", queue="sealed", archive="sealed")
+    keyless(operation, "kms:Decrypt", **subject(operation, queue="sealed", archive="sealed"))
 kms.disable_key(KeyId=key)
 for operation in (*views, "GetDeadLetterCauses"):
-    a(operation, f"{key} is disabled", queue="sealed", archive="sealed")
+    a(operation, f"{key} is disabled", **subject(operation, queue="sealed", archive="sealed"))
+check({"resource": queue_arn(A, "sealed"), "key": key, "reason": "is disabled"} in reader("GetMap")["paused"])
+outsider = a.user("outsider", policy({"Effect": "Allow", "Action": "busbar:GetMap", "Resource": "*"}))
+equal([one("GetMap")["paused"] for one in (b, outsider)], [[], []])
+kms.enable_key(KeyId=key)
+equal(a("GetMap")["paused"], [])
 
 part("the console is off by default")
 node.stop()

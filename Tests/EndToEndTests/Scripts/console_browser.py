@@ -80,6 +80,28 @@ browser.click("orders")
 browser.see('"shipped"')
 browser.see("Looking does not receive them")
 
+part("large integers stay exact")
+large = 2**53 + 1
+a.rule("large", {"detail": {"n": [2]}}, a.queue("large"))
+browser.go(f"events/{a.put('numbers', n=large)}")
+browser.see(f'"n": {large}')
+browser.click("large")
+browser.see("The selected event does not match")
+browser.type(pattern=json.dumps({"detail": {"n": [large]}}))
+browser.see("The selected event matches")
+for label in ("Review and save", "Save rule", "Send the event again", "Send event"):
+    browser.click(label)
+a.await_depth("large", 1)
+
+part("the overview names a disabled key")
+kms = a.client("kms")
+key = kms.create_key()["KeyMetadata"]["Arn"]
+a("events:CreateEventBus", Name="sealed", KmsKeyIdentifier=key)
+kms.disable_key(KeyId=key)
+[text] = tour("")
+check("Needs attention" in text and f"{key} is disabled" in text and "No target is failing" not in text, text)
+kms.enable_key(KeyId=key)
+
 part("redrive a dead letter")
 a.rule("invoices", {"source": ["billing"]}, queue_arn(A, "invoices"), dead=a.queue("dead"))
 a.put("billing")
@@ -190,6 +212,9 @@ for path, *labels in (
         browser.click(label)
     browser.see("Your policies do not allow this")
 equal((a.depth("invoices"), a.depth("dead"), len(a("events:ListTargetsByRule", Rule="shipped")["Targets"])), (1, 1, 1))
+browser.go("events")
+browser.see("Your policies do not allow this")
+check("Waiting for events" not in browser.text())
 browser.go("buses")
 expect_refusals()
 

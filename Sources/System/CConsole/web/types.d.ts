@@ -96,6 +96,7 @@ interface TenantMap {
   hasMoreBuses: boolean;
   rules: MapRule[];
   problems: Problem[];
+  paused: { resource: string; key: string; reason: string }[];
   hasMoreProblems: boolean;
 }
 

@@ -47,12 +47,15 @@ export function remember(bus, added) {
 export async function findSample(bus, id) {
   const known = samples(bus).find((sample) => sample.id === id);
   if (known) return known;
-  /** @type {{ buses: Fields[] }} */
+  /** @type {{ buses: Fields[], excerpts: string[] }} */
   const story = await call("inspect", "ExplainEvent", { id });
-  const arrival = story.buses.find((one) => one.bus.endsWith(`:event-bus/${bus}`));
+  const index = story.buses.findIndex((one) => one.bus.endsWith(`:event-bus/${bus}`));
+  const arrival = story.buses[index];
   // The history has no excerpt for a bus with a KMS key.
   if (!arrival?.event.source) return undefined;
-  return toSample(JSON.stringify({ id, time: arrival.time, ...arrival.event }), "excerpt");
+  const missing = Object.entries({ id, time: arrival.time }).filter(([name, value]) => value && !arrival.event[name]);
+  const added = missing.map(([name, value]) => `"${name}":${JSON.stringify(value)},`).join("");
+  return toSample(`{${added}${story.excerpts[index].slice(1)}`, "excerpt");
 }
 
 /**

@@ -121,9 +121,17 @@ function tailCard(bus, pattern, signal) {
   list.addEventListener("click", () => setPaused(true));
   /** @type {Sample[]} */
   let held = [];
+  const waiting = empty("Waiting for events", `Events appear here as the bus ${bus} accepts them.`);
   const problem = repeat(signal, 1, async () => {
     if (!isPaused && held.length === 0) {
-      const page = await next();
+      const page = await next().catch((error) => {
+        waiting.remove();
+        fill(state);
+        pause.disabled = true;
+        throw error;
+      });
+      list.after(waiting);
+      pause.disabled = false;
       held = page.events;
       skipped += page.lost;
     }
@@ -131,8 +139,7 @@ function tailCard(bus, pattern, signal) {
     while (list.children.length > maximumSamples) list.lastChild?.remove();
     showState();
   });
-  const waiting = empty("Waiting for events", `Events appear here as the bus ${bus} accepts them.`);
-  return card(["Tail", state], [problem, list, waiting], pause);
+  return card(["Tail", state], [problem, list], pause);
 }
 
 /**

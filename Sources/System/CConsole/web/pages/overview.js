@@ -15,7 +15,7 @@ export async function overviewPage({ query, signal }) {
     async () => {
       /** @type {TenantMap} */
       const map = await call("inspect", "GetMap", { bus, limit: 30 }, signal);
-      const problems = problemsCard(map.problems);
+      const problems = problemsCard(map.problems, [], map.paused);
       const hint = map.hasMoreBuses
         ? link("#/buses", "Only 100 buses count here. List all")
         : muted("Each shield shows the policy of its link");

@@ -145,7 +145,7 @@ function storyView(story) {
               Type: first.event["detail-type"],
               Accepted: first.time && date(first.time),
             }),
-            first.event.source && code(JSON.stringify(first.event)),
+            first.event.source && code(story.excerpts[0]),
             h(
               "small",
               "muted",

@@ -61,8 +61,9 @@ export function workloadStats(parts, rates, time) {
 /**
  * @param {Problem[]} problems
  * @param {Column<Problem>[]} [leading] Further columns.
+ * @param {TenantMap["paused"]} [paused] What waits for a KMS key.
  */
-export function problemsCard(problems, leading = []) {
+export function problemsCard(problems, leading = [], paused = []) {
   const failing = problems.filter((problem) => problem.isFailing);
   /** @type {Column<Problem>[]} */
   const columns = [
@@ -74,6 +75,18 @@ export function problemsCard(problems, leading = []) {
     { title: "When", isNumber: true, cell: (row) => relative(row.failedAt) },
   ];
   const all = failing.length > 5 && button("Show all", () => dialog("Failing targets", table(failing, columns)));
-  const title = ["Needs attention", badge("bad", `${failing.length} failing`)];
-  return failing.length > 0 && card(title, table(failing.slice(0, 5), columns), all);
+  const title = [
+    "Needs attention",
+    failing.length > 0 && badge("bad", `${failing.length} failing`),
+    paused.length > 0 && badge("bad", `${paused.length} paused`),
+  ];
+  const tables = [
+    paused.length > 0 &&
+      table(paused, [
+        { title: "Paused", cell: (row) => resource(row.resource) },
+        { title: "Cause", cell: (row) => `KMS key ${row.key} ${row.reason}` },
+      ]),
+    failing.length > 0 && table(failing.slice(0, 5), columns),
+  ];
+  return tables.some(Boolean) && card(title, tables, all);
 }
