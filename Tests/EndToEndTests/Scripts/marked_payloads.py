@@ -92,7 +92,7 @@ class Payloads:
         urls = harness.queue_urls(sqs)
         add_rule(events, "replayed", ["archive"])
         events.start_replay(
-            ReplayName="all", EventSourceArn=self.archive, EventStartTime=time.time() - 3_600, EventEndTime=time.time(),
+            ReplayName="all", EventSourceArn=self.archive, EventStartTime=time.time() - 3_600, EventEndTime=time.time() + 60,
             Destination={"Arn": bus_arn(A, "default")},
         )
         for queue, name in {"dead": "letter", "redriven": "redriven", "inputs": "input", "keyed": "keyed", "replayed": "archive"}.items():
