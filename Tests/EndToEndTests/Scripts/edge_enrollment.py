@@ -18,6 +18,7 @@ import cluster
 import harness
 from cell_members import Cell, _free_ports, _loopback
 from harness import A, B, check, equal, part, until
+from root_key_scene import new_key
 
 C, D = "777788889999", "222233334444"
 ROOT, WORK, CERTS = pathlib.Path(__file__).resolve().parents[3], pathlib.Path(harness.WORK), pathlib.Path(cluster.CERTS)
@@ -117,8 +118,9 @@ def altered(token):
 
 def failover():
     cell, settings = Cell(ports={kind: PORTS.pop() for kind in ("api", "admin", "peers")}), make_authority()
+    encryption = {"rootKey": new_key("root.key")}
     for member in cell.members:
-        member.extra = {"enrollment": settings}
+        member.extra = {"enrollment": settings, "encryption": encryption}
     leader = cell.start().await_active()
     standby = cell.others(leader)[0]
     until("the edges are loaded", lambda: harness.page("/edges", standby.admin_url)[0] == 200)
