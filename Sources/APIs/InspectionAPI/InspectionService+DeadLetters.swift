@@ -53,6 +53,8 @@ extension InspectionService {
                 }
                 var output = page.json
                 output.put("end", end.text)
+                // A tenant's queue is in this cell, and requests have no such field.
+                output["remoteEnd"] = nil
                 respond(.success(output))
             }
         }
