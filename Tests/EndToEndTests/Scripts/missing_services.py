@@ -29,7 +29,7 @@ part("the aws command shows it too")
 
 def run(*arguments):
     """Status and all output of a command."""
-    result = subprocess.run(arguments, capture_output=True, text=True, timeout=60)
+    result = subprocess.run(arguments, capture_output=True, text=True, timeout=60, check=False)
     return result.returncode, result.stdout + result.stderr
 
 
