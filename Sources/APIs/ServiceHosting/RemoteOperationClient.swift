@@ -48,15 +48,7 @@ final class RemoteOperationClient: APIService {
         _ answer: @escaping (APIResult) -> Void
     ) {
         let (call, owner) = (request.call, access.resource.account)
-        let check = AccessRequest(
-            subject: call.caller.subject,
-            action: access.action,
-            resource: access.resource.inRemoteCell,
-            context: call.conditionContext
-        )
-        if case .denied(let text) = router.decider.decide(check) {
-            return answer(.failure(AWSError(service.accessDenied, text)))
-        }
+        if let error = refusal(of: call, access) { return answer(.failure(error)) }
         let (source, id) = (call.caller.account, Array(call.requestID.utf8))
         let frame = { (method: String, body: [UInt8]) in
             CallFrame(method: method, account: owner, source: source, body: body)
@@ -113,6 +105,18 @@ final class RemoteOperationClient: APIService {
             return answer(.failure(AWSError(.requestTooLarge, text)))
         }
         forwarder.call(frame(methods.run, body), timeout: Self.timeout + access.wait, completion: receive)
+    }
+
+    /// Why the caller's own policies refuse the call; nil if they allow it.
+    private func refusal(of call: APICall, _ access: ForeignAccess) -> AWSError? {
+        let check = AccessRequest(
+            subject: call.caller.subject,
+            action: access.action,
+            resource: access.resource.inRemoteCell,
+            context: call.conditionContext
+        )
+        guard case .denied(let text) = router.decider.decide(check) else { return nil }
+        return AWSError(service.accessDenied, text)
     }
 
     private static func error(_ failure: CallFailure, _ owner: AccountID) -> AWSError {

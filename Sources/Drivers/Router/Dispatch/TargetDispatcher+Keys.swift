@@ -46,7 +46,7 @@ extension TargetDispatcher {
     /// Zero during a pause. Its end is observed here, because any policy, alias or binding can bring it about.
     private func timeSinceKeyWait(of kind: any TargetKind, _ key: UInt64) -> Duration? {
         let now = context.clock.now
-        var latest = (kind as? OperationTarget)?.lastKeyRefusal
+        var latest = kind.lastKeyRefusal
         var needsKey = false
         for case let needed? in [context.keys.source(of: kind.target), kind.destinationKey]
         where kind.target.owns(key: needed.arn) {
