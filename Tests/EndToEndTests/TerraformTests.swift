@@ -66,7 +66,8 @@ private struct TerraformStory {
         let program = URL(fileURLWithPath: try #require(Tools.onPath("terraform")))
         let child = try ChildProcess(program, arguments, environment: environment, directory: workspace)
         try child.closeInput()
-        return try child.wait(within: 300)
+        // Provider 6 polls each deleted queue for two minutes, and a queue precedes its dead-letter queue.
+        return try child.wait(within: 600)
     }
 
     func run() throws {
