@@ -120,4 +120,7 @@ until("the tunnel is replaced", is_replaced)
 part("a revoked certificate ends it")
 cluster.revoke(mill)
 until("the tunnel is gone", lambda: all(tunnel["node"] != mill.uri for tunnel in shop.get("/cluster")["tunnels"]))
-check(attempt(shop, mill) and attempt(mill, shop))
+# Each direction has its own tunnel, which checks the certificates on its own timer.
+until("the reverse tunnel is gone", lambda: all(tunnel["node"] != shop.uri for tunnel in mill.get("/cluster")["tunnels"]))
+check(attempt(shop, mill), "a call reaches the revoked edge")
+check(attempt(mill, shop), "a call of the revoked edge is accepted")
