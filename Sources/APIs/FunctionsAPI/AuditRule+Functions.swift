@@ -19,6 +19,8 @@ extension AuditRule {
             "FunctionName Qualifier StatementId RevisionId",
             name: "RemovePermission20150331v2"
         ),
+        "TagResource": AuditRule(.change, "Resource Tags", name: "TagResource20170331v2"),
+        "UntagResource": AuditRule(.change, "Resource TagKeys", name: "UntagResource20170331v2"),
         "DeleteFunction": AuditRule(.change, "FunctionName Qualifier", name: "DeleteFunction20150331"),
     ]
 }

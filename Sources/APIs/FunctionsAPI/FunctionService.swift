@@ -11,12 +11,14 @@ import SigV4
 public final class FunctionService: APIService {
     let router: EventRouter
     private var operations: [String: ServiceOperation] = [:]
+    private(set) var parts: [(resourceType: String, model: ServiceModel)] = []
 
     /// Creates the service in front of a router.
     public init(router: EventRouter) {
         self.router = router
         addPermissionOperations()
         addInvoke()
+        addTagOperations()
         addWorkerOperations()
         let function = "/2015-03-31/functions/{FunctionName}"
         let qualifier = [WireMember("Qualifier")]
@@ -41,7 +43,19 @@ public final class FunctionService: APIService {
 
     /// The service as data.
     public var model: ServiceModel {
-        Self.outline.serving(operations, audit: AuditRule.functions, ignoring: IgnoredField.functions)
+        var model = Self.outline.serving(operations, audit: AuditRule.functions, ignoring: IgnoredField.functions)
+        for (_, part) in parts {
+            model.operations.merge(part.operations) { own, _ in own }
+            model.audit.merge(part.audit) { own, _ in own }
+            model.ignoredFields += part.ignoredFields
+        }
+        return model
+    }
+
+    /// Adds the operations of another resource type of `lambda`. Its tag operations get the calls for ARNs of that type.
+    package func including(_ model: ServiceModel, resourceType: String) -> FunctionService {
+        parts.append((resourceType, model))
+        return self
     }
 
     /// Adds an operation that answers at once or throws.

@@ -93,6 +93,8 @@ public final class EventRouter {
     package let calls: CallHandlers = CallHandlers()
     /// What takes the deliveries of other cells, by the service in the ARN of their target.
     package var inboxes: [String: any TargetInbox] = [:]
+    /// The functions of this cell; nil until that service is installed.
+    package var functionPort: (any FunctionPort)?
 
     /// Moves and purges accounts; nil if the node does neither. Set it before the start.
     package var migration: (any MigrationPort)?

@@ -8,6 +8,7 @@ extension EventRouter {
         attach(FunctionWorkers(clock: clock) { [catalog] in catalog.state.paused.contains($0) })
         durableServices.add(FunctionData(self))
         registerPolicies { [unowned self] in functionPolicies }
+        functionPort = LocalFunctions(context, workers: functions)
         inboxes["lambda"] = FunctionInbox(resources: resources, workers: functions)
         register(RemoteFunctionTarget.self, backend: context)
         register(FunctionTarget.self, backend: functions)

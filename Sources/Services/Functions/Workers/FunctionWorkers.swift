@@ -29,6 +29,8 @@ public final class FunctionWorkers {
     private var lastNumber: UInt64 = 0
     private var isSweeping = false
     private var isStopped = false
+    /// See ``FunctionPort/observe(_:)``.
+    var observers: [(String) -> Void] = []
 
     private struct Finished: Hashable {
         var function: FunctionAddress
@@ -65,7 +67,15 @@ public final class FunctionWorkers {
     }
 
     /// Notes why the calls of a function's URL pause; nil when the URL works.
-    func note(urlFailure: String?, of function: FunctionAddress) { urlFailures[function] = urlFailure }
+    func note(urlFailure: String?, of function: FunctionAddress) {
+        if urlFailure == nil, urlFailures[function] != nil { announce(function) }
+        urlFailures[function] = urlFailure
+    }
+
+    /// Tells the observers on a later turn.
+    func announce(_ function: FunctionAddress) {
+        for observer in observers { clock.yield { observer(function.arn) } }
+    }
 
     /// Why nobody runs a function, and what to do.
     public func whyUnserved(_ reference: FunctionReference) -> String {
@@ -156,6 +166,7 @@ extension FunctionWorkers {
     ///   - answer: receives an invocation, or nil when the wait is over; never called after ``cancel(_:)``.
     /// - Returns: a token for ``cancel(_:)``; nil when the account has too many workers, and `answer` is not called.
     public func next(_ request: WorkerRequest, answer: @escaping (Invocation?) -> Void) -> WorkerToken? {
+        if !isServed(request.function) { announce(request.function) }
         leave(request.function, worker: request.worker)
         missed.remove(request.function)
         let line = line(of: request.function)
@@ -237,7 +248,8 @@ extension FunctionWorkers {
     /// Whether an invocation needs no further attempt.
     private func isFinished(_ invocation: Invocation) -> Bool {
         let function = invocation.function.function
-        guard let recent = finished[function.account] else { return false }
+        // The response of a late success is not kept.
+        guard !invocation.wantsAnswer, let recent = finished[function.account] else { return false }
         return recent.contains(Finished(function: function, requestID: invocation.requestID), now: clock.now)
     }
 

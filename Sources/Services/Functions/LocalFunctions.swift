@@ -1,0 +1,67 @@
+import Authorization
+import Delivery
+import EventModel
+import Router
+import SansIO
+
+/// Lets other services invoke the functions of this cell.
+final class LocalFunctions: FunctionPort {
+    private let context: RouterContext
+    private let workers: FunctionWorkers
+
+    init(_ context: RouterContext, workers: FunctionWorkers) {
+        self.context = context
+        self.workers = workers
+    }
+
+    func function(named text: String, region: String, account: AccountID) -> FunctionFacts? {
+        guard let reference = FunctionReference(text, region: region, account: account) else { return nil }
+        var facts = FunctionFacts(
+            resource: context.resources.function(reference).resource,
+            unqualifiedARN: reference.function.arn,
+            exists: context.catalog.state.functions[reference.function] != nil
+        )
+        facts.timeout = workers.summary(of: reference.function).timeout
+        return facts
+    }
+
+    func whyUnserved(_ arn: String) -> String? {
+        guard let reference = ARN(arn).flatMap(FunctionReference.init) else { return "Function not found: \(arn)" }
+        return workers.isServed(reference.function) ? nil : workers.whyUnserved(reference)
+    }
+
+    func invoke(
+        _ arn: String,
+        requestID: String,
+        payload: [UInt8],
+        traceHeader: String,
+        completion: @escaping (FunctionResult) -> Void
+    ) {
+        guard let reference = ARN(arn).flatMap(FunctionReference.init) else {
+            return context.clock.yield { completion(.unserved("Function not found: \(arn)")) }
+        }
+        var invocation = Invocation(reference, requestID: requestID, payload: payload[...])
+        invocation.traceHeader = traceHeader
+        invocation.wantsAnswer = true
+        let finish = { [workers] (outcome: InvocationOutcome) in
+            completion(FunctionResult(outcome, of: reference, workers))
+        }
+        guard let refusal = workers.invoke(invocation, completion: finish) else { return }
+        context.clock.yield { finish(.returned(refusal)) }
+    }
+
+    func observe(_ observer: @escaping (String) -> Void) { workers.observers.append(observer) }
+}
+
+extension FunctionResult {
+    fileprivate init(_ outcome: InvocationOutcome, of reference: FunctionReference, _ workers: FunctionWorkers) {
+        var reason = ""
+        if case .failed(let failure) = DeliveryOutcome(outcome, of: reference, workers) { reason = failure.message }
+        switch outcome {
+        case .succeeded(let response): self = .succeeded(response)
+        case .failed, .lost: self = .failed(reason)
+        case .returned(.noWorker): self = .unserved(reason)
+        case .returned(.noRoom), .returned(.moving): self = .throttled(reason)
+        }
+    }
+}
