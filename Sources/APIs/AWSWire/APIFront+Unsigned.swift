@@ -37,7 +37,6 @@ extension APIFront {
             referer: request.header("referer") ?? ""
         )
         run(call) { [self] result, user in
-            var exchange = exchange
             exchange.audited = AuditedCall(called, call)
             exchange.audited?.unsignedActor = user.map { .webIdentity($0) } ?? .unknown(accessKeyID: nil)
             switch result {

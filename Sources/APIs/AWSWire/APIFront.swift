@@ -7,13 +7,14 @@ import SigV4
 /// and writes the answer (spec: control §1, §2). A front belongs to one shard.
 public final class APIFront: HTTPRequestHandler {
     /// A request with what its answer needs.
-    package struct Exchange {
+    package final class Exchange {
         package var request: HTTPRequest
         package let reply: any HTTPReply
         package let requestID: String
         package let route: ServiceRoute
         /// For the audit log; nil while the caller has not proven who it is.
         package var audited: AuditedCall?
+        var deferredOutput: CallOutput.Deferred?
 
         package init(
             request: HTTPRequest,
@@ -114,7 +115,7 @@ public final class APIFront: HTTPRequestHandler {
         }
         let target = request.header("x-amz-target")
         if target == nil, request.header("authorization") == nil, fallback(request, reply) { return }
-        let parsed = SigV4Request.parse(request)
+        let parsed = request.prepared.map { .success($0.signed) } ?? SigV4Request.parse(request)
         let exchange = Exchange(
             request: request,
             reply: reply,
@@ -329,14 +330,16 @@ public final class APIFront: HTTPRequestHandler {
         _ usage: AccountUsage
     ) throws(AWSError) {
         let (called, input) = try RequestReader(request: exchange.request, service: service).read(exchange.route.wire)
-        let reservation = try inputs.admit(input, of: caller.account, throttling: service.model.throttling)
+        let isUncounted = exchange.request.prepared?.input != nil
+        let reservation =
+            isUncounted ? nil : try inputs.admit(input, of: caller.account, throttling: service.model.throttling)
+        if exchange.request.preparation == nil { exchange.reply.carrier?.enablePreparation() }
         // Everything below is kept until the answer.
-        var rest = exchange
-        rest.request.body = []
-        let request = rest.request
+        exchange.request.body = []
+        let request = exchange.request
         let reply = exchange.reply
         let scheme = request.connection.isSecure ? "https" : "http"
-        let call = APICall(
+        var call = APICall(
             caller: caller,
             region: region,
             requestID: exchange.requestID,
@@ -356,25 +359,38 @@ public final class APIFront: HTTPRequestHandler {
             },
             onClientEnd: { reply.onClientEnd = $0 }
         )
-        rest.audited = trail.map { _ in AuditedCall(called, call) }
+        if called.operation.audit.kind == .data, exchange.route.wire.jsonVersion != nil {
+            call.output.exchange = exchange
+        }
+        exchange.audited = trail.map { _ in AuditedCall(called, call) }
         let pass = Self.shortWrites.contains(called.name) ? goFirst(usage) : nil
-        called.operation.run(call) { [self, exchange = rest] result in
+        called.operation.run(call) { [self] result in
             withExtendedLifetime(reservation) { usage.endCall() }
             if let pass { usage.precedence.end(pass) }
             switch result {
-            case .success(let output):
-                let response = exchange.route.wire.response(
-                    output,
-                    of: called,
-                    to: exchange.request,
-                    requestID: exchange.requestID
-                )
-                observer(service.model.name, called.name, response.status, nil)
-                turns.noteResponse(bytes: response.body.count, of: usage)
-                send(response, to: exchange, result)
+            case .success(let output): respond(to: exchange, with: output, of: called, service, usage)
             case .failure(let error): refuse(exchange, operation: called.name, error)
             }
         }
+    }
+
+    private func respond(
+        to exchange: Exchange,
+        with output: JSONObject?,
+        of called: NamedOperation,
+        _ service: ServedService,
+        _ usage: AccountUsage
+    ) {
+        let id = exchange.requestID
+        if let deferred = exchange.deferredOutput.take(), let version = exchange.route.wire.jsonVersion {
+            observer(service.model.name, called.name, 200, nil)
+            turns.noteResponse(bytes: deferred.estimatedBytes, of: usage)
+            return exchange.reply.send(deferred: WireProtocol.response(deferred, jsonVersion: version, requestID: id))
+        }
+        let response = exchange.route.wire.response(output, of: called, to: exchange.request, requestID: id)
+        observer(service.model.name, called.name, response.status, nil)
+        turns.noteResponse(bytes: response.body.count, of: usage)
+        send(response, to: exchange, .success(output))
     }
 
     func refuse(_ exchange: Exchange, operation: String, _ error: AWSError) {

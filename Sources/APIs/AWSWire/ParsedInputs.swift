@@ -17,7 +17,7 @@ package final class ParsedInputs {
     private static let maximumValues: Int = 500_000
     private static let maximumValuesPerAccount: Int = 1_000_000
     /// Smaller calls are bounded by their number.
-    private static let uncountedValues: Int = 128
+    static let uncountedValues: Int = 128
 
     private var held: [AccountID: Int] = [:]
 
@@ -39,6 +39,11 @@ package final class ParsedInputs {
             let rest = held[account, default: 0] - values
             held[account] = rest > 0 ? rest : nil
         }
+    }
+
+    /// Whether an input is so small that it is always admitted, without a reservation.
+    static func isUncounted(_ input: JSONObject) -> Bool {
+        (try? count(.object(input), depth: 1)) ?? .max <= uncountedValues
     }
 
     private static func count(_ value: JSONValue, depth: Int) throws(AWSError) -> Int {

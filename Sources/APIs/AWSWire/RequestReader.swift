@@ -26,7 +26,9 @@ struct RequestReader {
         }
         let name = String(target[target.utf8.index(after: dot)...])
         guard var operation = service.model.operations[name] else { throw unknown(name) }
-        if let run = operation.readBody?(request.body) {
+        let prepared = request.prepared
+        if let input = prepared?.input { return (NamedOperation(name: name, operation: operation), input) }
+        if let run = operation.readBody?(request.body, prepared?.parsed) {
             operation.run = run
             return (NamedOperation(name: name, operation: operation), JSONObject())
         }

@@ -81,7 +81,8 @@ package struct ServiceDirectory {
     /// Finds the service by the prefix of `X-Amz-Target`, or else by the service in the signature's scope.
     func route(_ request: HTTPRequest, target: String?, signingName: String?) -> ServiceRoute {
         if let target {
-            if let route = byTargetPrefix[String(target.prefix { $0 != "." })] { return route }
+            let dot = target.utf8.firstIndex(of: UInt8(ascii: ".")) ?? target.endIndex
+            if let route = byTargetPrefix[String(target[..<dot])] { return route }
             let missing = signingName.flatMap { bySigningName[$0] == nil ? Self.text($0) : nil }
             let isVersion0 = request.header("content-type")?.hasPrefix("application/x-amz-json-1.0") ?? false
             return ServiceRoute(

@@ -30,6 +30,8 @@ public struct ServiceModel {
     package var ignoredFields: [IgnoredField] = []
     /// Requests that the service takes in a protocol of its own.
     package var customRoutes: [CustomRoute] = []
+    /// For operations with ``ServiceOperation/readBody``, by name: the same reading without state, for I/O loops.
+    package var bodyParsers: [String: CallPreparer.BodyParser] = [:]
     /// Whether signatures may name any region. One that the node does not have stands for its default region.
     package var isGlobal: Bool = false
 
@@ -75,8 +77,9 @@ public struct ServiceOperation {
     /// The place of the operation in the REST-JSON protocol; nil when it has none.
     public var rest: RESTBinding?
     /// Reads a JSON body without a tree of its members, and returns what runs the call; nil if the call needs its members. For an
-    /// operation that is called so often that the tree would take a good part of the processor time.
-    package var readBody: (([UInt8]) -> APIOperation?)?
+    /// operation that is called so often that the tree would take a good part of the processor time. `parsed` is the result of
+    /// its parser in ``ServiceModel/bodyParsers``, if that has run.
+    package var readBody: ((_ body: [UInt8], _ parsed: (any AnyObject & Sendable)?) -> APIOperation?)?
     /// Runs an ``UnsignedCall`` in place of ``run``.
     package var runUnsigned: UnsignedOperation?
     /// What the audit log records; set when the operation is served.

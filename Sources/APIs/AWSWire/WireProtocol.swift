@@ -20,6 +20,12 @@ public enum WireProtocol: Sendable {
         return true
     }
 
+    /// Nil for protocols other than AWS JSON.
+    var jsonVersion: String? {
+        guard case .json(let version, _, _) = self else { return nil }
+        return version
+    }
+
     var isCBOR: Bool {
         guard case .cbor = self else { return false }
         return true
@@ -31,7 +37,7 @@ public enum WireProtocol: Sendable {
     {
         switch self {
         case .json(let version, _, _):
-            return Self.response(200, "application/x-amz-json-\(version)", requestID, Self.body(output))
+            return Self.response(200, Self.jsonType(version), requestID, Self.body(output))
         case .query(let query) where query.offersJSON && request.prefersJSON:
             let body = QueryJSON.document(output, of: call, requestID: requestID)
             return Self.response(200, "application/json", requestID, Self.body(body))
@@ -53,6 +59,25 @@ public enum WireProtocol: Sendable {
         }
     }
 
+    /// The AWS JSON response for an output that is not built yet.
+    static func response(_ output: CallOutput.Deferred, jsonVersion: String, requestID: String) -> DeferredResponse {
+        DeferredResponse(estimatedBytes: output.estimatedBytes) {
+            var body: [UInt8] = []
+            body.reserveCapacity(output.estimatedBytes)
+            JSONValue.object(output.build()).write(to: &body)
+            return response(200, jsonType(jsonVersion), requestID, body)
+        }
+    }
+
+    /// The literals need no allocation.
+    private static func jsonType(_ version: String) -> String {
+        switch version {
+        case "1.0": "application/x-amz-json-1.0"
+        case "1.1": "application/x-amz-json-1.1"
+        default: "application/x-amz-json-\(version)"
+        }
+    }
+
     /// The answer to a call that failed.
     func response(_ error: AWSError, to request: HTTPRequest, requestID: String) -> HTTPResponse {
         let (status, message) = (error.kind.status, JSONValue.string(error.message))
@@ -60,7 +85,7 @@ public enum WireProtocol: Sendable {
         case .json(let version, _, let isQueryCompatible):
             var members: JSONObject = ["__type": .string(error.kind.code), "message": message]
             members.put("Reason", error.reason)
-            var response = Self.response(status, "application/x-amz-json-\(version)", requestID, Self.body(members))
+            var response = Self.response(status, Self.jsonType(version), requestID, Self.body(members))
             response.headers.append(HTTPField("x-amzn-errortype", error.kind.code))
             if isQueryCompatible { response.headers += Self.queryError(error, request) }
             return response

@@ -45,15 +45,14 @@ extension APIFront {
     ) {
         let request = exchange.request
         // The body is not kept until the answer.
-        var rest = exchange
-        rest.request.body = []
+        exchange.request.body = []
         do throws(AWSError) {
             try requireRest(caller.account, service)
             let brought = try CloudEventCall(request)
             // A batch may be empty (CloudEvents JSON format §4), but a call of PutEvents has events.
             guard !brought.events.isEmpty else {
                 usage.endCall()
-                return answer(.success(["FailedEntryCount": 0, "Entries": .array([])]), to: rest)
+                return answer(.success(["FailedEntryCount": 0, "Entries": .array([])]), to: exchange)
             }
             var call = APICall(
                 caller: caller.named(in: region),
@@ -70,16 +69,16 @@ extension APIFront {
             )
             call.cloudAttributes = brought.events.map(\.keptAttributes)
             let called = NamedOperation(name: "PutEvents", operation: operation)
-            rest.audited = trail.map { _ in AuditedCall(called, call) }
+            exchange.audited = trail.map { _ in AuditedCall(called, call) }
             let pass = goFirst(usage)
-            operation.run(call) { [self, rest] result in
+            operation.run(call) { [self] result in
                 usage.endCall()
                 if let pass { usage.precedence.end(pass) }
-                answer(result, to: rest)
+                answer(result, to: exchange)
             }
         } catch {
             usage.endCall()
-            answer(.failure(error), to: rest)
+            answer(.failure(error), to: exchange)
         }
     }
 

@@ -25,7 +25,7 @@ public final class EventService: APIService {
         addEventSourceOperations()
         addPartnerOperations()
         addChange("PutEvents") { [unowned self] call, answer throws(AWSError) in try putEvents(call, answer) }
-        operations["PutEvents"]?.readBody = { [unowned self] body in putEvents(in: body) }
+        operations["PutEvents"]?.readBody = { [unowned self] in putEvents(in: $0, $1 as? ParsedEntries) }
         addChange("TailEvents") { [unowned self] call, answer throws(AWSError) in try tailEvents(call, answer) }
         addImmediate("TestEventPattern") { [unowned self] call throws(AWSError) in try testEventPattern(call) }
     }
@@ -38,6 +38,7 @@ public final class EventService: APIService {
             signatureDialect: .json
         )
         model.customRoutes = [CloudEventCall.route]
+        model.bodyParsers = ["PutEvents": { ParsedEntries($0) }]
         return model
     }
 

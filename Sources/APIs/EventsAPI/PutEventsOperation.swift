@@ -11,12 +11,15 @@ extension EventService {
     }
 
     /// Reads the entries of a call from its body; nil if the call needs its members.
-    func putEvents(in body: [UInt8]) -> APIOperation? {
+    func putEvents(in body: [UInt8], _ parsed: ParsedEntries?) -> APIOperation? {
         let limit = catalog.state.quotas.entriesPerPutEvents
-        guard var entries = EntryReader.entries(in: body, limit: limit) else { return nil }
+        guard var entries = parsed?.entries ?? EntryReader.entries(in: body, limit: limit), entries.count <= limit
+        else { return nil }
         let operation = ServiceOperation(throwing: { [self] call, answer throws(AWSError) in
             let trace = TraceHeader(call)
-            for index in entries.indices { entries[index].traceHeader = trace.ofEvent(entries[index].traceHeader) }
+            for index in entries.indices where trace.ofCall != nil || entries[index].traceHeader != nil {
+                entries[index].traceHeader = trace.ofEvent(entries[index].traceHeader)
+            }
             try put(entries, call, answer)
             // The operation stays in memory until the answer.
             entries = []
@@ -32,9 +35,12 @@ extension EventService {
         guard entries.size <= catalog.state.quotas.putEventsBytes else {
             throw .validation("Total size of the entries in the request is over the limit.")
         }
-        router.putEvents(entries, by: call.putter) { result in
+        router.putEvents(entries, by: call.putter) { [output = call.output] result in
             switch result {
-            case .success(let results): answer(.success(Self.output(results)))
+            case .success(let results) where results.contains(where: \.isRefused):
+                answer(.success(Self.output(results)))
+            case .success(let results):
+                answer(.success(output.deferred(bytes: 40 + 52 * results.count) { EventService.output(results) }))
             case .failure(let failure): answer(.failure(AWSError(Self.kind(of: failure), failure.text)))
             }
         }

@@ -18,10 +18,10 @@ extension QueueService {
             wait: wait.map { .seconds($0) },
             attempt: attempt
         )
-        let token = driver.receive(request, from: queue.key) { result in
+        let token = driver.receive(request, from: queue.key) { [output = call.output] result in
             Self.answer(result, queue: queue.key.name, reply) { messages in
                 guard !messages.isEmpty else { return .success([:]) }
-                return .success(["Messages": .array(messages.map { .object(view.json($0)) })])
+                return .success(output.deferred(bytes: view.estimatedBytes(messages)) { view.output(messages) })
             }
         }
         call.onCancel { [driver] in driver.cancel(token) }
@@ -30,7 +30,7 @@ extension QueueService {
 }
 
 /// The parts of a message that a ReceiveMessage request asks for.
-struct QueueMessageView {
+struct QueueMessageView: Sendable {
     private static let systemNames = [
         "SenderId", "SentTimestamp", "ApproximateReceiveCount", "ApproximateFirstReceiveTimestamp", "AWSTraceHeader",
         "DeadLetterQueueSourceArn", "MessageGroupId", "MessageDeduplicationId", "SequenceNumber",
@@ -53,12 +53,27 @@ struct QueueMessageView {
         systemNames = Self.systemNames.filter { all || QueueAttributeRules.contains(names, $0) }
     }
 
+    /// The size of the output as JSON, with room for the usual share of escapes.
+    func estimatedBytes(_ messages: [ReceivedQueueMessage]) -> Int {
+        var content = 0
+        for index in messages.indices {
+            content += messages[index].content.body.count
+            for attribute in messages[index].content.attributes { content += 48 + attribute.byteCount }
+        }
+        return content + content / 4 + messages.count * (224 + 48 * systemNames.count)
+    }
+
+    func output(_ messages: [ReceivedQueueMessage]) -> JSONObject {
+        let digests = messages.map { QueueMD5.hex($0.content.body) }
+        return ["Messages": .array(zip(messages, digests).map { .object(json($0, digest: $1)) })]
+    }
+
     /// One element of `Messages`.
-    func json(_ message: ReceivedQueueMessage) -> JSONObject {
+    private func json(_ message: ReceivedQueueMessage, digest: String) -> JSONObject {
         var members: JSONObject = [
             "MessageId": .string(message.content.id.description),
             "ReceiptHandle": .string(QueueReceiptHandle(message).text),
-            "MD5OfBody": .string(QueueMD5.hex(message.content.body)),
+            "MD5OfBody": .string(digest),
             "Body": .string(String(decoding: message.content.body, as: UTF8.self)),
         ]
         let attributes = systemNames.compactMap { name in

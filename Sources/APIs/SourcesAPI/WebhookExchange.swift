@@ -11,7 +11,7 @@ final class WebhookExchange {
     private let front: APIFront
     private let service: ServedService
     private let sources: SourceCatalog
-    private var exchange: APIFront.Exchange
+    private let exchange: APIFront.Exchange
     private var source: ActiveSource?
 
     /// The name in the audit log.

@@ -44,6 +44,11 @@ public struct EventEnvelope: Sendable {
     /// - Returns: the head and the whole event as JSON text.
     /// - Throws: ``JSONError`` when `detail` is not a JSON object.
     public func bytes(detail: [UInt8], after head: [UInt8] = []) throws(JSONError) -> [UInt8] {
+        try bytes(detail: detail, isCompact: false, after: head)
+    }
+
+    /// The same, but a detail that is known to be a compact JSON object is not checked again.
+    package func bytes(detail: [UInt8], isCompact: Bool, after head: [UInt8]) throws(JSONError) -> [UInt8] {
         var output: [UInt8] = []
         let texts = resources.reduce(source.utf8.count + detailType.utf8.count) { $0 + $1.utf8.count + 3 }
         output.reserveCapacity(head.count + detail.count + 224 + texts)
@@ -61,7 +66,7 @@ public struct EventEnvelope: Sendable {
             JSONStrings.append(resource.utf8, to: &output)
         }
         output.append(static: "],\"detail\":")
-        try JSONCompaction.appendObject(detail, to: &output)
+        if isCompact { output.append(contentsOf: detail) } else { try JSONCompaction.appendObject(detail, to: &output) }
         output.append(UInt8(ascii: "}"))
         return output
     }

@@ -25,7 +25,7 @@ public enum JSONCompaction {
     /// Whether a text is an object without white space between its tokens, as machines write it.
     ///
     /// It makes no tokens, which saves time, and says no to whatever is rare, such as containers within dozens of others.
-    private static func isCompactObject(_ text: [UInt8]) -> Bool {
+    package static func isCompactObject(_ text: [UInt8]) -> Bool {
         guard text.first == UInt8(ascii: "{") else { return false }
         var position = 1
         // A bit for each open container, the innermost one lowest: 1 for an object, 0 for an array. Before them stands a 1.

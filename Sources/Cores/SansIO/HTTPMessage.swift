@@ -1,18 +1,20 @@
 /// One complete HTTP request as the layers above the transport see it, whatever the protocol version was.
 public struct HTTPRequest: Sendable {
     /// The method in upper case as received, e.g. `POST`.
-    public var method: String
+    public var method: String { didSet { preparation = nil } }
     /// The request target exactly as sent: path and query, still percent-encoded.
-    public var target: String
+    public var target: String { didSet { preparation = nil } }
     /// Header fields in the order received, names in lower case. HTTP/2's `:authority` appears as `host`; other pseudo
     /// headers do not appear.
-    public var headers: [HTTPField]
+    public var headers: [HTTPField] { didSet { preparation = nil } }
     /// The whole body; empty when there was none.
-    public var body: [UInt8]
+    public var body: [UInt8] { didSet { preparation = nil } }
     /// What is known of the connection that carried the request.
     public var connection: HTTPConnectionInfo
     /// Set when the transport could not take the request whole; `body` is then empty.
     public var fault: HTTPRequestFault?
+    /// What an I/O loop has computed from this request for its handler. Changing the request discards it.
+    package var preparation: (any AnyObject & Sendable)?
 
     /// Creates a request value.
     public init(
@@ -116,10 +118,27 @@ public struct HTTPResponse: Sendable, Equatable {
     }
 }
 
+/// A response that is decided, and can be rendered on any thread.
+public struct DeferredResponse: Sendable {
+    /// The approximate size of the body, for turns and memory limits.
+    public let estimatedBytes: Int
+    /// Renders the response. It may not be called if the client has left.
+    public let render: @Sendable () -> HTTPResponse
+
+    /// Creates a response without rendering it.
+    public init(estimatedBytes: Int, render: @escaping @Sendable () -> HTTPResponse) {
+        self.estimatedBytes = estimatedBytes
+        self.render = render
+    }
+}
+
 /// Answers one request, at once or later, on the event loop (shard) that delivered it.
 public protocol HTTPReply: AnyObject {
     /// Sends the response. Only the first call counts; a call after the client has gone is ignored.
     func send(_ response: HTTPResponse)
+
+    /// As ``send(_:)``, but the connection's I/O loop renders the response, if it has one.
+    func send(deferred response: DeferredResponse)
 
     /// Runs once if the client goes away before ``send(_:)``; setting it after that runs it on the spot.
     var onCancel: (() -> Void)? { get set }
@@ -133,6 +152,9 @@ public protocol HTTPReply: AnyObject {
 }
 
 extension HTTPReply {
+    /// Renders the response at once.
+    public func send(deferred response: DeferredResponse) { send(response.render()) }
+
     /// Nil.
     public var carrier: (any HTTPConnection)? { nil }
 
@@ -150,6 +172,14 @@ public protocol HTTPConnection: AnyObject {
 
     /// Closes the connection when its requests are answered.
     func endSoon()
+
+    /// Lets the connection's I/O loop prepare later requests. Call it only for an authenticated client.
+    func enablePreparation()
+}
+
+extension HTTPConnection {
+    /// Does nothing, for a connection without an I/O loop.
+    public func enablePreparation() {}
 }
 
 /// What a server calls with each request. Runs on the connection's event loop and must not block.

@@ -97,13 +97,13 @@ public struct SigV4Verifier: Sendable {
             return .refused(failure)
         }
         let payload: Payload
-        switch payloadHash(signed.request, digest) {
+        switch payloadHash(signed, digest) {
         case .success(let value): payload = value
         case .failure(let failure): return .refused(failure)
         }
         let cached = keyCache.key(for: signed, secret: credential.secret)
         let key = cached ?? signed.deriveKey(secret: credential.secret, digest: digest)
-        let text = signed.stringToSign(payload: payload, digest: digest)
+        let text = signed.precomputed?.stringToSign ?? signed.stringToSign(payload: payload, digest: digest)
         guard digest.authenticate(text, key: key).isHexadecimal(signed.signature) else {
             return .refused(.wrongSignature)
         }
@@ -173,9 +173,9 @@ public struct SigV4Verifier: Sendable {
 
     /// The last line of the canonical request. A hash from the client is compared with the body, because the signature
     /// only covers the text of the hash.
-    private func payloadHash(_ request: HTTPRequest, _ digest: some SigV4Digest) -> Result<Payload, SigV4Failure> {
-        guard let text = request.header("x-amz-content-sha256") else {
-            return .success(.hash(digest.hash(request.body)))
+    private func payloadHash(_ signed: SignedRequest, _ digest: some SigV4Digest) -> Result<Payload, SigV4Failure> {
+        guard let text = signed.request.header("x-amz-content-sha256") else {
+            return .success(.hash(signed.bodyHash(digest)))
         }
         if text.hasSameBytes(as: "UNSIGNED-PAYLOAD"), acceptsUnsignedPayload {
             return .success(.literal(text))
@@ -184,7 +184,7 @@ public struct SigV4Verifier: Sendable {
         guard bytes.count == 64, bytes.allSatisfy({ Hexadecimal.value($0) != nil }) else {
             return .failure(.unsupportedPayloadHash(text))
         }
-        guard digest.hash(request.body).isHexadecimal(bytes.map(lowercased)) else {
+        guard signed.bodyHash(digest).isHexadecimal(bytes.map(lowercased)) else {
             return .failure(.payloadHashMismatch)
         }
         return .success(.literal(text))

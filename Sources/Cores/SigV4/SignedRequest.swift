@@ -30,6 +30,8 @@ public struct SignedRequest: Sendable {
     let terminator: String
     let names: SignedHeaderNames
     let signature: [UInt8]
+    /// Set by ``precompute(digest:)``.
+    var precomputed: (bodyHash: SHA256Hash, stringToSign: [UInt8])?
 
     /// The names of the signed headers: lower-case, in byte order, without repeats.
     public var signedHeaders: [String] { names.strings }

@@ -27,8 +27,17 @@ extension SignedRequest {
         String(decoding: stringToSign(payload: payload(digest), digest: digest), as: UTF8.self)
     }
 
+    /// Does the hashing that needs no secret, so that verification takes only one HMAC.
+    package mutating func precompute(digest: some SigV4Digest) {
+        let hash = digest.hash(request.body)
+        let payload = request.header("x-amz-content-sha256").map(Payload.literal) ?? .hash(hash)
+        precomputed = (hash, stringToSign(payload: payload, digest: digest))
+    }
+
+    func bodyHash(_ digest: some SigV4Digest) -> SHA256Hash { precomputed?.bodyHash ?? digest.hash(request.body) }
+
     private func payload(_ digest: some SigV4Digest) -> Payload {
-        request.header("x-amz-content-sha256").map(Payload.literal) ?? .hash(digest.hash(request.body))
+        request.header("x-amz-content-sha256").map(Payload.literal) ?? .hash(bodyHash(digest))
     }
 
     func canonicalBytes(payload: Payload) -> [UInt8] {

@@ -195,7 +195,8 @@ extension EventRouter {
             origin: ownTime ?? putter.origin,
             resources: entry.resources
         )
-        guard var bytes = try? envelope.bytes(detail: entry.detail, after: head) else {
+        guard var bytes = try? envelope.bytes(detail: entry.detail, isCompact: entry.isDetailCompact, after: head)
+        else {
             return .refused(.refused(code: "MalformedDetail", message: "Detail is malformed."))
         }
         guard !entry.source.utf8.starts(with: "aws.".utf8) || putter.isEventSource(entry.source) else {

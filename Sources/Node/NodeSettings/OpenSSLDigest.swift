@@ -5,7 +5,7 @@ import SigV4
 ///
 /// The caller guarantees 32 bytes at `result` (``SigV4Digest``); the pointers are not kept. OpenSSL fails only without memory. The
 /// process ends then, because a signature must not be compared with a hash that does not exist.
-package struct OpenSSLDigest: SigV4Digest {
+package struct OpenSSLDigest: SigV4Digest, Sendable {
 
     package init() {}
     package func sha256(_ message: UnsafeRawBufferPointer, into result: UnsafeMutableRawBufferPointer) {

@@ -11,7 +11,7 @@ public struct PutEventsEntry: Sendable, Equatable {
     /// `DetailType`; empty when absent.
     public var detailType: String
     /// `Detail`: JSON text; empty when absent.
-    public var detail: [UInt8]
+    public var detail: [UInt8] { didSet { (isDetailCompact, removedBytes) = (false, 0) } }
     /// `Resources`
     public var resources: [String]
     /// `Time`; nil for the time of the call.
@@ -22,6 +22,10 @@ public struct PutEventsEntry: Sendable, Equatable {
     public var traceHeader: String?
     /// The id and the extensions of a CloudEvent, as a JSON object.
     package var cloudAttributes: [UInt8]?
+    /// Whether ``compactDetail()`` has succeeded.
+    private(set) var isDetailCompact: Bool = false
+    /// The white space that it has removed, which still counts for the size.
+    private var removedBytes: Int = 0
 
     /// Creates an entry.
     public init(
@@ -42,9 +46,21 @@ public struct PutEventsEntry: Sendable, Equatable {
         self.traceHeader = traceHeader
     }
 
+    /// Validates `Detail` ahead of the router, which can then copy it into the envelope. A malformed one stays as it is.
+    package mutating func compactDetail() {
+        if !JSONCompaction.isCompactObject(detail) {
+            var compact: [UInt8] = []
+            do { try JSONCompaction.appendObject(detail, to: &compact) } catch { return }
+            let removed = detail.count - compact.count
+            detail = compact
+            removedBytes = removed
+        }
+        isDetailCompact = true
+    }
+
     /// The entry's size in bytes as the service counts it (spec: patterns §1.4).
     public var size: Int {
-        (time == nil ? 0 : 14) + source.utf8.count + detailType.utf8.count + detail.count
+        (time == nil ? 0 : 14) + source.utf8.count + detailType.utf8.count + detail.count + removedBytes
             + resources.reduce(0) { $0 + $1.utf8.count }
     }
 
