@@ -1,0 +1,197 @@
+/* Puts, receives and deletes events from one thread, checks that each arrives once in every queue, and prints the figures as JSON.
+ *
+ *   load aws|nats NAME=NUMBER...
+ */
+#define _GNU_SOURCE
+#include "load.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <netinet/tcp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <time.h>
+#include <unistd.h>
+
+long port, batch = 10;
+static long queues = 1, producers = 16, consumers = 32, outstanding = 5000;
+static long events = 10000000, milliseconds = 3600000; /* producers stop at the first of these limits */
+static long rate;                                      /* events a second; 0 for as many as possible */
+static long backlog;                                   /* 1: consumers and the measurement start after the last put */
+
+enum { VARIANTS = 4096, DIGITS = 9, STALL_SECONDS = 60 };
+static const char marker[] = "event#";
+static char details[VARIANTS][2][DETAIL_BYTES + 200];
+
+static const struct protocol *protocol;
+static long created, accepted, arrived, deleted;
+static double start, now, progress, *put_times, *latencies;
+static unsigned char *arrivals; /* of each event, a bit for each queue */
+
+_Noreturn void fail(const char *what, const char *detail) {
+    fprintf(stderr, "load: %s: %.600s\n%ld put, %ld accepted, %ld received, %ld deleted\n", what, detail, created, accepted, arrived, deleted);
+    exit(1);
+}
+
+static double seconds(clockid_t clock) {
+    struct timespec time;
+    clock_gettime(clock, &time);
+    return time.tv_sec + time.tv_nsec / 1e9;
+}
+
+void append(struct buffer *buffer, const char *bytes, size_t length) {
+    if (buffer->length + length >= BUFFER_BYTES) fail("a request is too long", buffer->bytes);
+    memcpy(buffer->bytes + buffer->length, bytes, length);
+    buffer->bytes[buffer->length += length] = 0;
+}
+
+void append_format(struct buffer *buffer, const char *format, ...) {
+    va_list arguments;
+    va_start(arguments, format);
+    buffer->length += vsnprintf(buffer->bytes + buffer->length, BUFFER_BYTES - buffer->length, format, arguments);
+    va_end(arguments);
+    if (buffer->length >= BUFFER_BYTES) fail("a request is too long", buffer->bytes);
+}
+
+void transmit(struct connection *connection, const struct buffer *buffer) {
+    if (send(connection->socket, buffer->bytes, buffer->length, MSG_NOSIGNAL) != (ssize_t)buffer->length) fail("send", strerror(errno));
+}
+
+/* Orders with random IDs, numbers and words, so that compression finds no more than in real events. */
+static void make_details(void) {
+    static const char letters[] = "aaabcdeeeefghiiklmnnoopqrrssttuvwxyz       ";
+    static struct buffer text;
+    for (int variant = 0; variant < VARIANTS; variant++) {
+        text.length = 0;
+        append_format(&text, "{\"id\":\"%s%0*d\",\"kind\":\"order\",\"price\":%.2f,", marker, DIGITS, 0, random() % 100000 / 100.0);
+        append_format(&text, "\"customer\":{\"id\":\"c-%ld\",\"tier\":\"%s\"},\"items\":[", random(), random() % 2 ? "gold" : "silver");
+        for (int item = 0; item < 5; item++)
+            append_format(&text, "%s{\"sku\":\"%08lx%08lx\",\"count\":%ld}", item ? "," : "", random(), random(), random() % 9);
+        append_format(&text, "],\"note\":\"");
+        while (text.length < DETAIL_BYTES - 2) append(&text, &letters[random() % (sizeof letters - 1)], 1);
+        append_format(&text, "\"}");
+        memcpy(details[variant][0], text.bytes, DETAIL_BYTES);
+        for (char *from = text.bytes, *to = details[variant][1]; *from; *to++ = *from++)
+            if (*from == '"') *to++ = '\\';
+    }
+}
+
+void append_event(struct buffer *buffer, bool escaped) {
+    char *detail = details[created % VARIANTS][escaped], *digits = strchr(detail, '#');
+    for (long place = DIGITS, rest = created; place > 0; place--, rest /= 10) digits[place] = '0' + rest % 10;
+    append(buffer, detail, strlen(detail));
+    /* At a fixed rate, latency counts from the time at which the batch was due. */
+    put_times[created] = rate ? start + (double)(created - created % batch) / rate : now;
+    created++;
+}
+
+const char *record_arrival(struct connection *connection, const char *text) {
+    char *found = strstr(text, marker);
+    long number = found ? strtol(found + strlen(marker), &found, 10) : -1;
+    if (number < 0 || number >= created) fail("an unknown event arrived", text);
+    if (arrivals[number] & 1 << connection->queue) fail("an event arrived twice", text);
+    arrivals[number] |= 1 << connection->queue;
+    latencies[arrived++] = now - put_times[number];
+    connection->pending++;
+    return found;
+}
+
+void confirm(struct connection *connection) {
+    *(connection->queue < 0 ? &accepted : &deleted) += connection->pending;
+    connection->pending = 0;
+    progress = now;
+    if (connection->queue >= 0) protocol->receive(connection);
+}
+
+static void read_options(char **arguments) {
+    const struct { const char *name; long *value; } options[] = {
+        {"port=", &port}, {"batch=", &batch}, {"queues=", &queues}, {"producers=", &producers}, {"consumers=", &consumers},
+        {"outstanding=", &outstanding}, {"events=", &events}, {"milliseconds=", &milliseconds}, {"rate=", &rate},
+        {"backlog=", &backlog}, {NULL, NULL},
+    };
+    protocol = !*arguments ? NULL : !strcmp(*arguments, "aws") ? &aws_protocol : !strcmp(*arguments, "nats") ? &nats_protocol : NULL;
+    if (!protocol) fail("usage", "load aws|nats NAME=NUMBER...");
+    while (*++arguments) {
+        int index = 0;
+        while (options[index].name && strncmp(*arguments, options[index].name, strlen(options[index].name))) index++;
+        if (!options[index].name) fail("unknown option", *arguments);
+        *options[index].value = atol(strchr(*arguments, '=') + 1);
+    }
+    if (queues < 1 || queues > 8 || consumers < queues) fail("usage", "1 to 8 queues, and a consumer for each");
+    if (batch < 1 || batch > 10 || events < batch) fail("usage", "at least one batch of 1 to 10 events");
+}
+
+static void open_connection(struct connection *connection, int number, int poller) {
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    connection->number = number;
+    connection->queue = number < producers ? -1 : (number - producers) % queues;
+    connection->socket = socket(AF_INET, SOCK_STREAM, 0);
+    if (connect(connection->socket, (struct sockaddr *)&address, sizeof address)) fail("connect", strerror(errno));
+    setsockopt(connection->socket, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+    epoll_ctl(poller, EPOLL_CTL_ADD, connection->socket, &(struct epoll_event){.events = EPOLLIN, .data.ptr = connection});
+    protocol->open(connection);
+}
+
+static void read_responses(struct connection *connection) {
+    struct buffer *input = &connection->input;
+    ssize_t count = read(connection->socket, input->bytes + input->length, BUFFER_BYTES - 1 - input->length);
+    if (count <= 0) fail("read", count ? strerror(errno) : "the connection has closed");
+    input->bytes[input->length += count] = 0;
+    size_t used = protocol->read(connection);
+    memmove(input->bytes, input->bytes + used, input->length -= used);
+}
+
+static bool is_producing(void) { return created + batch <= events && now < start + milliseconds / 1e3; }
+
+/* Starts the puts that are due, and handles the next responses. */
+static void step(struct connection *connections, int poller) {
+    double wait = 0.5;
+    for (struct connection *producer = connections; producer < connections + producers && is_producing(); producer++) {
+        if (producer->pending || (!backlog && created + batch - deleted / queues > outstanding)) continue;
+        double until_due = rate ? start + (double)created / rate - now : 0;
+        if (until_due > 0) {
+            wait = until_due < wait ? until_due : wait;
+            break;
+        }
+        producer->pending = batch;
+        protocol->put(producer);
+    }
+    struct epoll_event ready[64];
+    int count = epoll_pwait2(poller, ready, 64, &(struct timespec){.tv_nsec = wait * 1e9}, NULL);
+    if (count < 0 && errno != EINTR) fail("epoll", strerror(errno));
+    now = seconds(CLOCK_MONOTONIC);
+    for (int index = 0; index < count; index++) read_responses(ready[index].data.ptr);
+    if (now > progress + STALL_SECONDS) fail("events are missing", "no progress for a minute");
+}
+
+static int ascending(const void *left, const void *right) {
+    return (*(const double *)left > *(const double *)right) - (*(const double *)left < *(const double *)right);
+}
+
+int main(int count __attribute__((unused)), char **arguments) {
+    read_options(arguments + 1);
+    make_details();
+    struct connection *connections = calloc(producers + consumers, sizeof *connections);
+    put_times = calloc(events, sizeof(double));
+    latencies = calloc(events * queues, sizeof(double));
+    arrivals = calloc(events, 1);
+    if (!connections || !put_times || !latencies || !arrivals) fail("calloc", strerror(errno));
+    int poller = epoll_create1(0);
+    for (int number = 0; number < producers; number++) open_connection(&connections[number], number, poller);
+    double cpu = seconds(CLOCK_PROCESS_CPUTIME_ID);
+    start = progress = now = seconds(CLOCK_MONOTONIC);
+    while (backlog && (is_producing() || accepted < created)) step(connections, poller);
+    double measured_since = now;
+    for (int number = producers; number < producers + consumers; number++) {
+        open_connection(&connections[number], number, poller);
+        protocol->receive(&connections[number]);
+    }
+    while (is_producing() || accepted < created || deleted < created * queues) step(connections, poller);
+    cpu = seconds(CLOCK_PROCESS_CPUTIME_ID) - cpu;
+    qsort(latencies, arrived, sizeof(double), ascending);
+    printf("{\"events\":%ld,\"events_per_second\":%f,\"p50_ms\":%f,\"p99_ms\":%f,\"client_us\":%f}\n", created,
+           created / (now - measured_since), latencies[arrived / 2] * 1e3, latencies[arrived * 99 / 100] * 1e3, cpu * 1e6 / created);
+}

@@ -1,0 +1,47 @@
+/* What the load generator shares with its protocols. */
+#pragma once
+#include <stdbool.h>
+#include <stddef.h>
+
+enum { BUFFER_BYTES = 64 << 10 };
+
+/* Bytes that are followed by a NUL. */
+struct buffer {
+    size_t length;
+    char bytes[BUFFER_BYTES];
+};
+
+/* A producer or a consumer. It has one batch in flight at a time. */
+struct connection {
+    int socket, number;
+    int queue;   /* that a consumer reads; -1 for a producer */
+    int pending; /* events whose put or delete is unconfirmed */
+    struct buffer input;
+};
+
+struct protocol {
+    void (*open)(struct connection *);
+    /* Puts a batch from append_event. */
+    void (*put)(struct connection *);
+    /* Asks for a batch. `read` deletes what arrives. */
+    void (*receive)(struct connection *);
+    /* Handles the complete responses in `input`, and returns their length. */
+    size_t (*read)(struct connection *);
+};
+
+extern const struct protocol aws_protocol, nats_protocol;
+extern long port, batch;
+
+_Noreturn void fail(const char *what, const char *detail);
+void append(struct buffer *, const char *bytes, size_t length);
+void append_format(struct buffer *, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void transmit(struct connection *, const struct buffer *);
+
+/* An event has a detail of this size, and about 1.2 KB with its envelope. */
+enum { DETAIL_BYTES = 1000 };
+/* Appends the detail of the next event: as JSON, or escaped for a JSON string. */
+void append_event(struct buffer *, bool escaped);
+/* Records the arrival of the first event in `text`, and returns a position in that event behind its number. */
+const char *record_arrival(struct connection *, const char *text);
+/* The server has confirmed all pending events of the connection. */
+void confirm(struct connection *);
