@@ -121,6 +121,7 @@ let modules: [Target] = [
     library(.drivers, "Encryption", ["ServiceKit"]),
     library(.drivers, "Gateway", ["Cluster"]),
     library(.drivers, "KeyManagement", ["Authorization", "Encryption"]),
+    library(.drivers, "Polling", ["Router"]),
     library(
         .drivers,
         "Queues",
@@ -151,7 +152,7 @@ let modules: [Target] = [
     library(.apis, "IdentityAPI", ["ServiceHosting", "Sessions"]),
     library(.apis, "InspectionAPI", ["Archiving", "Explain", "ServiceHosting"]),
     library(.apis, "KMSAPI", ["Archiving", "HTTPTargets", "ServiceHosting"]),
-    library(.apis, "QueuesAPI", ["AWSWire", "KeyManagement"]),
+    library(.apis, "QueuesAPI", ["AWSWire", "Polling"]),
     library(.apis, "SchedulerAPI", ["AWSWire", "Router"]),
     library(.apis, "ServiceHosting", ["AWSWire", "Router"]),
     library(

@@ -35,6 +35,7 @@ package struct ServiceRegistration {
 /// What a node provides to the APIs of its services.
 package struct APIEnvironment {
     package let router: EventRouter
+    package let front: APIFront
     package let digest: any SigV4Digest
     package let zones: any TimeZones
 }
@@ -51,7 +52,7 @@ extension [ServiceRegistration] {
         digest: any SigV4Digest,
         zones: any TimeZones = OnlyUTC()
     ) {
-        let environment = APIEnvironment(router: router, digest: digest, zones: zones)
+        let environment = APIEnvironment(router: router, front: front, digest: digest, zones: zones)
         front.ignoredFields.report = { [weak router] warning in
             let fields = [
                 "account": "\(warning.account)", "operation": warning.operation, "field": warning.field,

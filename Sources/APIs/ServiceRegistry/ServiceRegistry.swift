@@ -11,6 +11,7 @@ import IdentityAPI
 import InspectionAPI
 import KMSAPI
 import Partners
+import Polling
 import QueuesAPI
 import Router
 import SchedulerAPI
@@ -24,7 +25,7 @@ package enum ServiceRegistry {
     package static func all(archives: ArchiveSettings = ArchiveSettings()) -> [ServiceRegistration] {
         [
             .init(EventService.outline, api: { EventService(router: $0.router) }),
-            .init(QueueService.outline, api: queueAPI),
+            .init(QueueService.outline, install: { $0.installPolling() }, api: queueAPI),
             .init(IAMService.outline, install: { $0.installIAM() }, api: { IAMService(router: $0.router) }),
             KeyService.registration,
             .init(install: { $0.installHTTPTargets() }),
@@ -58,6 +59,7 @@ package enum ServiceRegistry {
         )
         api.isStrict = router.isStrict
         api.keys = router.keys
+        router.pollers.api = InternalQueueClient(front: environment.front)
         api.onDoubtfulPolicy = { router.notice(.doubtfulPolicy(resource: $0, warning: $1)) }
         return api
     }

@@ -52,6 +52,19 @@ public enum Metric: UInt8, CaseIterable, Sendable {
     case scheduleSentToDLQ = 69
     case scheduleFailedToBeSentToDLQ = 70
 
+    // These use slots that queues do not, because ``MetricDirectory`` stores their subjects as queues.
+    case mappingPolled = 112
+    case mappingFiltered = 113
+    case mappingInvoked = 114
+    case mappingFailed = 115
+    case mappingDeleted = 116
+
+    case pipeEvents = 144
+    case pipeFiltered = 145
+    case pipeFailed = 146
+    case pipePartiallyFailed = 147
+    case pipeDuration = 148
+
     /// The metrics of a family at most.
     static let familySize = 32
 
@@ -73,7 +86,9 @@ public enum Metric: UInt8, CaseIterable, Sendable {
         switch family {
         case 0: "AWS/Events"
         case 1: "AWS/SQS"
-        default: "AWS/Scheduler"
+        case 2: "AWS/Scheduler"
+        case 3: "AWS/Lambda"
+        default: "AWS/EventBridge/Pipes"
         }
     }
 

@@ -46,7 +46,7 @@ public struct MetricDirectory: Sendable {
                 let bus = reader.text(), let name = reader.text(), let metrics = reader.compact(),
                 let hour = reader.byte()
             else { return nil }
-            let subject = MetricSubject(kind, account: account, region: region, name: name, bus: bus)
+            let subject = MetricSubject(kind, account: account, region: region, name: name, bus: bus).restored
             numbers[subject] = entries.count
             entries.append(Entry(subject: subject, metrics: UInt32(truncatingIfNeeded: metrics), lastHour: Int(hour)))
         }
@@ -77,11 +77,28 @@ public struct MetricDirectory: Sendable {
     public var encoded: [UInt8] {
         var row = [Self.version]
         for entry in entries {
-            row.append(entry.subject.kind.rawValue)
-            for text in [entry.subject.region, entry.subject.bus, entry.subject.name] { row.append(text: text) }
+            let subject = entry.subject.stored
+            row.append(subject.kind.rawValue)
+            for text in [subject.region, subject.bus, subject.name] { row.append(text: text) }
             row.append(compact: UInt64(entry.metrics))
             row.append(UInt8(truncatingIfNeeded: entry.lastHour))
         }
         return row
+    }
+}
+
+/// Earlier releases cannot read a directory with an unknown kind. So newer kinds are stored as queues with the name `KIND/NAME`,
+/// which no queue has.
+extension MetricSubject {
+    fileprivate var stored: MetricSubject {
+        guard kind.rawValue > Kind.scheduleGroup.rawValue else { return self }
+        return MetricSubject(.queue, account: account, region: region, name: "\(kind.rawValue)/\(name)")
+    }
+
+    fileprivate var restored: MetricSubject {
+        guard kind == .queue, let slash = name.utf8.firstIndex(of: UInt8(ascii: "/")),
+            let real = UInt8(name[..<slash]).flatMap(Kind.init)
+        else { return self }
+        return MetricSubject(real, account: account, region: region, name: String(name[slash...].dropFirst()))
     }
 }

@@ -1,6 +1,6 @@
 import EventModel
 
-/// What the metrics of CloudWatch are about: the account as a whole, a bus, a rule, a queue or a group of schedules.
+/// What the metrics of CloudWatch are about: the account as a whole, or one of its resources.
 public struct MetricSubject: Hashable, Sendable {
     /// The kinds of subjects. The numbers are in stored rows.
     public enum Kind: UInt8, Sendable {
@@ -12,6 +12,8 @@ public struct MetricSubject: Hashable, Sendable {
         /// All schedules of the account.
         case scheduler = 4
         case scheduleGroup = 5
+        case mapping = 6
+        case pipe = 7
 
         /// Whether the subject adds up others.
         var isSum: Bool { self == .events || self == .bus || self == .scheduler }
@@ -24,6 +26,8 @@ public struct MetricSubject: Hashable, Sendable {
             case .rule: ["EventBusName", "RuleName"]
             case .queue: ["QueueName"]
             case .scheduleGroup: ["ScheduleGroup"]
+            case .mapping: ["EventSourceMappingUUID"]
+            case .pipe: ["PipeName"]
             }
         }
     }
@@ -64,6 +68,8 @@ public struct MetricSubject: Hashable, Sendable {
         case ("AWS/SQS", 1): kind = .queue
         case ("AWS/Scheduler", 0): kind = .scheduler
         case ("AWS/Scheduler", 1): kind = .scheduleGroup
+        case ("AWS/Lambda", 1): kind = .mapping
+        case ("AWS/EventBridge/Pipes", 1): kind = .pipe
         default: return nil
         }
         let names = kind.dimensionNames.suffix(dimensions.count)
@@ -93,7 +99,7 @@ public struct MetricSubject: Hashable, Sendable {
             ]
         case .bus: [MetricSubject(.events, account: account, region: region)]
         case .scheduleGroup: [MetricSubject(.scheduler, account: account, region: region)]
-        case .events, .queue, .scheduler: []
+        case .events, .queue, .scheduler, .mapping, .pipe: []
         }
     }
 }

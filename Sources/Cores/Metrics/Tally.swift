@@ -40,6 +40,8 @@ extension MetricSubject.Kind {
         case .events, .bus, .rule: 0
         case .queue: 1
         case .scheduler, .scheduleGroup: 2
+        case .mapping: 3
+        case .pipe: 4
         }
     }
 }

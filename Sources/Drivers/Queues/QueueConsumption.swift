@@ -14,6 +14,8 @@ public struct QueueConsumption {
         case receivedTooOften(letters: String)
         /// A message move task has moved them to the queue with this ARN.
         case moved(to: String)
+        /// A mapping or a pipe has processed them.
+        case polled(PollOutcome)
     }
 
     /// The messages. The key of an event delivery is that of the delivery.

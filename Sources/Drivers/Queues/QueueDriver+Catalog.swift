@@ -174,6 +174,7 @@ extension QueueDriver {
         statistics.queues = queues.count
         if let timer = state.wakeTimer { clock.cancel(timer) }
         state.wakeTimer = nil
+        for watcher in state.watchers { watcher.queueChanged() }
         for waiter in state.waiters {
             finish(waiter, .failure(.noSuchQueue))
         }

@@ -185,6 +185,7 @@ extension QueueDriver {
     /// Looks for messages for the receives that wait on a queue.
     func wake(_ state: QueueState) {
         state.version += 1
+        for watcher in state.watchers { watcher.queueChanged() }
         pump(state)
     }
 
@@ -214,7 +215,7 @@ extension QueueDriver {
         // Mostly the first one leaves.
         let place = waiter.state.waiters.firstIndex { $0 === waiter }
         if let place { waiter.state.waiters.remove(at: place) }
-        if waiter.state.waiters.isEmpty { cancelWakeTimer(waiter.state) }
+        if waiter.state.waiters.isEmpty, waiter.state.watchers.isEmpty { cancelWakeTimer(waiter.state) }
     }
 
     private func enqueue(_ waiter: QueueWaiter) {
@@ -343,7 +344,7 @@ extension QueueDriver {
         // The store names this time if the receive has taken everything that was visible.
         let mayHaveMore = receipt.nextVisibleAt.map { $0 <= receivedAt } ?? true
         then(version, mayHaveMore)
-        if let nextVisibleAt = receipt.nextVisibleAt, !state.waiters.isEmpty { arm(state, at: nextVisibleAt) }
+        if let time = nextWake(of: state, after: receipt, returned: messages.count) { arm(state, at: time) }
     }
 
     func message(

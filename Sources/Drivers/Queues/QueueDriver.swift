@@ -229,6 +229,7 @@ final class QueueState {
     var version: UInt64 = 0
     /// Waiting receives, longest wait first.
     var waiters: [QueueWaiter] = []
+    var watchers: [any QueueWatcher] = []
     var isPumping = false
     /// Receives for which the store is looking. Each may move messages to the dead-letter queue.
     var receiving = 0

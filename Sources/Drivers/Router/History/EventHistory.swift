@@ -402,6 +402,7 @@ extension EventHistory {
             case .removed: (.removed, 0)
             case .receivedTooOften(let letters): (.receivedTooOften, events.number(of: letters))
             case .moved(let other): (.moved, events.number(of: other))
+            case .polled(let outcome): (.polled, events.number(of: outcome.text))
             }
         let now = clock.now
         var rest = consumption.keys[...].drop { $0.minor == 0 }

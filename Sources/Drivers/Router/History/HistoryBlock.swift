@@ -95,7 +95,7 @@ package struct HistoryQuestion {
                 let due = reader.time()
             else { return }
             found.append(.postponed(sequence: sequence, target: target, due: due))
-        case .received, .deleted, .removed, .receivedTooOften, .moved:
+        case .received, .deleted, .removed, .receivedTooOften, .moved, .polled:
             readConsumption(kind, &reader, names, name, &found)
         case .ruleChanged:
             guard let bus = reader.fixed(), fingerprints.contains(bus), let address = name(&reader),
@@ -164,7 +164,7 @@ package struct HistoryQuestion {
         _ found: inout [HistoryFact]
     ) {
         guard let queue = name(&reader), let at = reader.time(), let next = reader.number() else { return }
-        let hasMoved = kind == .receivedTooOften || kind == .moved
+        let hasNext = kind == .receivedTooOften || kind == .moved || kind == .polled
         reader.visitDeliveries(namesTargets: true) { sequence, target in
             guard sequences.contains(sequence) else { return }
             let one = HistoryFact.Consumption(
@@ -172,7 +172,7 @@ package struct HistoryQuestion {
                 target: target,
                 kind: kind,
                 queue: queue,
-                next: hasMoved && next < UInt64(names.count) ? names[Int(next)] : nil,
+                next: hasNext && next < UInt64(names.count) ? names[Int(next)] : nil,
                 at: at
             )
             found.append(.consumed(one))

@@ -7,7 +7,7 @@ package enum HistoryFact {
     package enum Kind: UInt8 {
         case name = 1
         case event, delivered, failed, postponed, ended, refused, received, deleted, ruleChanged, repeated, removed
-        case receivedTooOften, moved, renamed, enqueued
+        case receivedTooOften, moved, renamed, enqueued, polled
     }
 
     /// A bus has taken an event in.
@@ -132,7 +132,7 @@ package enum HistoryFact {
         package var kind: Kind
         /// The ARN of the queue.
         package var queue: String
-        /// The ARN of the queue that got the message, if another one did.
+        /// The ARN of the queue that got the message, if another one did, or the text of a ``PollOutcome``.
         package var next: String?
         package var at: Timestamp
     }

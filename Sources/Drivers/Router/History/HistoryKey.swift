@@ -87,7 +87,7 @@ public enum HistoryKey {
                 visit(key(ofSequence: sequence))
             case .postponed:
                 if let sequence = facts.number() { visit(key(ofSequence: sequence)) }
-            case .delivered, .received, .deleted, .removed, .receivedTooOften, .moved:
+            case .delivered, .received, .deleted, .removed, .receivedTooOften, .moved, .polled:
                 guard facts.number() != nil, facts.number() != nil, facts.number() != nil else { continue }
                 var last: UInt32?
                 facts.visitDeliveries(namesTargets: kind != .delivered) { sequence, _ in

@@ -1,15 +1,15 @@
 /// The first elements in an order, out of many that come one by one. Each costs little, however many there are.
-struct FirstInOrder<Element> {
+package struct FirstInOrder<Element> {
     private let limit: Int
     private let isBefore: (Element, Element) -> Bool
     private var kept: [Element] = []
     private var left = 0
 
-    init(_ limit: Int, by isBefore: @escaping (Element, Element) -> Bool) {
+    package init(_ limit: Int, by isBefore: @escaping (Element, Element) -> Bool) {
         (self.limit, self.isBefore) = (limit, isBefore)
     }
 
-    mutating func add(_ element: Element) {
+    package mutating func add(_ element: Element) {
         kept.append(element)
         if kept.count >= 16 * limit { choose() }
     }
@@ -21,7 +21,7 @@ struct FirstInOrder<Element> {
     }
 
     /// The first elements in their order, and the number of the others.
-    mutating func take() -> (first: [Element], others: Int) {
+    package mutating func take() -> (first: [Element], others: Int) {
         choose()
         defer { (kept, left) = ([], 0) }
         return (kept, left)

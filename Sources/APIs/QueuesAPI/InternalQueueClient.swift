@@ -1,0 +1,74 @@
+import AWSWire
+import Accounting
+import Delivery
+import EventModel
+import Polling
+import Queues
+import SansIO
+import StorePorts
+
+/// Runs the calls of pollers as the front serves them to clients.
+package final class InternalQueueClient: QueueAPIPort {
+    private weak var front: APIFront?
+
+    package init(front: APIFront) { self.front = front }
+
+    package func call(
+        _ operation: SourceOperation,
+        _ input: JSONObject,
+        on queue: QueueKey,
+        as reader: QueueReader,
+        completion: @escaping QueueSource.Completion
+    ) -> () -> Void {
+        guard let front, let model = front.services["sqs"]?.model, let served = model.operations[operation.rawValue]
+        else {
+            completion(.failure(DeliveryFailure(code: "UNAVAILABLE", message: "SQS is not served.", isRetryable: true)))
+            return {}
+        }
+        let usage = front.ledger[reader.account]
+        if let excess = usage.beginCall(bytes: 0) {
+            completion(.failure(DeliveryFailure(code: "THROTTLING", message: excess.description, isRetryable: true)))
+            return {}
+        }
+        var call = APICall(
+            caller: .session(reader.session, of: reader.role, reader.account, for: reader.sourceARN),
+            region: queue.region,
+            requestID: EventID.make(using: &front.generator),
+            now: front.clock.now,
+            input: input,
+            endpoint: "",
+            isSecure: true
+        )
+        // The source counts only for the trust policy. Other cells accept none but rules and schedule groups.
+        call.caller.source = nil
+        call.input["QueueUrl"] = .string(QueueURL.text(queue, endpoint: ""))
+        var endWait: (() -> Void)?
+        var isOpen = true
+        call.onClientEnd = { if isOpen { endWait = $0 } }
+        served.run(call) { [throttling = model.throttling] result in
+            (isOpen, endWait) = (false, nil)
+            usage.endCall()
+            completion(result.map { $0 ?? [:] }.mapError { Self.failure($0, throttling: throttling) })
+        }
+        return {
+            let end = endWait
+            end?()
+        }
+    }
+
+    package func messageKey(ofReceipt handle: String, in queue: Queue) -> MessageKey? {
+        QueueReceiptHandle(handle).flatMap { $0.queue == queue.number ? $0.key : nil }
+    }
+
+    private static func failure(_ error: AWSError, throttling: AWSErrorKind) -> DeliveryFailure {
+        let code =
+            switch error.kind.code {
+            case AWSErrorKind.queueAccessDenied.code: "NO_PERMISSIONS"
+            case AWSErrorKind.queueDoesNotExist.code: "NO_RESOURCE"
+            case throttling.code: "THROTTLING"
+            default: error.kind.shape
+            }
+        let isRetryable = code == "THROTTLING" || error.kind.fault == .receiver
+        return DeliveryFailure(code: code, message: error.message, isRetryable: isRetryable)
+    }
+}

@@ -1,0 +1,45 @@
+import Delivery
+import EventModel
+
+/// What a poller gives its batches to.
+package protocol BatchHandler: AnyObject {
+    /// How many batches it can run at once, or why it can run none. The poller then receives nothing, so that messages do not
+    /// use up their receive counts.
+    var capacity: Result<Int, DeliveryFailure> { get }
+    /// Runs a batch. Completes exactly once and within a bounded time, possibly inside this call.
+    func handle(_ batch: [PolledMessage], completion: @escaping (BatchOutcome) -> Void)
+}
+
+extension BatchHandler {
+    package var capacity: Result<Int, DeliveryFailure> { .success(.max) }
+}
+
+/// The result of a batch. Failed messages return after their visibility timeout, and the others are deleted.
+package enum BatchOutcome: Equatable {
+    case succeeded
+    /// The messages with these IDs failed. In a FIFO group, the handler must include all that follow a failed one.
+    case partial(failed: Set<String>, DeliveryFailure)
+    case failed(DeliveryFailure)
+
+    /// Reads `batchItemFailures` from the response of a function (spec: pipes §8).
+    package init(response: [UInt8], messageIDs: [String]) {
+        func invalid(_ reason: String) -> BatchOutcome {
+            .failed(DeliveryFailure(code: "INVALID_BATCH_RESPONSE", message: reason, isRetryable: true))
+        }
+        guard let value = response.isEmpty ? JSONValue.null : try? JSONValue(parsing: response) else {
+            self = invalid("The response of the function is not JSON.")
+            return
+        }
+        guard let list = value.object?["batchItemFailures"], !list.isNull, list.array?.isEmpty != true else {
+            self = .succeeded
+            return
+        }
+        let failed = Set((list.array ?? [.null]).map { $0.object?["itemIdentifier"]?.string ?? "" })
+        guard failed.isSubset(of: messageIDs) else {
+            self = invalid("Each entry of batchItemFailures needs an itemIdentifier that is a messageId of the batch.")
+            return
+        }
+        let text = "The function reported \(failed.count) of \(messageIDs.count) messages as failed."
+        self = .partial(failed: failed, DeliveryFailure(code: "BATCH_ITEM_FAILURES", message: text, isRetryable: true))
+    }
+}

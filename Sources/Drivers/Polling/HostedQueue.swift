@@ -1,0 +1,95 @@
+import Authorization
+import Delivery
+import EventModel
+import Queues
+import Router
+
+/// A queue of this cell or another one, read with a role. Trust, policies and placement are looked up for each call.
+package final class HostedQueue: QueueSource {
+    private static let actions: [String] = ["ReceiveMessage", "DeleteMessage", "GetQueueAttributes"]
+    private static let notServing: DeliveryFailure = DeliveryFailure(
+        code: "UNAVAILABLE",
+        message: "The node does not serve.",
+        isRetryable: true
+    )
+
+    private let key: QueueKey
+    private weak var router: EventRouter?
+    private let reader: () -> QueueReader?
+    private var endLongPoll: (() -> Void)?
+
+    /// `reader` returns nil while there is no role.
+    package init(_ key: QueueKey, router: EventRouter, reader: @escaping () -> QueueReader?) {
+        self.key = key
+        self.router = router
+        self.reader = reader
+    }
+
+    package func call(_ operation: SourceOperation, _ input: JSONObject, completion: @escaping Completion) {
+        guard let router, router.isServing, let api = router.pollers.api else {
+            return completion(.failure(Self.notServing))
+        }
+        switch assumeRole(in: router) {
+        case .failure(let failure): completion(.failure(failure))
+        case .success(let reader):
+            let endWait = api.call(operation, input, on: key, as: reader, completion: completion)
+            if input["WaitTimeSeconds"]?.integer ?? 0 > 0 { endLongPoll = endWait }
+        }
+    }
+
+    /// Checks that the queue exists and that the role may consume it, and completes with its visibility timeout. The policy of a
+    /// queue in another cell is only checked for GetQueueAttributes.
+    package func verify(completion: @escaping (Result<Duration, DeliveryFailure>) -> Void) {
+        guard let router else { return completion(.failure(Self.notServing)) }
+        guard case .success(let reader) = assumeRole(in: router) else {
+            return visibilityTimeout(completion: completion)
+        }
+        let resource = Resolved(key, in: router.queues).resource
+        for action in Self.actions {
+            let request = AccessRequest(
+                subject: reader.subject,
+                action: "sqs:\(action)",
+                resource: router.context.isRemote(key.account) ? resource.inRemoteCell : resource,
+                context: DeliveryAuthorizer.serviceContext + [("aws:RequestedRegion", [key.region])]
+            )
+            guard case .denied(let reason) = router.decider.decide(request) else { continue }
+            let text = "The provided execution role does not have permissions to call \(action) on SQS. \(reason)"
+            return completion(.failure(.permanent("NO_PERMISSIONS", text)))
+        }
+        visibilityTimeout(completion: completion)
+    }
+
+    private func assumeRole(in router: EventRouter) -> Result<QueueReader, DeliveryFailure> {
+        let code = "FAILED_TO_ASSUME_ROLE"
+        guard let one = reader() else { return .failure(.permanent(code, "There is no role to read the queue with.")) }
+        switch router.decider.assume(role: one.role, of: one.account, by: one.service, for: one.sourceARN) {
+        case .allowed: return .success(one)
+        case .denied(let text): return .failure(.permanent(code, text))
+        }
+    }
+
+    package func endWait() {
+        let end = endLongPoll
+        endLongPoll = nil
+        end?()
+    }
+
+    package func watch(_ watcher: any QueueWatcher) -> Bool {
+        guard let router, !router.context.isRemote(key.account) else { return false }
+        return router.queues.watch(key, watcher)
+    }
+
+    package func unwatch(_ watcher: any QueueWatcher) { router?.queues.unwatch(key, watcher) }
+
+    package func checkEmpty(completion: @escaping (Bool) -> Void) {
+        guard let router else { return completion(false) }
+        router.queues.checkEmpty(key, completion: completion)
+    }
+
+    package func report(_ outcome: PollOutcome, of messages: [PolledMessage]) {
+        guard let router, router.isServing else { return }
+        let report = OutcomeReport(queue: key, outcome: outcome, receipts: messages.map(\.receiptHandle))
+        guard router.context.isRemote(key.account) else { return report.record(in: router) }
+        if let reader = reader() { report.send(as: reader, from: router) }
+    }
+}

@@ -1,0 +1,30 @@
+import Metrics
+import Router
+import SansIO
+
+/// What the pollers of a node have in common.
+final class PollerEnvironment {
+    let clock: any ClockPort
+    let tallies: Tallies
+    var generator: SeededGenerator
+    var notice: (ServiceNotice) -> Void = { _ in }
+    var heldBytes: Int = 0
+    /// They include pollers that were removed.
+    var totals: [PollerDefinition.Kind: PollerCounts] = [:]
+
+    init(clock: any ClockPort, tallies: Tallies, seed: UInt64) {
+        self.clock = clock
+        self.tallies = tallies
+        generator = SeededGenerator(seed: seed)
+    }
+}
+
+/// Counts of messages since the node began to serve. A message counts once for each time that it is received.
+package struct PollerCounts: Equatable {
+    package var received: Int = 0
+    package var filtered: Int = 0
+    package var succeeded: Int = 0
+    package var failed: Int = 0
+    /// Calls to the queue that failed.
+    package var sourceErrors: Int = 0
+}

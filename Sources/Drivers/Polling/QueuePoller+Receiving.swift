@@ -1,0 +1,158 @@
+import Delivery
+import DequeModule
+import EventModel
+import Queues
+import Router
+import SansIO
+
+extension QueuePoller {
+    struct Receives {
+        var calls: Int = 0
+        /// The messages that these calls have asked for.
+        var requested: Int = 0
+        /// Whether the last receive got all that it asked for.
+        var hasBacklog: Bool = false
+        var awaitsShare: Bool = false
+        /// The queue's own visibility timeout, for a poller with a window.
+        var visibility: (timeout: Duration, validUntil: Timestamp)?
+    }
+
+    static let messagesPerCall: Int = 10
+    private static let parallelReceives: Int = 4
+    private static let longPollSeconds: Int = 20
+    private static let maximumVisibility: Duration = .seconds(43_200)
+    private static let attributeLifetime: Duration = .seconds(60)
+    private static let maximumWaitingDeletions: Int = 100
+    /// The messages of a larger response are encoded and filtered in a turn each.
+    private static let bytesPerTurn: Int = 256 << 10
+
+    /// Asks for no more than `batches` can take, because the visibility timeout runs while a message waits here.
+    func startReceives(forBatches batches: Int) {
+        guard !held.hasFullBatch(for: definition), deletions.count < Self.maximumWaitingDeletions else { return }
+        // All messages of a FIFO receive may belong to one group, of which only one batch runs.
+        let isFIFO = definition.queue.isFIFO
+        let wanted = (isFIFO ? min(batches, 1) : batches) * definition.batchSize - held.pendingCount
+        let calls = receives.hasBacklog && !isFIFO ? Self.parallelReceives : 1
+        while receives.calls < calls, receives.requested < wanted, !receives.awaitsShare {
+            guard share.admitsReceive else {
+                receives.awaitsShare = true
+                return share.wait { [weak self] in
+                    self?.receives.awaitsShare = false
+                    self?.advance()
+                }
+            }
+            receive(min(Self.messagesPerCall, wanted - receives.requested))
+        }
+    }
+
+    private func receive(_ count: Int) {
+        let isWatched = source.watch(self)
+        let isLongPoll = !isWatched && receives.calls == 0
+        // A queue of another cell may be unreachable for long, and must not hold up the account's other pollers.
+        let slots = isWatched ? 1 : 0
+        let began = clock.now
+        mayHaveMessages = !isWatched
+        receives.calls += 1
+        receives.requested += count
+        share.receives += slots
+        let input: JSONObject = [
+            "MaxNumberOfMessages": .integer(count), "WaitTimeSeconds": .integer(isLongPoll ? Self.longPollSeconds : 0),
+            "AttributeNames": .array(["All"]), "MessageAttributeNames": .array(["All"]),
+        ]
+        let end = { [self] (received: Int) in
+            receives.calls -= 1
+            receives.requested -= count
+            receives.hasBacklog = received == count
+            share.receives -= slots
+            // A server that does not wait must not be asked in a tight loop.
+            if isLongPoll, received == 0 { resumeAt = max(resumeAt, began + Self.reviewInterval) }
+            advance()
+        }
+        callReceive(input) { [self] result in
+            clock.yield { [self] in take(result, then: end) }
+        }
+    }
+
+    /// Adds the window to the visibility timeout, so that the handler has all of the queue's own.
+    private func callReceive(_ input: JSONObject, completion: @escaping QueueSource.Completion) {
+        guard definition.window > .zero else { return source.call(.receive, input, completion: completion) }
+        if let (timeout, validUntil) = receives.visibility, clock.now < validUntil {
+            var input = input
+            let total = min(timeout + definition.window, Self.maximumVisibility)
+            input["VisibilityTimeout"] = .integer(total.components.seconds)
+            return source.call(.receive, input, completion: completion)
+        }
+        source.visibilityTimeout { [self] result in
+            switch result {
+            case .failure(let failure): completion(.failure(failure))
+            case .success where mode != .running: completion(.success([:]))
+            case .success(let timeout):
+                receives.visibility = (timeout, clock.now + Self.attributeLifetime)
+                callReceive(input, completion: completion)
+            }
+        }
+    }
+
+    private func take(_ result: Result<JSONObject, DeliveryFailure>, then end: @escaping (_ received: Int) -> Void) {
+        let values: [JSONValue]
+        switch result {
+        case .success(let output): values = output["Messages"]?.array ?? []
+        case .failure(let failure):
+            receiveFailed(failure)
+            return end(0)
+        }
+        let bytes = values.reduce(0) { $0 + ($1.object?["Body"]?.string?.utf8.count ?? 0) }
+        var judged: [(PolledMessage, MessageFilter.Verdict)] = []
+        clock.inPieces(values[...], of: bytes > Self.bytesPerTurn ? 1 : Self.messagesPerCall) { [self] value in
+            guard let message = PolledMessage(value, from: definition.queue) else { return }
+            judged.append((message, definition.filter?.verdict(on: message) ?? .passes))
+        } then: { [self] in
+            guard judged.count == values.count else {
+                receiveFailed(.malformedResponse)
+                return end(0)
+            }
+            (health.sourceFailure, health.failedReceives) = (nil, 0)
+            if !judged.isEmpty, mode != .suspended { hold(judged) }
+            end(judged.count)
+        }
+    }
+
+    private func hold(_ judged: [(PolledMessage, MessageFilter.Verdict)]) {
+        mayHaveMessages = true
+        var removed: [String: [PolledMessage]] = [:]
+        var undecided: [PolledMessage] = []
+        for (message, verdict) in judged {
+            if held.renew(message) {
+                // With a very short visibility timeout, every receive would return it.
+                resumeAt = max(resumeAt, clock.now + Self.reviewInterval)
+            } else if case .removed(let reason) = verdict {
+                removed[reason, default: []].append(message)
+                deletions.append(message.receiptHandle)
+            } else if verdict == .undecided || undecided.contains(where: message.sharesGroup) {
+                undecided.append(message)
+            } else {
+                held.add(message, at: clock.now)
+            }
+        }
+        recordReceived(judged.count)
+        for (reason, messages) in removed.sorted(by: { $0.key < $1.key }) { recordFiltered(messages, reason: reason) }
+        guard !undecided.isEmpty else { return }
+        let text = "A filter needs too many comparisons for a message. Simplify its pattern."
+        recordFailed(undecided, .permanent("FILTER_TOO_COMPLEX", text))
+        backOff(afterFailures: 1)
+    }
+
+    private func receiveFailed(_ failure: DeliveryFailure) {
+        mayHaveMessages = true
+        guard mode == .running else { return }
+        if health.sourceFailure?.code != failure.code { log(failure) }
+        health.sourceFailure = failure
+        health.failedReceives += 1
+        count { $0.sourceErrors += 1 }
+        backOff(afterFailures: health.failedReceives)
+    }
+}
+
+extension PolledMessage {
+    fileprivate func sharesGroup(with other: PolledMessage) -> Bool { groupID != nil && groupID == other.groupID }
+}

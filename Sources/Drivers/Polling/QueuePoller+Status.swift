@@ -1,0 +1,65 @@
+import Delivery
+import EventModel
+import Queues
+import SansIO
+
+extension QueuePoller {
+    struct Health {
+        /// Why the handler takes nothing although messages may wait.
+        var handlerFailure: DeliveryFailure?
+        var sourceFailure: DeliveryFailure?
+        var batchFailure: (failure: DeliveryFailure, at: Timestamp)?
+        var lastFiltered: (id: String, reason: String)?
+        /// Consecutive failures, for the backoff.
+        var failedReceives: Int = 0
+        var failedBatches: Int = 0
+        var failedDeletes: Int = 0
+    }
+
+    /// Those that need attention come first.
+    package enum State: String, CaseIterable {
+        /// It cannot read its queue, or its handler takes nothing.
+        case blocked
+        /// Its last batch failed wholly or in part.
+        case failing
+        case active
+        case idle
+        /// Its account is moving, or the node is draining.
+        case paused
+        case stopped
+    }
+
+    /// A failed message may have gone to a dead-letter queue, so that no success follows.
+    private static let failureLifetime: Duration = .seconds(300)
+
+    package var state: State {
+        guard mode == .running else { return definition.isEnabled ? .paused : .stopped }
+        if health.handlerFailure != nil || health.sourceFailure != nil { return .blocked }
+        if problem != nil { return .failing }
+        return held.count > 0 || receives.hasBacklog ? .active : .idle
+    }
+
+    /// Why the poller is blocked or failing.
+    package var problem: DeliveryFailure? {
+        guard mode == .running else { return nil }
+        let recent = health.batchFailure.flatMap { clock.now - $0.at < Self.failureLifetime ? $0.failure : nil }
+        return health.handlerFailure ?? health.sourceFailure ?? recent
+    }
+
+    /// The form of the admin and inspection APIs.
+    package var json: JSONValue {
+        var fields: JSONObject = [
+            "kind": .string(definition.kind.rawValue), "arn": .string(definition.arn), "name": .string(definition.name),
+            "account": .string(definition.account.description), "queue": .string(definition.queue.description),
+            "target": .string(definition.target), "state": .string(state.rawValue), "inFlight": .integer(held.count),
+            "received": .integer(counts.received), "filtered": .integer(counts.filtered),
+            "succeeded": .integer(counts.succeeded), "failed": .integer(counts.failed),
+        ]
+        fields["enrichment"] = definition.enrichment.map(JSONValue.string)
+        fields["error"] = problem.map { .string("\($0.code): \($0.message)") }
+        fields["lastFiltered"] = health.lastFiltered.map {
+            .object(["messageId": .string($0.id), "reason": .string($0.reason)])
+        }
+        return .object(fields)
+    }
+}
