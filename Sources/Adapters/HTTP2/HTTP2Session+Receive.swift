@@ -224,12 +224,15 @@ extension HTTP2Session {
             emit(.bodyPart(stream: id, Array(bytes), context: slot.pointee.context))
             return 0
         }
-        if slot.pointee.body.count + bytes.count > min(slot.pointee.maximumBodyBytes, settings.maximumBodyBytes) {
+        let size = slot.pointee.body.count + bytes.count
+        if size > settings.maximumBodyBytes, slot.pointee.uploadLimit == nil { beginUpload(slot) }
+        let bodyLimit = slot.pointee.uploadLimit ?? settings.maximumBodyBytes
+        if size > min(slot.pointee.maximumBodyBytes, bodyLimit) {
             slot.pointee.discardsBody = true
             releaseBuffered(slot)
             limitHits.append(.body)
             if role == .server {
-                deliver(slot, fault: .bodyTooLarge(limit: settings.maximumBodyBytes))
+                deliver(slot, fault: .bodyTooLarge(limit: bodyLimit))
             } else {
                 slot.pointee.exceededLimit = .body
                 actions.append(.reset(stream: id, code: NGHTTP2_CANCEL.rawValue))
@@ -246,16 +249,32 @@ extension HTTP2Session {
             actions.append(.reset(stream: id, code: code.rawValue))
         } else {
             slot.pointee.body.append(contentsOf: bytes)
+            guard slot.pointee.uploadLimit == nil else { return 0 }
             slot.pointee.bufferedBytes += bytes.count
             heldBytes += bytes.count
         }
         return 0
     }
 
+    /// Moves a body to the budget of uploads, if its route allows that.
+    private func beginUpload(_ slot: UnsafeMutablePointer<HTTP2Stream>) {
+        guard let (limit, budget) = uploads?(slot.pointee.method, slot.pointee.target, slot.pointee.headers),
+            limit > settings.maximumBodyBytes
+        else { return }
+        releaseBuffered(slot)
+        slot.pointee.uploadLimit = limit
+        let held = HeldBytes(budget)
+        guard held.add(slot.pointee.body.count) else { return }
+        slot.pointee.sharedBytes = held
+        // Growing by steps would copy tens of megabytes on the event loop.
+        slot.pointee.body.reserveCapacity(limit)
+    }
+
     /// Reserves memory for more of a body.
     ///
     /// - Returns: nil, or the limit that does not allow it.
     private func bufferLimit(_ count: Int, _ slot: UnsafeMutablePointer<HTTP2Stream>) -> HTTP2Limit? {
+        if slot.pointee.uploadLimit != nil { return slot.pointee.sharedBytes?.add(count) == true ? nil : .sharedBytes }
         if heldBytes + count > settings.maximumBufferedBytes { return .bufferedBytes }
         if slot.pointee.sharedBytes == nil, let bodyBudget {
             slot.pointee.sharedBytes = HeldBytes(bodyBudget(slot.pointee.headers))

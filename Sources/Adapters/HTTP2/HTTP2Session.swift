@@ -56,6 +56,8 @@ public final class HTTP2Session {
 
     /// Finds the budget for the body of a request with these fields, which other connections share; nil when there is none.
     var bodyBudget: ((_ headers: [HTTPField]) -> ByteBudget)?
+    /// The limit and the budget of a request whose body exceeds ``HTTP2Settings/maximumBodyBytes``.
+    package var uploads: ((_ method: String, _ target: String, [HTTPField]) -> (limit: Int, budget: ByteBudget))?
     /// The largest frame payload that this side accepts: nghttp2 leaves SETTINGS_MAX_FRAME_SIZE at its default.
     let maximumFrameBytes = 16_384
     // These properties are internal, with accessors for other modules: the compiler checks each access to a stored property

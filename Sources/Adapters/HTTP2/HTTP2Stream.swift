@@ -21,6 +21,8 @@ struct HTTP2Stream {
     var headersRefused = false
     /// The limit for the received body, besides the session's.
     var maximumBodyBytes = Int.max
+    /// Set once the body counts as an upload, and no longer for its connection.
+    var uploadLimit: Int?
     /// The limit that a response has exceeded (client).
     var exceededLimit: HTTP2Limit?
     /// Received body that is not handed over yet.

@@ -13,6 +13,10 @@ final class PendingRequest {
     let payer: Payer
     let arrivedAt: Int64
     let requestBytes: Int
+    /// The body of a large upload, which ``requestBytes`` leaves out.
+    let uploadBytes: Int
+    /// A large upload as it is sent; empty while another thread encodes it.
+    var encodedUpload: [UInt8]?
     var request: HTTPRequest
     /// A legacy key is replaced by its account once that is proven.
     var owner: RequestOwner
@@ -32,7 +36,10 @@ final class PendingRequest {
 
     init(_ request: HTTPRequest, _ reply: any HTTPReply, owner: RequestOwner, payer: Payer, now: Int64) {
         (self.request, self.reply, self.owner, self.payer, arrivedAt) = (request, reply, owner, payer, now)
-        requestBytes = request.headers.reduce(request.body.count + request.target.utf8.count) { sum, field in
+        uploadBytes = request.largeUploadBytes
+        requestBytes = request.headers.reduce(request.body.count - uploadBytes + request.target.utf8.count) {
+            sum,
+            field in
             sum + field.name.utf8.count + field.value.utf8.count
         }
     }

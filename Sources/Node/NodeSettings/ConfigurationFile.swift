@@ -2,6 +2,7 @@ import EmbeddedStore
 import EventModel
 import Foundation
 import Logging
+import SansIO
 import Scheduler
 import Transport
 import Webhooks
@@ -207,6 +208,7 @@ package enum ConfigurationFile {
         set("scheduleGroupsPerAccount", 1...100_000, \.schedules.groupsPerAccount)
         set("maximumConnections", 1...1_000_000, \.http.maximumConnections)
         set("maximumBodyBytes", 1_024...(64 << 20), \.http.maximumBodyBytes)
+        set("maximumUploadBytes", 0...Upload.maximumBytes, \.http.maximumUploadBytes)
         set("maximumHeaderBytes", 1_024...(1 << 20), \.http.maximumHeaderBytes)
         set("maximumClientBufferedBytes", 1_024...(1 << 40), \.http.maximumClientBufferedBytes)
         set("maximumLoopBufferedBytes", 1_024...(1 << 40), \.http.maximumLoopBufferedBytes)

@@ -1,4 +1,5 @@
 import HTTP2
+import SansIO
 
 /// The limits and deadlines of an ``HTTPServer``.
 public struct HTTPServerConfiguration: Sendable, Hashable {
@@ -14,6 +15,9 @@ public struct HTTPServerConfiguration: Sendable, Hashable {
     public var maximumHeaderCount: Int = 128
     /// Bytes of a request's body. A longer request is handed over without its body and with a fault.
     public var maximumBodyBytes: Int = 4 << 20
+    /// The requests whose bodies may grow to ``maximumUploadBytes``. Beyond ``maximumBodyBytes`` they have a budget of their own.
+    package var uploadRoutes: [UploadRoute] = []
+    package var maximumUploadBytes: Int = Upload.maximumBytes
     /// Bytes of bodies that one event loop holds for all connections of one client: an account whose certificate or signature
     /// the connection has shown, else an address. A request that exceeds it is refused with REFUSED_STREAM or 503.
     public var maximumClientBufferedBytes: Int = 64 << 20

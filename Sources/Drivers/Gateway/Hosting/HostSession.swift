@@ -5,6 +5,7 @@ import SansIO
 final class HostSession {
     var onRequest: () -> Void = {}
     var onClose: (HostSession) -> Void = { _ in }
+    var side: any SidePort = InlineWork()
 
     private let multiplexer: Multiplexer<AccountID?>
     /// Returns nil while the node must not run requests.
@@ -33,7 +34,7 @@ final class HostSession {
 
     private func receive(_ frame: GatewayFrame) {
         switch frame.kind {
-        case .request: respond(to: frame) { bytes, api throws(Decline) in try run(bytes, frame.number, api) }
+        case .request: receive(request: frame)
         case .probe: respond(to: frame, with: Self.probe)
         case .challenge: respond(to: frame, with: Self.prove)
         case .keys: respond(to: frame, with: Self.listKeys)
@@ -43,6 +44,18 @@ final class HostSession {
         case .endWait: replies[frame.number]?.endWait()
         case .heartbeat, .result, .declined: break
         }
+    }
+
+    private func receive(request frame: GatewayFrame) {
+        guard let bytes = assemble(frame) else { return }
+        let number = frame.number
+        guard bytes.count > Upload.largeBytes else { return take(GatewayRequest(decoding: bytes), number) }
+        side.run({ GatewayRequest(decoding: bytes) }) { [weak self] in self?.take($0, number) }
+    }
+
+    private func take(_ relayed: GatewayRequest?, _ number: UInt64) {
+        guard let api = api() else { return decline(number, .notServing) }
+        do throws(Decline) { try run(relayed, number, api) } catch { decline(number, error) }
     }
 
     /// Runs a call once it is complete. `handler` returns the result, or nil if it responds later.
@@ -59,6 +72,7 @@ final class HostSession {
     private func assemble(_ frame: GatewayFrame) -> [UInt8]? {
         var bytes = partial.removeValue(forKey: frame.number) ?? []
         partialBytes -= bytes.count
+        if bytes.count > Upload.largeBytes { bytes.reserveCapacity(Upload.bufferBytes / 2) }
         bytes += frame.payload
         if frame.isLast { return bytes }
         partialBytes += bytes.count
@@ -67,8 +81,8 @@ final class HostSession {
         return nil
     }
 
-    private func run(_ bytes: [UInt8], _ number: UInt64, _ api: any HostedAPI) throws(Decline) -> [UInt8]? {
-        guard let relayed = GatewayRequest(decoding: bytes), replies[number] == nil else { throw .malformed }
+    private func run(_ relayed: GatewayRequest?, _ number: UInt64, _ api: any HostedAPI) throws(Decline) {
+        guard let relayed, replies[number] == nil else { throw .malformed }
         let account = relayed.account
         try Self.requireServing(account, api)
         guard replies.count < Self.maximumCalls, hasRoom(for: account) else { throw .busy }
@@ -79,7 +93,6 @@ final class HostSession {
         replies[number] = reply
         onRequest()
         api.run(relayed: relayed.request, reply, knownAccount: relayed.isKnownClient ? account : nil)
-        return nil
     }
 
     private static func probe(_ bytes: [UInt8], _ api: any HostedAPI) throws(Decline) -> [UInt8]? {

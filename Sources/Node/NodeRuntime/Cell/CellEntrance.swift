@@ -37,6 +37,7 @@ final class CellEntrance {
         let clock = EventLoopClock(eventLoop: setup.shard)
         let links = try setup.makeLinks(on: setup.shard, CellRelay.linkSettings)
         relay = CellRelay(links: links, clock: clock)
+        relay.side = SideWork(eventLoop: setup.shard)
         history = try NodeHistory(setup.configuration.store, side: SideWork(eventLoop: setup.shard))
         history?.others = MemberHistories(links: links, clock: clock) { setup.others }
         checkpoints = CheckpointSource(
@@ -56,7 +57,7 @@ final class CellEntrance {
         let doctor = MemberDoctor(setup, links: fetchLinks, gate: gate, state: state, file: file)
         operations = MemberOperations(setup, driver, front: admin, control: control, doctor: doctor, file: file)
         rootKeys = RootKeyVerification(setup: setup, links: fetchLinks)
-        let requests = RelayedRequests()
+        let requests = RelayedRequests(side: relay.side)
         peers = CellPeerHandler(setup, driver, requests, checkpoints, clock: clock)
         (peers.history, peers.state) = (history, state)
         operations.members = CellAdvertiser(setup, links: links, clock: clock).serve(api, peers)

@@ -1,4 +1,5 @@
 import HTTP2
+import SansIO
 import Transport
 
 extension CellRelay {
@@ -33,7 +34,7 @@ extension CellRelay {
         settings.connectionsPerPeer = 64
         settings.maximumWaitingRequests = 4_096
         // The relay has its own limit, which counts the bytes without their coding.
-        settings.maximumPendingBytes = 64 << 20
+        settings.maximumPendingBytes = (64 << 20) + Upload.bufferBytes
         // Members are near each other, and the next active one may be one that could not be reached a moment ago.
         settings.connectTimeout = .seconds(2)
         settings.reconnectCap = .milliseconds(300)

@@ -16,6 +16,8 @@ final class CellRelay {
     /// What has happened so far.
     private(set) var counters = Counters()
 
+    /// Encodes large uploads.
+    var side: any SidePort = InlineWork()
     let clock: any ClockPort
     let limits: Limits
     let refusals: RelayRefusals
@@ -27,6 +29,7 @@ final class CellRelay {
     private var line: [RelayPassage] = []
     private var underWay: [UInt64: RelayPassage] = [:]
     private(set) var bytes = 0
+    private var uploadBytes: Int = 0
     private var timer: TimerToken?
     /// Whether nothing is sent, because the active member did not take requests. It is asked until it does: requests can be
     /// long, and a member that takes over is busy.
@@ -83,7 +86,9 @@ final class CellRelay {
         let limit = now + limits.patience.milliseconds
         let passage = RelayPassage(lastNumber, request, from: listener, reply, limit: limit)
         bytes += passage.size
-        guard bytes <= limits.bytes else { return refuse(passage, .busy) }
+        uploadBytes += passage.uploadBytes
+        // The leader assures each member of room for one of the largest uploads.
+        guard bytes <= limits.bytes, uploadBytes <= Upload.maximumBytes else { return refuse(passage, .busy) }
         reply.onCancel = { [weak self, weak passage] in passage.map { self?.clientGone($0) } }
         reply.onClientEnd = { [weak self, weak passage] in passage.map { self?.clientEnded($0) } }
         guard !passage.isOver else { return }
@@ -172,6 +177,12 @@ extension CellRelay {
         completion: @escaping (Result<PeerReply, PeerLinkError>) -> Void
     ) {
         let message = RelayMessage(RelayMessage.ID(relay: id, number: passage.number), content)
+        if passage.uploadBytes > 0, case .request = content {
+            return side.run({ message.encoded }) { [links] bytes in
+                guard !passage.isOver else { return }
+                links.exchange(bytes, path: RelayedRequests.path, with: peer, timeout: timeout, completion: completion)
+            }
+        }
         links.exchange(
             message.encoded,
             path: RelayedRequests.path,
@@ -248,6 +259,7 @@ extension CellRelay {
 
     private func end(_ passage: RelayPassage) {
         bytes -= passage.size
+        uploadBytes -= passage.uploadBytes
         underWay[passage.number] = nil
         passage.end()
     }

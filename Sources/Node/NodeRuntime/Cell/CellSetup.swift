@@ -103,6 +103,8 @@ extension NodeConfiguration {
         guard var limits = configuration.cluster?.peers.limits else { return self }
         // A request with its coding.
         limits.maximumBodyBytes = max(limits.maximumBodyBytes, http.maximumBodyBytes + (1 << 20))
+        limits.uploadRoutes = [UploadRoute("POST", RelayedRequests.path)]
+        limits.maximumUploadBytes = http.maximumUploadBytes + (1 << 20)
         limits.maximumLoopBufferedBytes = max(limits.maximumLoopBufferedBytes, http.maximumLoopBufferedBytes)
         limits.maximumClientBufferedBytes = limits.maximumLoopBufferedBytes
         limits.http2.maximumBufferedBytes = max(limits.http2.maximumBufferedBytes, 4 * limits.maximumBodyBytes)

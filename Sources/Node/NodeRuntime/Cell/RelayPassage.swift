@@ -6,6 +6,8 @@ final class RelayPassage {
     let listener: CellFront.Listener
     let reply: any HTTPReply
     let size: Int
+    /// The body of a large upload, which ``size`` leaves out.
+    let uploadBytes: Int
     /// Until when it may be passed on, as the uptime in milliseconds.
     let limit: Int64
     private(set) var request: HTTPRequest
@@ -25,7 +27,8 @@ final class RelayPassage {
         self.reply = reply
         self.limit = limit
         self.request = request
-        size = request.headers.reduce(request.body.count + request.target.utf8.count) { sum, field in
+        uploadBytes = request.largeUploadBytes
+        size = request.headers.reduce(request.body.count - uploadBytes + request.target.utf8.count) { sum, field in
             sum + field.name.utf8.count + field.value.utf8.count
         }
     }

@@ -22,12 +22,20 @@ final class RelayedRequests {
         weak var reply: RelayedReply?
     }
 
-    init() {}
+    /// Decodes large uploads.
+    private let side: any SidePort
+
+    init(side: any SidePort = InlineWork()) { self.side = side }
 
     /// Answers a request that another member has passed on. The caller has checked the member's certificate.
     func answer(_ request: HTTPRequest, _ reply: any HTTPReply) {
         guard request.fault == nil else { return reply.send(HTTPResponse(status: 413)) }
-        guard let message = RelayMessage(decoding: request.body) else { return reply.send(HTTPResponse(status: 400)) }
+        guard request.body.count > Upload.largeBytes else { return take(RelayMessage(decoding: request.body), reply) }
+        side.run({ RelayMessage(decoding: request.body) }) { [self] in take($0, reply) }
+    }
+
+    private func take(_ message: RelayMessage?, _ reply: any HTTPReply) {
+        guard let message else { return reply.send(HTTPResponse(status: 400)) }
         switch message.content {
         case .request(let relayed):
             if !run(relayed, message.id, reply) { reply.send(HTTPResponse(status: 421)) }

@@ -5,6 +5,7 @@ import Gateway
 import Router
 import SansIO
 import SigV4
+import Transport
 
 /// This cell's API, for the requests that gateways relay.
 final class CellAPI: HostedAPI {
@@ -14,10 +15,10 @@ final class CellAPI: HostedAPI {
     var member: (isServing: () -> Bool, run: (HTTPRequest, any HTTPReply) -> Void)?
 
     private let router: EventRouter
-    private let maximumBodyBytes: Int
+    private let limits: HTTPServerConfiguration
 
-    init(front: APIFront, router: EventRouter, maximumBodyBytes: Int, isMember: Bool) {
-        (self.front, self.router, self.maximumBodyBytes) = (front, router, maximumBodyBytes)
+    init(front: APIFront, router: EventRouter, limits: HTTPServerConfiguration, isMember: Bool) {
+        (self.front, self.router, self.limits) = (front, router, limits)
         // A new leader serves only once its front is connected.
         if isMember { member = ({ false }, { _, _ in }) }
     }
@@ -36,8 +37,9 @@ final class CellAPI: HostedAPI {
 
     func run(relayed request: HTTPRequest, _ reply: any HTTPReply, knownAccount: AccountID?) {
         var request = request
-        if request.body.count > maximumBodyBytes {
-            (request.body, request.fault) = ([], .bodyTooLarge(limit: maximumBodyBytes))
+        if request.body.count > limits.maximumBodyBytes {
+            let limit = limits.bodyLimit(request.method, request.target)
+            if request.body.count > limit { (request.body, request.fault) = ([], .bodyTooLarge(limit: limit)) }
         }
         // Without a claim, the front tries again and reports the exceeded quota.
         if let knownAccount, case .success(let claim) = front.ledger[knownAccount].claimConnection() {

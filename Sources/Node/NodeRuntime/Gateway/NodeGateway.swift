@@ -25,11 +25,12 @@ final class NodeGateway {
         api = CellAPI(
             front: front,
             router: cluster.router,
-            maximumBodyBytes: configuration.http.maximumBodyBytes,
+            limits: configuration.apiLimits,
             isMember: configuration.cellMembers != nil
         )
         host = cluster.gateways
         host.api = api
+        host.side = SideWork(eventLoop: eventLoop)
         cluster.tunnels.acceptors[GatewayProtocol.channelPath] = host
         guard let settings = configuration.gateway else { return }
         let tls = try cluster.certificates.makeContext(

@@ -61,7 +61,7 @@ package struct NodeListeners: Sendable {
         for listener in configuration.listeners {
             let tls = try shown.context(for: listener.tls)
             opened.servers.append(
-                try await bind(listener, kept, tls, configuration.http, group) { _ in
+                try await bind(listener, kept, tls, configuration.apiLimits, group) { _ in
                     withConsole(handler(.api), isAdmin: false)
                 }
             )

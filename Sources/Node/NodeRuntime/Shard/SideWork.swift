@@ -1,10 +1,6 @@
 import NIOCore
 import NIOPosix
-
-/// Runs work that takes long beside an event loop, and returns to it with the result.
-protocol SidePort {
-    func run<Value: Sendable>(_ work: @escaping @Sendable () -> Value, then: @escaping (Value) -> Void)
-}
+import SansIO
 
 /// Runs work that takes long beside the shard, and returns to it with the result.
 struct SideWork: SidePort {

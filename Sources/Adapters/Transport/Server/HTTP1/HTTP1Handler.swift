@@ -98,7 +98,12 @@ final class HTTP1Handler: ChannelInboundHandler {
     }
 
     private func bodyReceived(_ bytes: ByteBuffer) {
-        switch partial?.append(bytes, configuration, budget: connection.bodyBudget) {
+        switch partial?.append(
+            bytes,
+            configuration,
+            budget: connection.bodyBudget,
+            uploadBudget: connection.uploadBudget
+        ) {
         case .taken?, nil: break
         case .tooLong?:
             if let refused = partial.take() { refuseBody(refused) }
@@ -138,7 +143,9 @@ final class HTTP1Handler: ChannelInboundHandler {
             refuse(400)
             return
         }
-        if received.declaredBytes > configuration.maximumBodyBytes {
+        if received.declaredBytes > configuration.maximumBodyBytes,
+            received.declaredBytes > configuration.bodyLimit(received.request.method, received.request.target)
+        {
             refuseBody(received)
         } else {
             stage = .body
@@ -169,7 +176,9 @@ final class HTTP1Handler: ChannelInboundHandler {
         var partial = partial
         partial.closesAfter = true
         partial.request.body = []
-        partial.request.fault = .bodyTooLarge(limit: configuration.maximumBodyBytes)
+        partial.request.fault = .bodyTooLarge(
+            limit: configuration.bodyLimit(partial.request.method, partial.request.target)
+        )
         enqueue(partial)
     }
 

@@ -17,6 +17,8 @@ struct PartialRequest {
     let declaredBytes: Int
     /// Whether the body comes in chunks.
     let isChunked: Bool
+    /// Set once the body counts as an upload.
+    private var uploadLimit: Int?
     /// Chunks below ``smallChunkBytes`` so far.
     private var smallChunks = 0
     /// Chunks with fewer bytes cost more than their content.
@@ -78,9 +80,22 @@ struct PartialRequest {
     mutating func append(
         _ bytes: ByteBuffer,
         _ limits: HTTPServerConfiguration,
-        budget: ([HTTPField]) -> ByteBudget
+        budget: ([HTTPField]) -> ByteBudget,
+        uploadBudget: ([HTTPField]) -> ByteBudget
     ) -> AppendResult {
-        guard request.body.count + bytes.readableBytes <= limits.maximumBodyBytes else { return .tooLong }
+        let size = request.body.count + bytes.readableBytes
+        if uploadLimit == nil, max(size, declaredBytes) > limits.maximumBodyBytes {
+            let limit = limits.bodyLimit(request.method, request.target)
+            guard size <= limit else { return .tooLong }
+            let held = HeldBytes(uploadBudget(request.headers))
+            guard held.add(request.body.count) else { return .noRoom }
+            (heldBytes, uploadLimit) = (held, limit)
+        }
+        if let uploadLimit {
+            guard size <= uploadLimit else { return .tooLong }
+            // Growing by steps would copy tens of megabytes on the event loop.
+            if size > Upload.largeBytes { request.body.reserveCapacity(isChunked ? uploadLimit : declaredBytes) }
+        }
         if isChunked, bytes.readableBytes < Self.smallChunkBytes {
             smallChunks += 1
             guard smallChunks <= limits.maximumSmallChunks else { return .tooManyChunks }

@@ -1,0 +1,18 @@
+import HTTP2
+import SansIO
+
+extension HTTPServerConfiguration {
+    /// The limit for the body of a request.
+    package func bodyLimit(_ method: String, _ target: String) -> Int {
+        uploadRoutes.match(method, target) ? max(maximumBodyBytes, maximumUploadBytes) : maximumBodyBytes
+    }
+}
+
+extension ServerConnection {
+    /// The budget of a body beyond the ordinary limit. Uploads therefore take no memory from other requests.
+    func uploadBudget(_ fields: [HTTPField]) -> ByteBudget {
+        var owner = UInt64(truncatingIfNeeded: client?.key.hashValue ?? 0)
+        if case .known(let account)? = shard.senders?.sender(of: fields, claim: claim) { owner = account }
+        return shard.budgets.uploads.part(owner, limit: Upload.bufferBytes, assured: Upload.bufferBytes / 2)
+    }
+}
