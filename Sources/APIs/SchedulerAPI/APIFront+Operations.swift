@@ -64,24 +64,36 @@ extension APIFront: OperationPort {
 
     /// Runs an operation as a session of a role.
     public func run(_ call: OperationCall, completion: @escaping (DeliveryFailure?) -> Void) {
+        request(call) { result in
+            switch result {
+            case .success(let output): completion(Self.failure(in: output))
+            case .failure(let failure): completion(failure)
+            }
+        }
+    }
+
+    /// Runs an operation as a session of a role, and completes with its response.
+    public func request(_ call: OperationCall, completion: @escaping (Result<JSONObject, DeliveryFailure>) -> Void) {
         guard let (service, operation) = find(call.name) else {
             let text = refusal(of: call.name) ?? ""
-            return completion(DeliveryFailure(code: "INVALID_PARAMETER", message: text, isRetryable: false))
+            return completion(.failure(DeliveryFailure(code: "INVALID_PARAMETER", message: text, isRetryable: false)))
         }
         let reservation: ParsedInputs.Reservation?
         do throws(AWSError) {
             reservation = try inputs.admit(call.input, of: call.account, throttling: service.model.throttling)
         } catch {
-            return completion(Self.failure(error, of: service))
+            return completion(.failure(Self.failure(error, of: service)))
         }
         let usage = ledger[call.account]
         if let excess = usage.beginCall(bytes: call.bytes) {
             return completion(
-                DeliveryFailure(
-                    code: "RESOURCE_LIMIT_EXCEEDED",
-                    message: excess.description,
-                    isRetryable: true,
-                    retryWithin: .seconds(60)
+                .failure(
+                    DeliveryFailure(
+                        code: "RESOURCE_LIMIT_EXCEEDED",
+                        message: excess.description,
+                        isRetryable: true,
+                        retryWithin: .seconds(60)
+                    )
                 )
             )
         }
@@ -97,10 +109,7 @@ extension APIFront: OperationPort {
         operation.run(apiCall) { [self] result in
             withExtendedLifetime(reservation) { usage.endCall() }
             record(NamedOperation(name: call.name.key, operation: operation), of: service, apiCall, result)
-            switch result {
-            case .success(let output): completion(output.flatMap(Self.failure))
-            case .failure(let error): completion(Self.failure(error, of: service))
-            }
+            completion(result.map { $0 ?? [:] }.mapError { Self.failure($0, of: service) })
         }
     }
 

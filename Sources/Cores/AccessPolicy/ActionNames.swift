@@ -11,6 +11,12 @@ enum ActionNames {
                 AllowVendedLogDeliveryForResource
                 """
             ),
+        "pipes": words(
+            """
+            CreatePipe DeletePipe DescribePipe ListPipes ListTagsForResource StartPipe StopPipe TagResource \
+            UntagResource UpdatePipe
+            """
+        ),
         "scheduler": words(
             """
             CreateSchedule CreateScheduleGroup DeleteSchedule DeleteScheduleGroup GetSchedule GetScheduleGroup \

@@ -15,6 +15,11 @@ public struct TraceContext: Equatable, Sendable {
     public var parent: UInt64
     /// Whether the caller records the trace.
     public var isSampled: Bool
+    /// How many pipes the event has passed. It travels in the field `Pipes` of the header, to end loops.
+    package var pipes: UInt8 = 0
+
+    /// Begins a trace that is not recorded.
+    package init(high: UInt64, low: UInt64) { (self.high, self.low, parent, isSampled) = (high, low, 0, false) }
 
     /// Reads the field `traceparent` of W3C; nil if it is not valid.
     public init?(traceparent text: String) {
@@ -46,6 +51,8 @@ public struct TraceContext: Equatable, Sendable {
                 parent = Self.number(parts[1]) ?? 0
             } else if name.elementsEqual("Sampled".utf8) {
                 isSampled = parts[1].elementsEqual("1".utf8)
+            } else if name.elementsEqual("Pipes".utf8) {
+                pipes = UInt8(Substring(parts[1])) ?? 0
             }
         }
         guard let root else { return nil }
@@ -65,6 +72,7 @@ public struct TraceContext: Equatable, Sendable {
         let id = traceID
         let span = parent == 0 ? "" : ";Parent=\(Hexadecimal.text(parent))"
         return "Root=1-\(id.prefix(8))-\(id.dropFirst(8))\(span);Sampled=\(isSampled ? 1 : 0)"
+            + (pipes == 0 ? "" : ";Pipes=\(pipes)")
     }
 
     private static func number(_ digits: some Sequence<UInt8>) -> UInt64? {

@@ -14,6 +14,12 @@ struct BoundedOutput {
         bytes.reserveCapacity(min(count, limit))
     }
 
+    /// Takes back the bytes from an offset on.
+    mutating func remove(from start: Int) -> [UInt8] {
+        defer { bytes.removeSubrange(start...) }
+        return Array(bytes[start...])
+    }
+
     mutating func append(_ text: StaticString) {
         text.withUTF8Buffer { append($0[...]) }
     }

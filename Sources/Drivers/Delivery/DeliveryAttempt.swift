@@ -9,6 +9,8 @@ public struct DeliveryAttempt: Sendable, Equatable {
         case intake
         /// The target's retry queue.
         case parked(ParkedRef)
+        /// Nowhere in the store: a pipe calls the target itself, and its source queue keeps the message.
+        case unstored
     }
 
     /// Which delivery.
@@ -26,6 +28,11 @@ public struct DeliveryAttempt: Sendable, Equatable {
 }
 
 extension DeliveryAttempt {
+    /// The only attempt of a delivery that the store does not have.
+    package init(unstored event: [UInt8], ref: DeliveryRef, at now: Timestamp) {
+        self.init(ref: ref, source: .unstored, acceptedAt: now, event: event, attempts: 0, mayRepeat: false)
+    }
+
     /// The next attempt of a parked delivery.
     init(parked delivery: ParkedDelivery) {
         self.init(

@@ -83,6 +83,7 @@ extension DeliveryDriver {
         _ aftermath: inout Aftermath
     ) {
         switch attempt.source {
+        case .unstored: preconditionFailure("the driver attempts only stored deliveries")
         case .intake:
             if !isGone { aftermath.resolved.append(attempt.ref) }
         case .parked(let parked):
@@ -170,6 +171,7 @@ extension DeliveryDriver {
     ) {
         let state = state ?? Array("\(failure.code) \(failure.message)".utf8.prefix(256))
         switch attempt.source {
+        case .unstored: preconditionFailure("the driver attempts only stored deliveries")
         case .intake:
             aftermath.parked.append(
                 ParkedDelivery(

@@ -43,6 +43,7 @@ package enum KeyScope {
     case bus(String)
     case queue(String)
     case schedule(String)
+    case pipe(String)
     /// The secret of a connection.
     case secret(String)
 
@@ -52,6 +53,7 @@ package enum KeyScope {
         case .bus(let arn): ("events", "aws:events:event-bus:arn", arn)
         case .queue(let arn): ("sqs", "aws:sqs:arn", arn)
         case .schedule(let arn): ("scheduler", "aws:scheduler:schedule:arn", arn)
+        case .pipe(let arn): ("pipes", "aws:pipe:arn", arn)
         case .secret(let arn): ("secretsmanager", "SecretARN", arn)
         }
     }

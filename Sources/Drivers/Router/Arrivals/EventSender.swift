@@ -51,4 +51,6 @@ package enum ServicePrincipal {
     package static let events: String = "events.amazonaws.com"
     /// Delivers for schedules.
     static let scheduler: String = "scheduler.amazonaws.com"
+    /// Reads and delivers for pipes.
+    package static let pipes: String = "pipes.amazonaws.com"
 }

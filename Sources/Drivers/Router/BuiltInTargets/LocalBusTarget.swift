@@ -42,7 +42,7 @@ package final class LocalBusTarget: TargetKind {
     package static func check(_ request: TargetRequest) throws(TargetFault) {
         let arn = request.arn.description
         guard let destination = BusAddress(arn: arn) else { throw .malformed(arn) }
-        guard destination != request.bus else {
+        guard destination != request.bus || request.isPiped else {
             throw .invalid("Parameter \(arn) is not valid. Reason: A rule's own event bus cannot be its target.")
         }
         try request.checkBusFields()
@@ -63,14 +63,13 @@ package final class LocalBusTarget: TargetKind {
 
     private func path(to destination: BusAddress) -> IntakePath {
         let path = IntakePath(
-            // A schedule puts a new event, as a caller does.
-            from: target.isScheduled ? nil : target.revision.bus,
+            from: target.putsEvents ? nil : target.revision.bus,
             to: destination,
             by: target.sender,
             canWait: destination.account != target.account,
             deliverer: Self.deliverer
         )
-        path.forwarder = target.account
+        path.forwarder = target.isPiped ? nil : target.account
         return path
     }
 
@@ -87,7 +86,7 @@ package final class LocalBusTarget: TargetKind {
                 continue
             }
             var (content, hops) = (attempt.event[head.end...], head.hops)
-            if target.isScheduled {
+            if target.putsEvents {
                 switch target.event(for: attempt, head, to: destination, in: context) {
                 case .success(let bytes): (content, hops) = (bytes[...], [])
                 case .failure(let failure):
@@ -102,7 +101,7 @@ package final class LocalBusTarget: TargetKind {
                 delivery: DeliveryID(event: attempt.ref.event, target: attempt.ref.target)
             )
             event.mayRepeat = attempt.mayRepeat
-            event.isRemembered = attempt.source != .intake
+            event.isRemembered = attempt.source != .intake && !target.isPiped
             switch intake.take(event, by: path, into: &batch) {
             case .taken: taken.append(index)
             case .unmatched, .duplicate: results.append(DeliveryResult(index, .delivered))

@@ -83,6 +83,9 @@ final class QueueTarget: TargetKind {
                 acceptedAt: payload.attempt.acceptedAt
             )
             if let failure = form.complete(&delivery, for: payload) { return .failed(failure) }
+            if target.isPiped, form.isFIFO {
+                delivery.deduplicateAmongPipes(of: target.account, in: queues.queue(queue.address))
+            }
             batch.append(Message(index: index, delivery: delivery))
             return nil
         }
@@ -104,7 +107,8 @@ final class QueueTarget: TargetKind {
             settling: sent.settling,
             finishing: sent.finishing,
             mayRepeat: sent.contains(where: \.mayRepeat),
-            payer: target.account
+            payer: target.isPiped ? nil : target.account,
+            isDurable: target.isPiped
         ) { [self] result in
             switch result {
             case .success: report(all(.settled))

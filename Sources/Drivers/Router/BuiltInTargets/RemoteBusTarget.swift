@@ -90,7 +90,7 @@ final class RemoteBusTarget: TargetKind {
     }
 
     private func path(to destination: BusAddress) -> IntakePath {
-        IntakePath(from: target.isScheduled ? nil : target.revision.bus, to: destination, by: target.sender)
+        IntakePath(from: target.putsEvents ? nil : target.revision.bus, to: destination, by: target.sender)
     }
 
     /// The entry for an attempt, if this cell's own rules allow it.
@@ -104,7 +104,7 @@ final class RemoteBusTarget: TargetKind {
             return .failure(.unreadable)
         }
         let id = DeliveryID(event: attempt.ref.event, target: attempt.ref.target)
-        if target.isScheduled { return put(attempt, head, id, by: path) }
+        if target.putsEvents { return put(attempt, head, id, by: path) }
         let event = ArrivingEvent(bytes: attempt.event, start: head.end, hops: head.hops)
         if let refusal = intake.rules.refusalToLeave(event, by: path) { return .failure(count(refusal, event)) }
         let trace = context.traceHeader(head, for: attempt)
@@ -116,7 +116,7 @@ final class RemoteBusTarget: TargetKind {
         return .success(entry(id, Array(attempt.event[head.end...]), head.hops, trace))
     }
 
-    /// The entry for the event of a schedule, which comes as if a caller had put it.
+    /// The entry for the event of a schedule or a pipe, which comes as if a caller had put it.
     private func put(
         _ attempt: DeliveryAttempt,
         _ head: StoredEvent.Head,
@@ -133,6 +133,7 @@ final class RemoteBusTarget: TargetKind {
                     principal: target.principal,
                     session: target.session,
                     bus: arn,
+                    traceHeader: head.traceHeader,
                     envelope: envelope
                 )
             )

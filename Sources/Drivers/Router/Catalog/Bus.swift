@@ -107,8 +107,12 @@ public struct TargetRevision: Sendable, Equatable {
         self.target = target
     }
 
-    /// The ARN of the rule, or of the group whose schedules have the target.
-    public var ruleARN: String { scheduleGroup.map { bus.groupARN($0) } ?? bus.ruleARN(rule) }
+    /// The ARN of the rule, of the pipe, or of the group whose schedules have the target.
+    public var ruleARN: String {
+        guard let pipe else { return scheduleGroup.map { bus.groupARN($0) } ?? bus.ruleARN(rule) }
+        return ARN(service: "pipes", region: bus.region, account: "\(bus.account)", resource: "pipe/\(pipe)")
+            .description
+    }
 }
 
 extension TargetRevision {
@@ -117,4 +121,13 @@ extension TargetRevision {
 
     /// Whether the deliveries are invocations that a caller of Invoke left to this cell, and not events of a rule.
     package var isInvocation: Bool { rule == Self.invocationRule }
+
+    private static let pipePrefix: String = "pipes:"
+
+    /// The name of the pipe that has this target. Such a revision is not in the catalog.
+    var pipe: String? {
+        rule.utf8.starts(with: Self.pipePrefix.utf8) ? String(rule.dropFirst(Self.pipePrefix.count)) : nil
+    }
+
+    static func rule(ofPipe name: String) -> String { pipePrefix + name }
 }

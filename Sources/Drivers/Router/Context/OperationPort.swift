@@ -12,6 +12,9 @@ public protocol OperationPort: AnyObject {
     ///   - call: what to run.
     ///   - completion: receives nil when the operation has succeeded, or why it has not.
     func run(_ call: OperationCall, completion: @escaping (DeliveryFailure?) -> Void)
+
+    /// Runs an operation in the same way, for a caller that reads the response.
+    func request(_ call: OperationCall, completion: @escaping (Result<JSONObject, DeliveryFailure>) -> Void)
 }
 
 /// An operation of a service, as the ARN of a universal target names it.
@@ -50,4 +53,23 @@ public struct OperationCall: Sendable {
     public var region: String
     /// The ARN of the schedule's group, for `aws:SourceArn`.
     public var source: String
+}
+
+extension OperationCall {
+    /// Lambda's Invoke, by the role of a target; nil without a role.
+    package init?(invoking input: JSONObject, bytes: Int, region: String, by target: RuleTarget) {
+        guard let role = target.roleARN,
+            let name = ARN("arn:aws:scheduler:::aws-sdk:lambda:invoke").flatMap(OperationName.init)
+        else { return nil }
+        self.init(
+            name: name,
+            input: input,
+            bytes: bytes,
+            role: role,
+            session: target.session,
+            account: target.account,
+            region: region,
+            source: target.rule
+        )
+    }
 }

@@ -20,6 +20,10 @@ package final class RuleTarget {
     let rule: String
     /// Whether the target belongs to schedules and not to a rule.
     package let isScheduled: Bool
+    /// Whether the target belongs to a pipe.
+    package let isPiped: Bool
+    /// The records of a pipe's attempts in flight, by their sequences.
+    var piped: [UInt64: PipedRecord] = [:]
     /// The name of the session in which the role acts.
     let session: String
     /// The ARN of the principal that delivers: the role or the account's root.
@@ -38,7 +42,12 @@ package final class RuleTarget {
 
     package var account: AccountID { revision.bus.account }
     /// The service that delivers.
-    var service: String { isScheduled ? ServicePrincipal.scheduler : ServicePrincipal.events }
+    var service: String {
+        isScheduled ? ServicePrincipal.scheduler : isPiped ? ServicePrincipal.pipes : ServicePrincipal.events
+    }
+
+    /// Whether a bus gets new events, as from a caller, and not those of the rule's bus.
+    var putsEvents: Bool { isScheduled || isPiped }
 
     init(_ revision: TargetRevision) {
         self.revision = revision
@@ -57,9 +66,10 @@ package final class RuleTarget {
         rule = revision.ruleARN
         owner = Self.owner(ofQueueOrFunction: revision.target.arn)
         isScheduled = revision.scheduleGroup != nil
+        isPiped = revision.pipe != nil
         scheduleKey = isScheduled ? ScheduleKey(definition[ScheduleKey.field]) : nil
         keyedBus = revision.rule.utf8.contains(UInt8(ascii: ":")) ? nil : revision.bus.keyed
-        session = revision.scheduleGroup ?? revision.rule
+        session = revision.scheduleGroup ?? revision.pipe ?? revision.rule
         principal = roleARN ?? "arn:\(partition):iam::\(revision.bus.account):root"
     }
 
@@ -73,7 +83,7 @@ package final class RuleTarget {
                 ?? .principal(arn: principal, account: account),
             name: rule,
             role: role,
-            isRule: !isScheduled,
+            isRule: !putsEvents,
             isRoot: role == nil,
             context: { [sourceContext] in sourceContext }
         )

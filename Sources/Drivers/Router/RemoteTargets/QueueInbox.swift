@@ -44,6 +44,10 @@ struct QueueInbox: TargetInbox {
                 keptDelivery: incoming.message.keptDelivery
             )
             message.digest = Self.digest(of: incoming)
+            if message.deduplicationID != nil, ARN(incoming.principal.sourceARN)?.service == "pipes" {
+                let queue = QueueKey(arn).flatMap(context.queues.queue)
+                message.deduplicateAmongPipes(of: incoming.principal.account, in: queue)
+            }
             items.append((incoming, message))
         }
         write(items, to: arn)

@@ -9,7 +9,7 @@ package struct RemotePrincipal: Equatable {
     package var name: String
     /// The session of a role, or empty.
     package var session: String
-    /// The ARN of the rule or schedule group on whose behalf it acts, or empty.
+    /// The ARN of the rule, pipe or schedule group on whose behalf it acts, or empty.
     package var sourceARN: String
 
     package init(account: AccountID, name: String, session: String, sourceARN: String) {
@@ -61,6 +61,7 @@ package struct RemotePrincipal: Equatable {
             !arn.resource.utf8.contains(UInt8(ascii: ":"))
         else { return nil }
         if arn.service == "events", arn.resource.hasPrefix("rule/") { return ServicePrincipal.events }
+        if arn.service == "pipes", arn.resource.hasPrefix("pipe/") { return ServicePrincipal.pipes }
         let isGroup = arn.service == "scheduler" && arn.resource.hasPrefix("schedule-group/")
         return isGroup ? ServicePrincipal.scheduler : nil
     }

@@ -2,6 +2,7 @@ import Delivery
 import EventModel
 import PeerProtocol
 import Queues
+import StorePorts
 
 /// What a target adds to a payload for a queue, in this cell or another.
 struct QueueMessageForm {
@@ -20,6 +21,11 @@ struct QueueMessageForm {
 
     /// Adds the group and the event's id to a message that needs them.
     func complete(_ delivery: inout QueueDelivery, for payload: TargetPayload) -> DeliveryFailure? {
+        if let record = payload.piped {
+            delivery.groupID = record.group
+            if isFIFO { delivery.deduplicationID = record.deduplicationID ?? record.id }
+            return nil
+        }
         guard group != nil || isFIFO else { return nil }
         let event = target.isScheduled ? [] : Array(payload.envelope)
         if let group {
@@ -44,6 +50,15 @@ struct QueueMessageForm {
 
     static func isGroup(_ id: String) -> Bool {
         (1...128).contains(id.utf8.count) && id.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F }
+    }
+}
+
+extension QueueDelivery {
+    /// Makes a FIFO queue compare the deduplication id, which may be any text, with those of all pipes of the sending account.
+    mutating func deduplicateAmongPipes(of account: AccountID, in queue: Queue?) {
+        guard let id = deduplicationID, let attributes = queue?.attributes, attributes.isFIFO else { return }
+        let text = "\(attributes.deduplicatesByGroup ? groupID ?? "" : "") \(id)".utf8
+        digest = WordPair(Fingerprint.of(text), account.number << 24 | Fingerprint.of(text.reversed()) >> 40)
     }
 }
 

@@ -2,6 +2,7 @@ import Delivery
 import EventModel
 import Queues
 import SansIO
+import StorePorts
 
 extension QueueDelivery {
     fileprivate static let truncationFlag: String = "IS_PAYLOAD_TRUNCATED"
@@ -64,13 +65,16 @@ extension RuleTarget {
     }
 
     /// The event that a schedule puts to a bus, which `EventBridgeParameters` describe (spec: patterns §8.7). All attempts put the
-    /// same event, except for the number of the attempt if `Input` contains it.
+    /// same event, except for the number of the attempt if `Input` contains it. A pipe's record describes its own event.
     func event(
         for attempt: DeliveryAttempt,
         _ head: StoredEvent.Head,
         to bus: BusAddress,
         in context: RouterContext
     ) -> Result<[UInt8], DeliveryFailure> {
+        if let record = piped[attempt.ref.event] {
+            return Self.event(record.envelope(of: account, region: bus.region), detail: record.payload)
+        }
         guard let occurrence = StoredOccurrence(head) else { return .failure(.unreadable) }
         let detail = Array(occurrence.fill(attempt.event[head.end...], attempt: attempt.attempts + 1))
         let parameters = revision.target.definition["EventBridgeParameters"]?.object
@@ -83,6 +87,10 @@ extension RuleTarget {
             region: bus.region,
             resources: [occurrence.schedule]
         )
+        return Self.event(envelope, detail: detail)
+    }
+
+    private static func event(_ envelope: EventEnvelope, detail: [UInt8]) -> Result<[UInt8], DeliveryFailure> {
         guard let bytes = try? envelope.bytes(detail: detail) else { return .failure(.invalidInput(detail)) }
         guard bytes.count <= Quotas.maximumEventBytes else {
             let text = "The event is longer than \(Quotas.maximumEventBytes) bytes as JSON text."

@@ -11,6 +11,8 @@ package struct TargetPayload {
     package let head: StoredEvent.Head
     /// What the target's input form makes of the event. An unchanged event is not copied.
     package let body: ArraySlice<UInt8>
+    /// The record, for the target of a pipe.
+    package var piped: PipedRecord?
 
     /// The event itself.
     package var envelope: ArraySlice<UInt8> { CloudEventField.removed(from: attempt.event[head.end...]) }
@@ -67,6 +69,8 @@ extension RuleTarget {
         if isScheduled {
             guard let occurrence = StoredOccurrence(head) else { return .failure(.unreadable) }
             body = occurrence.fill(body, attempt: attempt.attempts + 1)
+        } else if isPiped {
+            return .success(TargetPayload(attempt: attempt, head: head, body: body, piped: piped[attempt.ref.event]))
         } else if input != .event {
             let time = KeptDelivery.firstAcceptance(head.hops) ?? host.clock.wallTime(of: attempt.acceptedAt)
             switch render(body, acceptedAt: time) {

@@ -6,6 +6,8 @@ package struct TargetRequest {
     package var id: String
     package var arn: ARN
     package var bus: BusAddress
+    /// Whether the target is that of a pipe, for which `bus` is the default bus.
+    package var isPiped: Bool = false
 }
 
 /// Why a target cannot be put.

@@ -73,6 +73,7 @@ final class OutboundCalls {
         settings.connectionsPerHost = 128
         settings.maximumWaitingRequests = 4_096
         settings.maximumPendingBytes = 32 << 20
+        settings.maximumResponseBytes = TargetClients.maximumResponseBytes
         settings.connectTimeout = .seconds(5)
         return settings
     }

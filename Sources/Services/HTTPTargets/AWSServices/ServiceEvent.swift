@@ -32,6 +32,7 @@ struct ServiceEvent {
     /// The event's id and a part that belongs to the delivery: the same text for all attempts.
     var uniqueName: String {
         if let occurrence { return occurrence.id }
+        if let record = payload.piped { return record.id }
         let ref = payload.attempt.ref
         var generator = SeededGenerator(seed: ref.event &* 0x9E37_79B9_7F4A_7C15 ^ ref.target)
         let suffix = EventID.make(using: &generator)
@@ -41,6 +42,7 @@ struct ServiceEvent {
 
     /// `MessageGroupId` of the target: a constant, or what a path selects in the event (spec: patterns §4.8).
     var messageGroup: String? {
+        if let record = payload.piped { return record.group }
         guard let text = parameter("SqsParameters", "MessageGroupId") else { return nil }
         if target.isScheduled { return text }
         return TargetParameter(text).text(for: Array(payload.envelope)) ?? "{}"
@@ -49,6 +51,7 @@ struct ServiceEvent {
     /// What `PartitionKeyPath` of the target selects in the event, as JSON text (spec: patterns §4.9). A schedule has the key
     /// itself.
     var partitionKey: String? {
+        if let record = payload.piped { return record.group }
         if target.isScheduled { return parameter("KinesisParameters", "PartitionKey") }
         guard let text = parameter("KinesisParameters", "PartitionKeyPath"), let path = try? InputPath(text) else {
             return nil
@@ -66,11 +69,15 @@ struct ServiceEvent {
 
     static func logStream(of target: RuleTarget) -> String {
         let revision = target.revision
+        if target.isPiped { return revision.target.definition["LogStreamName"]?.string ?? revision.target.id }
         return "\(revision.bus.name)/\(revision.rule)/\(revision.target.id)"
     }
 
     /// The entry for PutLogEvents. A transformer makes an object with `timestamp` and `message` (spec: patterns §4.9).
     var logEvent: Result<JSONObject, DeliveryFailure> {
+        if let record = payload.piped {
+            return .success(["timestamp": .integer(record.time.milliseconds), "message": .string(text)])
+        }
         let made = target.input == .event ? nil : (try? JSONValue(parsing: Array(payload.body)))?.object
         let message: String
         let time: JSONValue?
@@ -98,6 +105,7 @@ struct ServiceEvent {
     /// The entry for PutEvents: the event keeps everything but its id, account and region.
     var busEntry: Result<JSONObject, DeliveryFailure> {
         if let occurrence { return .success(busEntry(of: occurrence)) }
+        if let record = payload.piped { return .success(busEntry(of: record)) }
         guard let event = (try? JSONValue(parsing: Array(payload.envelope)))?.object, let detail = event["detail"]
         else {
             return .failure(.unreadable)
@@ -109,6 +117,16 @@ struct ServiceEvent {
         if let milliseconds = Self.milliseconds(event["time"]) { entry["Time"] = .integer(milliseconds / 1_000) }
         if !payload.traceHeader.isEmpty { entry["TraceHeader"] = .string(payload.traceHeader) }
         return .success(entry)
+    }
+
+    private func busEntry(of record: PipedRecord) -> JSONObject {
+        var entry: JSONObject = [
+            "EventBusName": .string(arn.description), "Detail": .string(text), "Source": .string(record.source),
+            "DetailType": .string(record.detailType), "Resources": .array(record.resources.map(JSONValue.string)),
+            "Time": .integer(record.time.milliseconds / 1_000),
+        ]
+        if !record.traceHeader.isEmpty { entry["TraceHeader"] = .string(record.traceHeader) }
+        return entry
     }
 
     /// The entry for PutEvents of a schedule (spec: patterns §8.7).

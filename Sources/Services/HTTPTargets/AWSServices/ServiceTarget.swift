@@ -55,9 +55,10 @@ final class ServiceTarget: HTTPTarget {
 
     func way() -> Result<Way, DeliveryFailure> { Self.way(to: resolved, from: target, host: host, services: services) }
 
-    /// Finds the endpoint of a resource, and checks that the target may use it.
+    /// Finds the endpoint of a resource, and checks that the target may use it: with `actions`, or else to deliver.
     static func way(
         to resolved: Resolved<ARN>?,
+        for actions: [String]? = nil,
         from target: RuleTarget,
         host: any TargetHost,
         services: ExternalServices
@@ -76,9 +77,9 @@ final class ServiceTarget: HTTPTarget {
             )
         }
         // Without a role, only the service's own policies decide.
-        if target.roleARN != nil {
+        for action in target.roleARN == nil ? [] : actions ?? [service.action] {
             let authorizer = host.authorizer
-            if let failure = authorizer.refusal(of: service.action, on: resolved.resource, from: target) {
+            if let failure = authorizer.refusal(of: action, on: resolved.resource, from: target) {
                 return .failure(failure)
             }
         }
@@ -94,7 +95,9 @@ final class ServiceTarget: HTTPTarget {
             switch way.service.input(event) {
             case .failure(let failure): completion(.failed(failure))
             case .success(let input):
-                entries.append(ServiceEntry(input: input, bytes: payload.body.count, completion: completion))
+                let entry = ServiceEntry(input: input, bytes: payload.body.count, completion: completion)
+                if let record = payload.piped, record.wantsResponse { return invoke(entry, for: record, by: way) }
+                entries.append(entry)
             }
         }
         guard let batch = way.service.batch, host.clock.now >= batchesBegin else {
@@ -102,6 +105,23 @@ final class ServiceTarget: HTTPTarget {
             return
         }
         for entries in batch.divide(entries, now: host.clock.wall) { send(entries, by: way) }
+    }
+
+    /// Invokes a function and waits for its response, as long as a run of a pipe may take (spec: pipes §6).
+    private func invoke(_ entry: ServiceEntry, for record: PipedRecord, by way: Way) {
+        guard var call = call(for: [entry], by: way) else {
+            return entry.completion(.failed(.invalidURL(way.requests.url)))
+        }
+        call.waiter = record
+        call.timeout = .seconds(300)
+        call.judge = { [host] response in
+            guard response.headers.contains(where: { $0.name == "x-amz-function-error" }) else {
+                return way.judge(response, now: host.clock.wall)
+            }
+            let text = "The function failed: \(AnswerRules.words(of: response.body, way.secrets))"
+            return .failed(.permanent("ERROR_FROM_TARGET", text))
+        }
+        calls.send(call, completion: entry.completion)
     }
 
     /// Sends entries in one call.
@@ -241,7 +261,7 @@ extension ServiceTarget {
         switch service.name {
         case "sqs": try checkQueue(request)
         case "kinesis": try checkStream(request)
-        case "logs": try checkLogGroup(request)
+        case "logs" where !request.isPiped: try checkLogGroup(request)
         case "events": try request.checkBusFields()
         default: break
         }

@@ -65,7 +65,7 @@ struct TargetService: Sendable {
         var members: JSONObject = ["Message": .string(event.text)]
         if event.name.hasSuffix(".fifo") {
             members["MessageGroupId"] = .string(event.messageGroup ?? "default")
-            members["MessageDeduplicationId"] = .string(event.uniqueName)
+            members["MessageDeduplicationId"] = .string(event.payload.piped?.deduplicationID ?? event.uniqueName)
         }
         return .success(.members(members, of: ["TopicArn": .string(event.arn.description)]))
     }
@@ -89,6 +89,9 @@ struct TargetService: Sendable {
     ) { event in
         var members: JSONObject = ["MessageBody": .string(event.text)]
         members["MessageGroupId"] = event.messageGroup.map(JSONValue.string)
+        if let record = event.payload.piped, event.name.hasSuffix(".fifo") {
+            members["MessageDeduplicationId"] = .string(record.deduplicationID ?? record.id)
+        }
         if !event.payload.traceHeader.isEmpty {
             let header: JSONObject = ["DataType": "String", "StringValue": .string(event.payload.traceHeader)]
             members["MessageSystemAttributes"] = .object(["AWSTraceHeader": .object(header)])
@@ -228,7 +231,8 @@ struct TargetService: Sendable {
         let encoded = { (text: String) in String(decoding: URLEncoding.encode(text), as: UTF8.self) }
         var path = "/2015-03-31/functions/\(encoded(function.description))/invocations"
         if parts.count == 2 { path += "?Qualifier=\(encoded(parts[1]))" }
-        var headers = [HTTPField("x-amz-invocation-type", "Event")]
+        let type = event.payload.piped?.wantsResponse == true ? "RequestResponse" : "Event"
+        var headers = [HTTPField("x-amz-invocation-type", type)]
         let trace = event.payload.traceHeader
         // The sender of the event chooses the text, and a header takes only some.
         if !trace.isEmpty, trace.utf8.allSatisfy({ (0x20...0x7E).contains($0) }) {

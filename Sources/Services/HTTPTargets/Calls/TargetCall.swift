@@ -1,4 +1,5 @@
 import Delivery
+import Router
 import SansIO
 
 /// One HTTP request, mostly for one delivery.
@@ -10,7 +11,9 @@ struct TargetCall {
     var deliveries = 1
     /// Bytes of the answer's body that are read. Of a longer answer, only the status counts, or nothing if it tells about several
     /// deliveries.
-    var maximumResponseBytes: Int { deliveries == 1 ? 64 << 10 : 1 << 20 }
+    var maximumResponseBytes: Int { waiter != nil ? PipedRecord.maximumBytes : deliveries == 1 ? 64 << 10 : 1 << 20 }
+    /// The record of a pipe that needs the response.
+    var waiter: PipedRecord?
     /// Whether the configuration of the node names the address. Such an address may be a private one; one that an account has
     /// chosen may not.
     var isConfigured = false
@@ -33,6 +36,9 @@ struct TargetCall {
 
 /// The HTTP clients that deliveries use.
 public struct TargetClients {
+    /// The largest response that any call asks for: ten messages of a queue, escaped as JSON.
+    package static let maximumResponseBytes: Int = 32 << 20
+
     /// For `https://` and addresses that accounts choose. It connects to no address that the node's ``AddressGuard`` refuses.
     public var guarded: any HTTPClientPort
     /// For `http://` and addresses that accounts choose. It connects only to networks that the configuration allows, because

@@ -71,6 +71,7 @@ final class TargetCalls {
             maximumResponseBytes: call.maximumResponseBytes
         ) { [self] result in
             let outcome = AnswerRules.outcome(of: result, to: call, now: host.clock.wall)
+            if let record = call.waiter, case .delivered = outcome { record.response = try? result.get().body }
             note(outcome, of: call.deliveries, began: began)
             underWay -= call.deliveries
             completion(outcome)

@@ -56,7 +56,7 @@ final class EndpointTarget: HTTPTarget {
         guard request.arn.account == request.bus.account.description, request.arn.region == request.bus.region else {
             throw .invalid(
                 "Parameter \(request.arn) is not valid. Reason: "
-                    + "The API destination must belong to the account and the region of the rule."
+                    + "The API destination must belong to the account and the region of the \(request.isPiped ? "pipe" : "rule")."
             )
         }
     }
@@ -139,6 +139,7 @@ final class EndpointTarget: HTTPTarget {
             case .failure(let failure): completion(.failed(failure))
             case .success(let request):
                 var call = TargetCall(request)
+                if let record = payload.piped, record.wantsResponse { call.waiter = record }
                 if let signer = way.credentials.signer {
                     guard let digest = endpoints.digest else { return completion(.failed(.noClient)) }
                     sign(&call.request, of: payload, signer, digest)
@@ -162,7 +163,8 @@ final class EndpointTarget: HTTPTarget {
     ) {
         let revision = target.revision
         let origin = "\(revision.bus.ruleARN(revision.rule)) \(revision.target.id) "
-        let id = "msg_" + Hexadecimal.text(digest.fingerprint(of: Array(origin.utf8) + payload.envelope))
+        let event = payload.piped.map { Array($0.id.utf8)[...] } ?? payload.envelope
+        let id = "msg_" + Hexadecimal.text(digest.fingerprint(of: Array(origin.utf8) + event))
         for field in signer.headers(id: id, body: request.content, now: host.clock.wall, digest: digest) {
             request.headers.replace(with: field)
         }

@@ -50,7 +50,7 @@ struct EndpointRequest {
     /// The request for a payload. Only a token is not in it.
     func make(_ payload: TargetPayload) -> Result<HTTPClientRequest, DeliveryFailure> {
         if let fixedHead { return fill(fixedHead, with: payload) }
-        return head(for: Array(payload.envelope)).flatMap { fill($0, with: payload) }
+        return head(for: payload.piped?.document ?? Array(payload.envelope)).flatMap { fill($0, with: payload) }
     }
 
     private func fill(_ head: Head, with payload: TargetPayload) -> Result<HTTPClientRequest, DeliveryFailure> {
@@ -111,7 +111,8 @@ struct EndpointRequest {
         _ form: RequestForm,
         _ headers: inout [HTTPField]
     ) throws(DeliveryFailure) -> ArraySlice<UInt8> {
-        guard form != .plain else { return adding(credentials.body, to: payload.body) }
+        // A pipe has no envelope from which a CloudEvent could be made.
+        guard form != .plain, payload.piped == nil else { return adding(credentials.body, to: payload.body) }
         let envelope = Array(payload.envelope)
         let data = hasInputForm ? Array(payload.body) : nil
         let input = form == .structured ? data.flatMap { try? JSONValue(parsing: $0) } : nil
