@@ -99,7 +99,7 @@ let systemTargets: [Target] = [
 let modules: [Target] = [
     library(.cores, "AccessPolicy", ["EventModel"]),
     library(.cores, "Accounting", ["EventModel", "RetryControl"]),
-    library(.cores, "Checksums", ["CChecksum"]),
+    library(.cores, "Checksums", ["CChecksum", "SansIO"]),
     library(.cores, "EventModel", ["CScan", "SansIO"]),
     library(.cores, "EventPattern", ["EventModel"]),
     library(.cores, "EventTransform", ["EventModel"]),
@@ -116,7 +116,7 @@ let modules: [Target] = [
     library(.cores, "XMLReader", ["CExpat"]),
     library(.drivers, "Authorization", ["AccessPolicy", "Queues"]),
     library(.drivers, "Cluster", ["Membership", "PeerProtocol", "RetryControl"]),
-    library(.drivers, "Consensus", ["CRaft", "Checksums", "SansIO"]),
+    library(.drivers, "Consensus", ["CRaft", "Checksums"]),
     library(.drivers, "Delivery", ["Accounting", "StorePorts", collections("HeapModule")]),
     library(.drivers, "Encryption", ["ServiceKit"]),
     library(.drivers, "Gateway", ["Cluster"]),
@@ -152,7 +152,7 @@ let modules: [Target] = [
     library(.apis, "IdentityAPI", ["ServiceHosting", "Sessions"]),
     library(.apis, "InspectionAPI", ["Archiving", "Explain", "ServiceHosting"]),
     library(.apis, "KMSAPI", ["Archiving", "HTTPTargets", "ServiceHosting"]),
-    library(.apis, "QueuesAPI", ["AWSWire", "Polling"]),
+    library(.apis, "QueuesAPI", ["AWSWire", "Checksums", "Polling"]),
     library(.apis, "SchedulerAPI", ["AWSWire", "Router"]),
     library(.apis, "ServiceHosting", ["AWSWire", "Router"]),
     library(

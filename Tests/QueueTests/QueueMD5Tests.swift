@@ -1,4 +1,6 @@
+import Checksums
 import Queues
+import SansIO
 import Testing
 
 @testable import QueuesAPI
@@ -20,7 +22,21 @@ import Testing
         ("h\u{E9}llo", "be50e8478cf24ff3595bc7307fb91b50"),
     ])
     func digestsText(text: String, digest: String) {
-        #expect(QueueMD5.hex(text.utf8) == digest)
+        #expect(MD5.hexDigest(of: Array(text.utf8)) == digest)
+        #expect(ReferenceMD5.hex(text.utf8) == digest)
+    }
+
+    @Test(arguments: MD5.kernels)
+    func everyKernelAgreesWithTheReference(kernel: Int32) {
+        var generator = SeededGenerator(seed: 5)
+        // Every length around the limits of the padding, and some that outlast the other lanes.
+        let samples = (Array(0...200) + [1_200, 1_201, 5_000]).map { length in
+            let message = (0..<length).map { _ in UInt8(truncatingIfNeeded: generator.next()) }
+            return (message: message, digest: ReferenceMD5.hex(message))
+        }
+        for batch in [samples] + (0..<200).map({ Array(samples.shuffled(using: &generator).prefix($0 % 35)) }) {
+            #expect(MD5.hexDigests(of: batch.map(\.message), kernel: kernel) == batch.map(\.digest))
+        }
     }
 
     @Test func digestsAttributes() {

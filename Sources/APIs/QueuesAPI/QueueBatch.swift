@@ -26,6 +26,7 @@ struct QueueBatch {
             )
         }
         var entries: [Entry] = []
+        entries.reserveCapacity(objects.count)
         for (index, object) in objects.enumerated() {
             let input = QueueInput(object)
             guard let id = try input.string("Id") else { throw QueueInput.missing("\(shape).\(index + 1).Id") }
@@ -70,6 +71,7 @@ struct QueueBatch {
     /// `Failed` is there (spec: control §13.3).
     var output: JSONObject {
         var successful: [JSONValue] = []
+        successful.reserveCapacity(entries.count)
         var failed: [JSONValue] = []
         for (entry, outcome) in zip(entries, outcomes) {
             switch outcome {

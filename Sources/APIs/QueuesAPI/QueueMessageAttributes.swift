@@ -1,4 +1,5 @@
 import AWSWire
+import Checksums
 import EventModel
 import Queues
 import SansIO
@@ -142,7 +143,7 @@ enum QueueMessageAttributes {
                 append(data)
             }
         }
-        return QueueMD5.hex(bytes)
+        return MD5.hexDigest(of: bytes)
     }
 
     /// The digest of the system attributes, which may be the trace header alone.

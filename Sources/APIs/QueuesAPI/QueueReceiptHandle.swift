@@ -36,7 +36,9 @@ struct QueueReceiptHandle: Equatable {
 
     /// The opaque text that clients see.
     var text: String {
-        var bytes: [UInt8] = [Self.version]
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(49)
+        bytes.append(Self.version)
         for word in [queue, key.major, key.minor, UInt64(bitPattern: receivedAt.milliseconds), UInt64(receiveCount)] {
             bytes.appendInteger(word)
         }
@@ -49,13 +51,11 @@ struct QueueReceiptHandle: Equatable {
         guard text.utf8.count == 68, let bytes = Base64.decode(text.utf8.span), bytes.count == 49,
             bytes[0] == Self.version
         else { return nil }
-        let words = stride(from: 1, to: 49, by: 8).map { start in
-            bytes[start..<(start + 8)].reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
-        }
-        guard words[5] == Self.checkSum(bytes[..<41]), let count = UInt32(exactly: words[4]) else { return nil }
-        queue = words[0]
-        key = MessageKey(major: words[1], minor: words[2])
-        receivedAt = Timestamp(milliseconds: Int64(bitPattern: words[3]))
+        func word(_ index: Int) -> UInt64 { (1...8).reduce(0) { $0 << 8 | UInt64(bytes[8 * index + $1]) } }
+        guard word(5) == Self.checkSum(bytes[..<41]), let count = UInt32(exactly: word(4)) else { return nil }
+        queue = word(0)
+        key = MessageKey(major: word(1), minor: word(2))
+        receivedAt = Timestamp(milliseconds: Int64(bitPattern: word(3)))
         receiveCount = count
     }
 

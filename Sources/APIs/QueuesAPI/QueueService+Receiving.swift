@@ -1,4 +1,5 @@
 import AWSWire
+import Checksums
 import EventModel
 import Queues
 import SansIO
@@ -64,18 +65,18 @@ struct QueueMessageView: Sendable {
     }
 
     func output(_ messages: [ReceivedQueueMessage]) -> JSONObject {
-        let digests = messages.map { QueueMD5.hex($0.content.body) }
-        return ["Messages": .array(zip(messages, digests).map { .object(json($0, digest: $1)) })]
+        let digests = MD5.hexDigests(of: messages.map(\.content.body))
+        return ["Messages": .array(messages.indices.map { .object(json(messages[$0], digest: digests[$0])) })]
     }
 
     /// One element of `Messages`.
     private func json(_ message: ReceivedQueueMessage, digest: String) -> JSONObject {
-        var members: JSONObject = [
-            "MessageId": .string(message.content.id.description),
-            "ReceiptHandle": .string(QueueReceiptHandle(message).text),
-            "MD5OfBody": .string(digest),
-            "Body": .string(String(decoding: message.content.body, as: UTF8.self)),
-        ]
+        var members = JSONObject([
+            .init(key: "MessageId", value: .string(message.content.id.description)),
+            .init(key: "ReceiptHandle", value: .string(QueueReceiptHandle(message).text)),
+            .init(key: "MD5OfBody", value: .string(digest)),
+            .init(key: "Body", value: .string(String(decoding: message.content.body, as: UTF8.self))),
+        ])
         let attributes = systemNames.compactMap { name in
             Self.value(name, message).map { JSONObject.Member(key: name, value: .string($0)) }
         }

@@ -1,4 +1,5 @@
 import AWSWire
+import Checksums
 import EventModel
 import Queues
 import StorePorts
@@ -51,7 +52,10 @@ extension QueueService {
         driver.send(messages.map { $0.message.traced(by: call) }, to: queue.key) { result in
             Self.answer(result, queue: queue.key.name, reply) { ids in
                 var batch = checked
-                for (sent, id) in zip(messages, ids) { batch.succeed(sent.index, Self.sent(sent.message, id)) }
+                let digests = MD5.hexDigests(of: messages.map(\.message.body))
+                for ((sent, id), digest) in zip(zip(messages, ids), digests) {
+                    batch.succeed(sent.index, Self.sent(sent.message, id, digest: digest))
+                }
                 return .success(batch.output)
             }
         }
@@ -94,11 +98,11 @@ extension QueueService {
     }
 
     /// The answer for one message. It has digests of attributes only when the message has attributes.
-    private static func sent(_ message: OutgoingMessage, _ taken: SentMessage?) -> JSONObject {
+    private static func sent(_ message: OutgoingMessage, _ taken: SentMessage?, digest: String? = nil) -> JSONObject {
         var members = JSONObject()
         if let taken { members["MessageId"] = .string(taken.id.description) }
         if let place = taken?.place { members["SequenceNumber"] = .string(sequenceText(place)) }
-        members["MD5OfMessageBody"] = .string(QueueMD5.hex(message.body))
+        members["MD5OfMessageBody"] = .string(digest ?? MD5.hexDigest(of: message.body))
         if let digest = QueueMessageAttributes.md5(message.attributes) {
             members["MD5OfMessageAttributes"] = .string(digest)
         }

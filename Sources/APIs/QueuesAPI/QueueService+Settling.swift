@@ -20,6 +20,7 @@ extension QueueService {
         let queue = try queue(of: call, for: .deleteMessage)
         var batch = try QueueBatch(QueueInput(call.input), shape: "DeleteMessageBatchRequestEntry")
         var handles: [(index: Int, handle: QueueReceiptHandle)] = []
+        handles.reserveCapacity(batch.entries.count)
         for (index, entry) in batch.entries.enumerated() {
             do throws(AWSError) {
                 handles.append((index, try receiptHandle(entry.input, of: queue)))

@@ -11,12 +11,13 @@ enum QueueURL {
     /// The queue that the last two parts of a URL name, in the region of the call. A bare name means the caller's own queue. It may
     /// follow a slash, because some clients make it the path of their requests.
     static func key(_ url: String, region: String, caller: AccountID) -> QueueKey? {
-        let parts = url.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
-        guard let last = parts.last, let name = String(last), !name.isEmpty else { return nil }
-        if parts.count == 1 || (parts.count == 2 && parts[0].isEmpty) {
-            return QueueKey(region: region, account: caller, name: name)
-        }
-        guard let account = AccountID(String(parts[parts.count - 2]) ?? "") else { return nil }
+        let (bytes, slash) = (Array(url.utf8), UInt8(ascii: "/"))
+        let last = bytes.lastIndex(of: slash) ?? -1
+        let name = String(decoding: bytes[(last + 1)...], as: UTF8.self)
+        guard !name.isEmpty else { return nil }
+        guard last > 0 else { return QueueKey(region: region, account: caller, name: name) }
+        let previous = bytes[..<last].lastIndex(of: slash) ?? -1
+        guard let account = AccountID(String(decoding: bytes[(previous + 1)..<last], as: UTF8.self)) else { return nil }
         return QueueKey(region: region, account: account, name: name)
     }
 }

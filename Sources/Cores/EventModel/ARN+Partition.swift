@@ -1,3 +1,5 @@
+import SansIO
+
 /// The partitions of AWS: groups of regions with accounts and names of their own (spec: control §3.1).
 extension ARN {
     /// How the regions of a partition begin. All other regions are in the partition `aws`.
@@ -9,7 +11,7 @@ extension ARN {
 
     /// The partition of a region, which every ARN of the region names.
     public static func partition(of region: String) -> String {
-        for partition in partitions where region.utf8.starts(with: partition.start.utf8) { return partition.name }
+        for partition in partitions where region.hasBytePrefix(partition.start) { return partition.name }
         return "aws"
     }
 

@@ -281,39 +281,19 @@ public enum JSONStrings {
         output.append(UInt8(ascii: "\""))
     }
 
-    private static func needsNoEscape(_ text: UnsafeBufferPointer<UInt8>) -> Bool {
-        guard let start = text.baseAddress else { return true }
-        let end: UnsafePointer<UInt8> = cscan_plain_end(start, start + text.count)
-        // Other characters than those of ASCII need no escape either.
-        return text[(end - start)...].allSatisfy {
-            $0 >= 0x20 && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\")
+    /// Appends UTF-8 text with the escapes of a JSON string, without quotes.
+    public static func appendContent(_ text: some Sequence<UInt8>, to output: inout [UInt8]) {
+        if text.withContiguousStorageIfAvailable({ escape($0, to: &output) }) == nil {
+            Array(text).withUnsafeBufferPointer { escape($0, to: &output) }
         }
     }
 
-    /// Appends UTF-8 text with the escapes of a JSON string, without quotes.
-    public static func appendContent(_ text: some Sequence<UInt8>, to output: inout [UInt8]) {
-        let isDone = text.withContiguousStorageIfAvailable { bytes in
-            guard needsNoEscape(bytes) else { return false }
-            output.append(contentsOf: bytes)
-            return true
-        }
-        if isDone == true { return }
-        for byte in text {
-            switch byte {
-            case UInt8(ascii: "\""), UInt8(ascii: "\\"):
-                output.append(UInt8(ascii: "\\"))
-                output.append(byte)
-            case 0x20...: output.append(byte)
-            case 0x08: output.append(contentsOf: [UInt8(ascii: "\\"), UInt8(ascii: "b")])
-            case 0x09: output.append(contentsOf: [UInt8(ascii: "\\"), UInt8(ascii: "t")])
-            case 0x0A: output.append(contentsOf: [UInt8(ascii: "\\"), UInt8(ascii: "n")])
-            case 0x0C: output.append(contentsOf: [UInt8(ascii: "\\"), UInt8(ascii: "f")])
-            case 0x0D: output.append(contentsOf: [UInt8(ascii: "\\"), UInt8(ascii: "r")])
-            default:
-                output.append(contentsOf: Array("\\u00".utf8))
-                output.append(Hexadecimal.digit(byte >> 4))
-                output.append(Hexadecimal.digit(byte & 0xF))
-            }
+    private static func escape(_ text: UnsafeBufferPointer<UInt8>, to output: inout [UInt8]) {
+        let (start, length) = (output.count, cscan_escaped_length(text.baseAddress, text.count))
+        guard length > text.count else { return output.append(contentsOf: text) }
+        output.append(contentsOf: repeatElement(0, count: length))
+        output.withUnsafeMutableBufferPointer {
+            _ = cscan_escape(text.baseAddress, text.count, $0.baseAddress?.advanced(by: start))
         }
     }
 }

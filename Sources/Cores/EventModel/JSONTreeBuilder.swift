@@ -9,6 +9,7 @@ enum JSONTreeBuilder {
 
         mutating func add(_ value: JSONValue) {
             if isObject {
+                if members.isEmpty { members.reserveCapacity(2) }
                 members.append(JSONObject.Member(key: pendingKey, value: value))
             } else {
                 elements.append(value)
@@ -19,6 +20,7 @@ enum JSONTreeBuilder {
     static func parse(_ bytes: [UInt8], maximumDepth: Int) throws(JSONError) -> JSONValue {
         var reader = JSONReader(bytes, maximumDepth: maximumDepth)
         var stack: [Frame] = []
+        stack.reserveCapacity(4)
         var root = JSONValue.null
         while true {
             let token = try reader.next()

@@ -76,40 +76,13 @@ public enum JSONValue: Sendable, Equatable {
     }
 
     /// The value as compact JSON text.
-    public var bytes: [UInt8] {
-        var output: [UInt8] = []
-        write(to: &output)
-        return output
-    }
+    public var bytes: [UInt8] { JSONWriter.bytes(of: self) }
 
     /// The value as compact JSON text.
     public var text: String { String(decoding: bytes, as: UTF8.self) }
 
-    /// Appends the value as compact JSON text. Recursion is bounded by the nesting, which parsing bounded.
-    public func write(to output: inout [UInt8]) {
-        switch self {
-        case .null: output.append(contentsOf: "null".utf8)
-        case .bool(let value): output.append(contentsOf: (value ? "true" : "false").utf8)
-        case .number(let lexeme): output.append(contentsOf: lexeme.utf8)
-        case .string(let text): JSONStrings.append(text.utf8, to: &output)
-        case .array(let elements):
-            output.append(UInt8(ascii: "["))
-            for (index, element) in elements.enumerated() {
-                if index > 0 { output.append(UInt8(ascii: ",")) }
-                element.write(to: &output)
-            }
-            output.append(UInt8(ascii: "]"))
-        case .object(let object):
-            output.append(UInt8(ascii: "{"))
-            for (index, member) in object.members.enumerated() {
-                if index > 0 { output.append(UInt8(ascii: ",")) }
-                JSONStrings.append(member.key.utf8, to: &output)
-                output.append(UInt8(ascii: ":"))
-                member.value.write(to: &output)
-            }
-            output.append(UInt8(ascii: "}"))
-        }
-    }
+    /// Appends the value as compact JSON text.
+    public func write(to output: inout [UInt8]) { output += bytes }
 }
 
 extension JSONValue: ExpressibleByStringLiteral, ExpressibleByBooleanLiteral, ExpressibleByIntegerLiteral {

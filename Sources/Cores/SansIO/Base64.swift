@@ -1,8 +1,13 @@
 /// Base64 with padding (RFC 4648).
 public enum Base64 {
+    private static let digits: [UInt8] = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
+    /// The value of each byte; 255 if it is no digit. Tables avoid branches that random bytes make unpredictable.
+    private static let values: [UInt8] = (0...255).map { UInt8(digits.firstIndex(of: $0) ?? 255) }
+
     /// The text of `bytes`.
     public static func encode(_ bytes: [UInt8]) -> String {
         String(unsafeUninitializedCapacity: (bytes.count + 2) / 3 * 4) { text in
+            let digits = digits
             var count = 0
             for start in stride(from: 0, to: bytes.count, by: 3) {
                 let present = min(3, bytes.count - start)
@@ -10,7 +15,7 @@ public enum Base64 {
                 for offset in 0..<3 { group = group << 8 | (offset < present ? UInt32(bytes[start + offset]) : 0) }
                 for place in 0..<4 {
                     let value = UInt8(truncatingIfNeeded: group >> UInt32(18 - 6 * place) & 0x3F)
-                    text[count + place] = place <= present ? digit(value) : UInt8(ascii: "=")
+                    text[count + place] = place <= present ? digits[Int(value)] : UInt8(ascii: "=")
                 }
                 count += 4
             }
@@ -26,47 +31,23 @@ public enum Base64 {
     /// - Returns: the bytes; nil if the text is not base64.
     public static func decode(_ text: Span<UInt8>, allowsStrayBits: Bool = false) -> [UInt8]? {
         guard text.count % 4 == 0 else { return nil }
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(text.count / 4 * 3)
-        var padding = 0
-        var group: UInt32 = 0
-        for index in 0..<text.count {
-            let byte = text[index]
-            if byte == UInt8(ascii: "="), index >= text.count - 2 {
-                padding += 1
-                group <<= 6
-            } else {
-                guard padding == 0, let value = value(byte) else { return nil }
-                group = group << 6 | value
-            }
-            guard index % 4 == 3 else { continue }
-            bytes.append(UInt8(truncatingIfNeeded: group >> 16))
-            if padding < 2 { bytes.append(UInt8(truncatingIfNeeded: group >> 8)) }
-            if padding < 1 { bytes.append(UInt8(truncatingIfNeeded: group)) }
-            guard allowsStrayBits || group & (1 << UInt32(8 * padding) - 1) == 0 else { return nil }
-            group = 0
+        var count = text.count
+        while count > max(0, text.count - 2), text[count - 1] == UInt8(ascii: "=") { count -= 1 }
+        var bytes = [UInt8](repeating: 0, count: count * 3 / 4)
+        var output = bytes.mutableSpan
+        var (bits, bitCount, written): (UInt32, Int, Int) = (0, 0, 0)
+        let values = values
+        for index in 0..<count {
+            let value = values[Int(text[index])]
+            guard value < 64 else { return nil }
+            bits = bits << 6 | UInt32(value)
+            bitCount += 6
+            guard bitCount >= 8 else { continue }
+            bitCount -= 8
+            output[written] = UInt8(truncatingIfNeeded: bits &>> bitCount)
+            written += 1
         }
-        return bytes
+        return allowsStrayBits || bits & (1 << bitCount - 1) == 0 ? bytes : nil
     }
 
-    private static func digit(_ value: UInt8) -> UInt8 {
-        switch value {
-        case 0..<26: value + 0x41
-        case 26..<52: value - 26 + 0x61
-        case 52..<62: value - 52 + 0x30
-        case 62: UInt8(ascii: "+")
-        default: UInt8(ascii: "/")
-        }
-    }
-
-    private static func value(_ digit: UInt8) -> UInt32? {
-        switch digit {
-        case 0x41...0x5A: UInt32(digit - 0x41)
-        case 0x61...0x7A: UInt32(digit - 0x61 + 26)
-        case 0x30...0x39: UInt32(digit - 0x30 + 52)
-        case UInt8(ascii: "+"): 62
-        case UInt8(ascii: "/"): 63
-        default: nil
-        }
-    }
 }

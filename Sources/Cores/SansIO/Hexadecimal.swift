@@ -18,6 +18,7 @@ public enum Hexadecimal {
     }
 
     /// Two digits for each byte.
+    @inlinable
     public static func text(_ bytes: some Collection<UInt8>) -> String {
         String(unsafeUninitializedCapacity: 2 * bytes.count) { digits in
             var count = 0

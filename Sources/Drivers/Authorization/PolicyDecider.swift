@@ -168,7 +168,7 @@ public final class PolicyDecider: AccessDecider {
                     + "values of the request with the policies exceeds the limit of comparisons"
             )
         }
-        if request.policy != nil, request.action.utf8.starts(with: "kms:".utf8) {
+        if request.policy != nil, request.action.hasBytePrefix("kms:") {
             // Identity policies and the root count only where the key policy allows them (spec: kms §3).
             var alone = ApplicablePolicies(
                 resource: policies.resource,
@@ -215,7 +215,7 @@ public final class PolicyDecider: AccessDecider {
         guard case .principal(let arn, let account) = request.subject, account == request.resourceAccount else {
             return false
         }
-        return request.action.utf8.starts(with: "sqs:".utf8) && isRoot(arn) && rootActions.contains(request.action)
+        return request.action.hasBytePrefix("sqs:") && isRoot(arn) && rootActions.contains(request.action)
     }
 
     private static func refusal(_ question: AuthorizationRequest, missing: PolicyKind) -> String {
@@ -233,7 +233,7 @@ public final class PolicyDecider: AccessDecider {
 
     private func context(_ request: AccessRequest) -> RequestContext {
         var context = context(request.context)
-        if request.action.utf8.starts(with: "kms:".utf8) {
+        if request.action.hasBytePrefix("kms:") {
             context.add(conditionKey("kms:CallerAccount"), request.subject.account.description)
         }
         switch request.subject {

@@ -5,6 +5,19 @@
 #include <stdint.h>
 #include <string.h>
 
+#define BUSBAR_MD5_LANES 16
+
+struct busbar_md5_message {
+    const uint8_t *bytes;
+    size_t count;
+};
+
+/* How many MD5 kernels this processor can run. They are numbered from 0, the scalar one, to the fastest. */
+int busbar_md5_kernel_count(void);
+
+/* Writes 16 bytes for each of at most BUSBAR_MD5_LANES messages. */
+void busbar_md5(int kernel, const struct busbar_md5_message *messages, size_t count, uint8_t *digests);
+
 /* CRC-32C (Castagnoli) steps with the processor's instruction, which Swift cannot use portably. */
 
 #if defined(__x86_64__)

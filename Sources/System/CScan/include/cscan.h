@@ -99,6 +99,12 @@ struct cscan_copied {
    must have room for the whole text, and not overlap it. */
 struct cscan_copied cscan_unescape_quotes(const uint8_t *text, size_t count, uint8_t *out);
 
+/* The length of a text with the escapes of a JSON string. */
+size_t cscan_escaped_length(const uint8_t *text, size_t count);
+
+/* Writes a text with these escapes, and returns its length. The memory at out needs room for that, and must not overlap the text. */
+size_t cscan_escape(const uint8_t *text, size_t count, uint8_t *out);
+
 /* p must be behind an opening bracket and outside strings. Returns the place behind the bracket that closes it, or end if
    there is none. The two kinds of brackets are not distinguished, because the text must be well-formed. */
 const uint8_t *cscan_container_end(const uint8_t *p, const uint8_t *end);

@@ -1,8 +1,7 @@
 import SansIO
 
-/// The MD5 digest (RFC 1321), by which SQS clients check that messages arrived intact (spec: control §13.5). It proves nothing
-/// against attackers, and Busbar relies on it nowhere.
-enum QueueMD5 {
+/// MD5 step by step as in RFC 1321, to compare the vector kernels with.
+enum ReferenceMD5 {
     /// Four for each of the four groups of rounds, which take turns.
     private static let shifts: [UInt32] = [7, 12, 17, 22, 5, 9, 14, 20, 4, 11, 16, 23, 6, 10, 15, 21]
 

@@ -1,0 +1,39 @@
+import EventModel
+import SansIO
+import Testing
+
+@Suite struct JSONEscapingTests {
+    private static let shortEscapes: [UInt8: String] = [
+        0x22: "\\\"", 0x5C: "\\\\", 8: "\\b", 9: "\\t", 10: "\\n", 12: "\\f", 13: "\\r",
+    ]
+
+    private func reference(_ text: String) -> [UInt8] {
+        let content = text.utf8.flatMap { byte -> [UInt8] in
+            if let escape = Self.shortEscapes[byte] { return Array(escape.utf8) }
+            return byte < 0x20 ? Array("\\u00\(Hexadecimal.text(byte))".utf8) : [byte]
+        }
+        return [0x22] + content + [0x22]
+    }
+
+    /// Texts below 16 bytes take only the scalar path. `density` is the percentage of characters other than plain letters.
+    @Test(arguments: [0, 5, 50, 100])
+    func vectorAndScalarPathsAgreeWithTheReference(density: Int) throws {
+        var generator = SeededGenerator(seed: 7)
+        let controls = (0...UInt8(0x20)).map { String(Unicode.Scalar($0)) }
+        for alphabet in [["\"", "\\"], controls + ["\"", "\\", "/", "\u{7F}", "é", "\u{1F68C}"]] {
+            for length in 0..<130 {
+                let text = (0..<length).compactMap { _ in
+                    Int.random(in: 0..<100, using: &generator) < density
+                        ? alphabet.randomElement(using: &generator) : "a"
+                }.joined()
+                let expected = reference(text)
+                var appended: [UInt8] = []
+                JSONStrings.append(text.utf8, to: &appended)
+                JSONStrings.append(AnySequence(text.utf8), to: &appended)
+                #expect(appended == expected + expected)
+                #expect(JSONValue.string(text).bytes == expected)
+                #expect(try JSONValue(parsing: expected) == .string(text))
+            }
+        }
+    }
+}
