@@ -41,7 +41,7 @@ enum ModuleTable {
     private static let process = networking.union(["COpenSSL", "Dispatch", "Foundation", "Logging"])
 
     private static let libraries: [String: Set<String>] = [
-        "Checksums": ["CChecksum", "SansIO"],
+        "Checksums": ["CChecksum"],
         "EventModel": ["CScan"],
         "EventPattern": ["CScan", "Synchronization"],
         "XMLReader": ["CExpat"],

@@ -1,0 +1,15 @@
+import Foundation
+import Testing
+
+/// Guards the hot path with counts, because times are too noisy for a test.
+@Suite struct EventCostTests {
+    @Test(
+        .disabled(
+            if: ProcessInfo.processInfo.environment["BUSBAR_UNOPTIMIZED"] == "1",
+            "the budgets assume optimized cores"
+        )
+    )
+    func anEventStaysWithinItsAllocationsAndWrites() async throws {
+        expectSuccess(try await runWithCluster("event_cost.py", ["west/west-1=111122223333"], within: 120))
+    }
+}
