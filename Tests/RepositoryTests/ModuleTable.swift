@@ -48,7 +48,7 @@ enum ModuleTable {
         "Consensus": ["CRaft", "Synchronization"],
         "Replication": ["Synchronization"],
         "MemoryPorts": ["Synchronization"],
-        "HTTP2": ["CNghttp2", "Glibc"],
+        "HTTP2": system.union(["CNghttp2"]),
         "TLS": system.union(["COpenSSL", "NIOCore", "NIOPosix"]),
         "Transport": networking,
         "EmbeddedStore": system.union(["CStore", "CRocksDB", "CZstd"]),

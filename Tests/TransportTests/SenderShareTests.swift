@@ -31,19 +31,36 @@ private final class SigningHandler: HTTPSenderDirectory {
 @Suite(.timeLimit(.minutes(10))) struct SenderShareTests {
     private static let part = String(repeating: "a", count: 700_000)
 
+    /// With `loops`, the connections are spread over I/O loops, and must still share the limits.
     private func withServer(
+        loops: Int,
         _ adjust: (inout HTTPServerConfiguration) -> Void,
         _ body: (HTTPServer) async throws -> Void
     ) async throws {
         var configuration = HTTPServerConfiguration.patient
         adjust(&configuration)
-        let server = try await HTTPServer.start(
-            group: MultiThreadedEventLoopGroup(numberOfThreads: 1),
-            host: "127.0.0.1",
-            port: 0,
-            tls: nil,
-            configuration: configuration
-        ) { _ in SigningHandler() }
+        let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        let server =
+            if loops == 0 {
+                try await HTTPServer.start(
+                    group: group,
+                    host: "127.0.0.1",
+                    port: 0,
+                    tls: nil,
+                    configuration: configuration
+                ) { _ in SigningHandler() }
+            } else {
+                try await HTTPServer.start(
+                    shard: group.next(),
+                    loops: MultiThreadedEventLoopGroup(numberOfThreads: loops),
+                    host: "127.0.0.1",
+                    port: 0,
+                    tls: nil,
+                    configuration: configuration,
+                    prepare: { _ in nil },
+                    makeHandler: { _ in SigningHandler() }
+                )
+            }
         try await server.use { try await body($0) }
     }
 
@@ -53,8 +70,10 @@ private final class SigningHandler: HTTPSenderDirectory {
     }
 
     /// Without an account in the header, a client has even less.
-    @Test(arguments: [1, nil]) func unfinishedBodiesOfOneSenderLeaveRoomForTheOthers(flooder: Int?) async throws {
-        try await withServer {
+    @Test(arguments: [1, nil], [0, 3]) func unfinishedBodiesOfOneSenderLeaveRoomForTheOthers(flooder: Int?, loops: Int)
+        async throws
+    {
+        try await withServer(loops: loops) {
             $0.maximumBodyBytes = 1 << 20
             $0.maximumClientBufferedBytes = 4 << 20
         } _: { server in
@@ -77,8 +96,8 @@ private final class SigningHandler: HTTPSenderDirectory {
         }
     }
 
-    @Test func connectionsOnWhichNobodySignsMakeRoomForThoseWhoDo() async throws {
-        try await withServer {
+    @Test(arguments: [0, 3]) func connectionsOnWhichNobodySignsMakeRoomForThoseWhoDo(loops: Int) async throws {
+        try await withServer(loops: loops) {
             $0.maximumConnections = 80
         } _: { server in
             let known = try await RawClient.connect(to: server.port)
@@ -91,7 +110,11 @@ private final class SigningHandler: HTTPSenderDirectory {
                 try? await client.send(head(nil, length: 1_000))
                 flood.append(client)
                 // A quarter of the connections, the signed one, and those that are about to close.
-                #expect(server.counters.connectionsOpen <= 40)
+                if loops == 0 {
+                    #expect(server.counters.connectionsOpen <= 40)
+                } else {
+                    try await server.wait { $0.connectionsAccepted > flood.count && $0.connectionsOpen <= 21 }
+                }
             }
             try await server.wait { $0[.clientConnections] >= 80 }
             #expect(server.counters.connectionsRefused == 0)
@@ -104,8 +127,8 @@ private final class SigningHandler: HTTPSenderDirectory {
         }
     }
 
-    @Test func unsignedRequestsDoNotKeepAConnectionInThePlaceOfASignedOne() async throws {
-        try await withServer {
+    @Test(arguments: [0, 3]) func unsignedRequestsDoNotKeepAConnectionInThePlaceOfASignedOne(loops: Int) async throws {
+        try await withServer(loops: loops) {
             $0.maximumConnections = 2
         } _: { server in
             let unsigned = try await RawClient.connect(to: server.port)

@@ -1,16 +1,21 @@
-/// A limit for the bytes that all connections of one client, or of one event loop, hold together. Belongs to that loop.
-package final class ByteBudget {
+import Synchronization
+
+/// A limit for the bytes that all connections of one client, or of one listener, hold together, on any event loops.
+package final class ByteBudget: Sendable {
     private let limit: Int
     private let assured: Int
     private let parent: ByteBudget?
-    private var parts: [UInt64: Part] = [:]
+    private let parts: Mutex<[UInt64: Part]> = Mutex([:])
     /// The number of this budget among the parts of its parent.
-    private var number: UInt64?
-    /// How many bytes are held.
-    package private(set) var held = 0
+    private let number: UInt64?
+    private let bytes: Atomic<Int> = Atomic(0)
 
-    private struct Part {
+    /// How many bytes are held.
+    package var held: Int { bytes.load(ordering: .relaxed) }
+
+    private struct Part: Sendable {
         weak var budget: ByteBudget?
+        let identity: ObjectIdentifier
     }
 
     /// Creates an unused budget. Bytes taken from it are taken from its parent, too.
@@ -20,49 +25,59 @@ package final class ByteBudget {
     ///   - assured: with more bytes than that, the budget takes only half of what the others leave in its parent, so that there
     ///     is always room for one more.
     ///   - parent: the budget that this one is a part of.
-    package init(limit: Int, assured: Int = .max, parent: ByteBudget? = nil) {
+    package convenience init(limit: Int, assured: Int = .max, parent: ByteBudget? = nil) {
+        self.init(limit: limit, assured: assured, parent: parent, number: nil)
+    }
+
+    private init(limit: Int, assured: Int, parent: ByteBudget?, number: UInt64?) {
         self.limit = limit
         self.assured = assured
         self.parent = parent
+        self.number = number
     }
 
     deinit {
-        if let number { parent?.parts[number] = nil }
+        guard let number, let parent else { return }
+        // Another thread may have created the successor already.
+        let identity = ObjectIdentifier(self)
+        parent.parts.withLock { if $0[number]?.identity == identity { $0[number] = nil } }
     }
 
     /// The part with that number. It exists while somebody holds it; after that, a new one is as good.
     package func part(_ number: UInt64, limit: Int, assured: Int) -> ByteBudget {
-        if let budget = parts[number]?.budget { return budget }
-        let budget = ByteBudget(limit: limit, assured: assured, parent: self)
-        budget.number = number
-        parts[number] = Part(budget: budget)
-        return budget
+        parts.withLock { parts in
+            if let budget = parts[number]?.budget { return budget }
+            let budget = ByteBudget(limit: limit, assured: assured, parent: self, number: number)
+            parts[number] = Part(budget: budget, identity: ObjectIdentifier(budget))
+            return budget
+        }
     }
 
     /// Takes bytes.
     ///
     /// - Returns: false when fewer bytes are left here or in the parent; then none are taken.
     fileprivate func take(_ count: Int) -> Bool {
-        let wanted = held + count
-        guard wanted <= limit else { return false }
-        if let parent {
-            guard wanted <= assured || wanted <= (held + parent.limit - parent.held) / 2, parent.take(count) else {
-                return false
-            }
+        // Adding before checking lets two threads both fail for the last bytes, but never both succeed.
+        let (before, wanted) = bytes.add(count, ordering: .relaxed)
+        if wanted <= limit {
+            guard let parent else { return true }
+            let isFair = wanted <= assured || wanted <= (before + parent.limit - parent.held) / 2
+            if isFair, parent.take(count) { return true }
         }
-        held = wanted
-        return true
+        bytes.subtract(count, ordering: .relaxed)
+        return false
     }
 
     fileprivate func giveBack(_ count: Int) {
-        held -= count
+        bytes.subtract(count, ordering: .relaxed)
         parent?.giveBack(count)
     }
 }
 
 /// One holder's bytes of a ``ByteBudget``. `deinit` gives them back.
 package final class HeldBytes {
-    private let budget: ByteBudget
+    private var budget: ByteBudget?
+    private var isOverdrawn: Bool = false
     private var count = 0
 
     /// Creates a holder without bytes.
@@ -70,15 +85,27 @@ package final class HeldBytes {
         self.budget = budget
     }
 
+    /// Creates a holder that takes bytes on credit until ``assign(to:)``.
+    package init() {}
+
     deinit {
-        budget.giveBack(count)
+        budget?.giveBack(count)
+    }
+
+    /// Counts the bytes that were taken on credit.
+    ///
+    /// - Returns: false if they do not fit; the holder then takes no more.
+    package func assign(to budget: ByteBudget) -> Bool {
+        precondition(self.budget == nil, "bytes count for one budget")
+        if budget.take(count) { self.budget = budget } else { isOverdrawn = true }
+        return !isOverdrawn
     }
 
     /// Takes more bytes.
     ///
     /// - Returns: false when the budget has fewer bytes left.
     package func add(_ more: Int) -> Bool {
-        guard budget.take(more) else { return false }
+        guard budget?.take(more) ?? !isOverdrawn else { return false }
         count += more
         return true
     }

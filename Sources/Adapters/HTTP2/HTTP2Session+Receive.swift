@@ -276,8 +276,8 @@ extension HTTP2Session {
     private func bufferLimit(_ count: Int, _ slot: UnsafeMutablePointer<HTTP2Stream>) -> HTTP2Limit? {
         if slot.pointee.uploadLimit != nil { return slot.pointee.sharedBytes?.add(count) == true ? nil : .sharedBytes }
         if heldBytes + count > settings.maximumBufferedBytes { return .bufferedBytes }
-        if slot.pointee.sharedBytes == nil, let bodyBudget {
-            slot.pointee.sharedBytes = HeldBytes(bodyBudget(slot.pointee.headers))
+        if slot.pointee.sharedBytes == nil, let holdBody {
+            slot.pointee.sharedBytes = holdBody(slot.pointee.headers)
         }
         return slot.pointee.sharedBytes?.add(count) ?? true ? nil : .sharedBytes
     }

@@ -54,8 +54,8 @@ public final class HTTP2Session {
         set { partsRule = newValue }
     }
 
-    /// Finds the budget for the body of a request with these fields, which other connections share; nil when there is none.
-    var bodyBudget: ((_ headers: [HTTPField]) -> ByteBudget)?
+    /// Counts the body of a request with these fields in a budget that other connections share; nil when there is none.
+    var holdBody: ((_ headers: [HTTPField]) -> HeldBytes)?
     /// The limit and the budget of a request whose body exceeds ``HTTP2Settings/maximumBodyBytes``.
     package var uploads: ((_ method: String, _ target: String, [HTTPField]) -> (limit: Int, budget: ByteBudget))?
     /// The largest frame payload that this side accepts: nghttp2 leaves SETTINGS_MAX_FRAME_SIZE at its default.
@@ -169,7 +169,7 @@ public final class HTTP2Session {
 
     /// Counts the bodies of requests against budgets that the session shares with other connections. `budget` runs inside
     /// ``receive(_:now:)`` when a body begins, and must not use the session.
-    package func countBodies(in budget: @escaping (_ headers: [HTTPField]) -> ByteBudget) { bodyBudget = budget }
+    package func countBodies(in budget: @escaping (_ headers: [HTTPField]) -> HeldBytes) { holdBody = budget }
 
     /// Takes bytes from the other side.
     ///

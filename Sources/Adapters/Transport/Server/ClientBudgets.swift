@@ -1,7 +1,7 @@
 import HTTP2
 import SansIO
 
-/// The budgets of the clients of one event loop. A budget exists while its client has a connection, or while handlers hold
+/// The budgets of the clients of one listener. A budget exists while its client has a connection, or while handlers hold
 /// bodies of its requests.
 struct ClientBudgets {
     let uploads: ByteBudget = ByteBudget(limit: 2 * Upload.bufferBytes)

@@ -7,11 +7,25 @@ import TLS
 
 /// One listener for HTTP/1.1 and HTTP/2, with or without TLS, on the given event loops.
 public final class HTTPServer: Sendable {
+    /// Computes `HTTPRequest.preparation` on an I/O loop.
+    package typealias Preparer = @Sendable (HTTPRequest) -> (any AnyObject & Sendable)?
+
     /// The part of a server on one event loop.
     private struct Member: Sendable {
         let eventLoop: any EventLoop
         let shard: NIOLoopBound<ServerShard>
         let counters: LoopCounters
+        /// The same for all members.
+        let limits: SharedLimits
+        /// Nil if the handler runs on this loop.
+        var handover: Handover?
+
+        init(_ shard: ServerShard) {
+            eventLoop = shard.eventLoop
+            self.shard = NIOLoopBound(shard, eventLoop: shard.eventLoop)
+            counters = shard.counters
+            limits = shard.limits
+        }
     }
 
     private let channel: any Channel
@@ -47,25 +61,98 @@ public final class HTTPServer: Sendable {
         guard problems.isEmpty else { throw InvalidConfiguration(problems: problems) }
         var members: [Member] = []
         for eventLoop in group.makeIterator() {
-            let counters = LoopCounters()
-            let shard = try await eventLoop.submit {
-                let shard = ServerShard(
-                    eventLoop: eventLoop,
-                    configuration: configuration,
-                    tls: tls,
-                    handler: makeHandler(eventLoop),
-                    counters: counters
+            let limits = members.first?.limits
+            let member = try await eventLoop.submit {
+                Member(
+                    ServerShard(
+                        eventLoop: eventLoop,
+                        configuration: configuration,
+                        tls: tls,
+                        handler: makeHandler(eventLoop),
+                        counters: LoopCounters(),
+                        limits: limits
+                    )
                 )
-                return NIOLoopBound(shard, eventLoop: eventLoop)
             }.get()
-            members.append(Member(eventLoop: eventLoop, shard: shard, counters: counters))
+            members.append(member)
         }
-        let channel = try await bind(group, host, port, socket, configuration, members)
-        return HTTPServer(channel: channel, members: members)
+        return try await open(ServerBootstrap(group: group), host, port, socket, configuration, members)
+    }
+
+    /// Binds a listener with one handler on `shard`, and its connections on `loops`. The handler cannot take bodies in parts.
+    ///
+    /// The shard accepts the connections, so a shard that is behind gets no new clients.
+    package static func start(
+        shard: any EventLoop,
+        loops: any EventLoopGroup,
+        host: String,
+        port: Int,
+        socket: CInt? = nil,
+        tls: TLSContext?,
+        configuration: HTTPServerConfiguration,
+        prepare: @escaping Preparer,
+        makeHandler: @escaping @Sendable (any EventLoop) -> any HTTPRequestHandler
+    ) async throws -> HTTPServer {
+        let problems = configuration.validate()
+        guard problems.isEmpty else { throw InvalidConfiguration(problems: problems) }
+        let handler = try await shard.submit { NIOLoopBound(makeHandler(shard), eventLoop: shard) }.get()
+        let limits = try await handler.run { SharedLimits(configuration, knowsSenders: $0.senderDirectory != nil) }
+            .get()
+        var members: [Member] = []
+        for eventLoop in loops.makeIterator() {
+            let handover = try await Handover.open(from: eventLoop, to: handler, prepare: prepare)
+            var member = try await handover.loopEnd.run { end in
+                Member(
+                    ServerShard(
+                        eventLoop: eventLoop,
+                        configuration: configuration,
+                        tls: tls,
+                        handler: end,
+                        counters: LoopCounters(),
+                        limits: limits
+                    )
+                )
+            }.get()
+            member.handover = handover
+            members.append(member)
+        }
+        return try await open(
+            ServerBootstrap(group: shard, childGroup: loops),
+            host,
+            port,
+            socket,
+            configuration,
+            members
+        )
+    }
+
+    private static func open(
+        _ bootstrap: ServerBootstrap,
+        _ host: String,
+        _ port: Int,
+        _ socket: CInt?,
+        _ configuration: HTTPServerConfiguration,
+        _ members: [Member]
+    ) async throws -> HTTPServer {
+        members.first?.limits.loops.withLock { $0 = members.map(\.shard) }
+        do {
+            return HTTPServer(
+                channel: try await bind(bootstrap, host, port, socket, configuration, members),
+                members: members
+            )
+        } catch {
+            await release(members)
+            throw error
+        }
+    }
+
+    private static func release(_ members: [Member]) async {
+        for member in members { await member.handover?.close() }
+        members.first?.limits.loops.withLock { $0 = [] }
     }
 
     private static func bind(
-        _ group: any EventLoopGroup,
+        _ bootstrap: ServerBootstrap,
         _ host: String,
         _ port: Int,
         _ socket: CInt?,
@@ -74,7 +161,8 @@ public final class HTTPServer: Sendable {
     ) async throws -> any Channel {
         let gate = ConnectionGate(limit: configuration.maximumConnections)
         let high = configuration.outputHighWaterBytes
-        let bootstrap = ServerBootstrap(group: group)
+        let bootstrap =
+            bootstrap
             .serverChannelOption(.backlog, value: configuration.backlog)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
@@ -87,18 +175,10 @@ public final class HTTPServer: Sendable {
             )
             .childChannelOption(.writeBufferWaterMark, value: .init(low: high / 4, high: high))
             .childChannelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    guard let member = members.first(where: { $0.eventLoop === channel.eventLoop }) else {
-                        throw ChannelError.inappropriateOperationForState
-                    }
-                    if !gate.enter() {
-                        member.counters.hit(.connections)
-                        guard member.shard.value.closeIdle() else {
-                            member.counters.connectionsRefused.increment()
-                            throw ChannelError.operationUnsupported
-                        }
-                        gate.enterInPlaceOfAnother()
-                    }
+                guard let member = members.first(where: { $0.eventLoop === channel.eventLoop }) else {
+                    return channel.eventLoop.makeFailedFuture(ChannelError.inappropriateOperationForState)
+                }
+                return enter(gate, on: member).flatMapThrowing {
                     channel.closeFuture.whenComplete { _ in gate.leave() }
                     try channel.pipeline.syncOperations.addHandler(ServerConnection(shard: member.shard.value))
                 }
@@ -108,6 +188,19 @@ public final class HTTPServer: Sendable {
         // The bootstrap sets no backlog for an open socket.
         _ = listen(socket, configuration.backlog)
         return channel
+    }
+
+    /// Counts a new connection. At the limit, it replaces one that is idle or unsigned, and fails if there is none.
+    private static func enter(_ gate: ConnectionGate, on member: Member) -> EventLoopFuture<Void> {
+        if gate.enter() { return member.eventLoop.makeSucceededVoidFuture() }
+        member.counters.hit(.connections)
+        return member.limits.closeOldest(of: 64, from: member.eventLoop) { _ in true }.flatMapThrowing { hasRoom in
+            guard hasRoom else {
+                member.counters.connectionsRefused.increment()
+                throw ChannelError.operationUnsupported
+            }
+            gate.enterInPlaceOfAnother()
+        }
     }
 
     /// The port that the listener is bound to.
@@ -130,6 +223,7 @@ public final class HTTPServer: Sendable {
     public func load() async throws -> HTTPServerLoad {
         var sum = HTTPServerLoad()
         for member in members { sum += try await member.eventLoop.submit { member.shard.value.load }.get() }
+        sum.bufferedBytes = members.first?.limits.budgets.withLock { $0.held } ?? 0
         return sum
     }
 
@@ -167,6 +261,7 @@ public final class HTTPServer: Sendable {
                 }
             }
         }
+        await Self.release(members)
     }
 }
 

@@ -8,7 +8,7 @@ extension ServerConnection {
             let info = connectionInfo(majorVersion: 2)
             session = try HTTP2Session(role: .server, settings: shard.http2Settings, connection: info)
             joinClient(info)
-            session?.countBodies { [unowned self] in bodyBudget($0) }
+            session?.countBodies { [unowned self] in holdBody($0) }
             session?.uploads = { [unowned self] in (shard.configuration.bodyLimit($0, $1), uploadBudget($2)) }
             if let streamHandler = shard.streamHandler {
                 session?.takesInParts = { streamHandler.takesInParts(method: $0, target: $1) }

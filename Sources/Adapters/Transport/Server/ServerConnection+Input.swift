@@ -2,6 +2,7 @@ import HTTP2
 import NIOCore
 import NIOHTTP1
 import SansIO
+import Synchronization
 import TLS
 
 extension ServerConnection {
@@ -147,19 +148,28 @@ extension ServerConnection {
             let parts = uri.split(separator: "/", omittingEmptySubsequences: false)
             if parts.count > 4, parts[3] == "account" { key = "account \(parts[2]) \(parts[4])" }
         }
-        client = (key, shard.budgets.join(key))
+        client = (key, shard.limits.budgets.withLock { $0.join(key) })
+        link = shard.loopEnd?.add(self)
     }
 
-    /// The budget for the body of a request with these fields. Many accounts can share an address, so each one that signs has
-    /// its own budget, and each one that a header only names has its own part of the address's budget.
-    func bodyBudget(_ fields: [HTTPField]) -> ByteBudget {
+    /// Begins to count the body of a request with these fields.
+    func holdBody(_ fields: [HTTPField]) -> HeldBytes {
+        if let link, shard.limits.knowsSenders { return link.holdBody(fields) }
+        return HeldBytes(budget(of: shard.senders?.sender(of: fields, claim: claim)))
+    }
+
+    /// The budget for the bodies of a sender. Many accounts can share an address, so each one that signs has its own budget, and
+    /// each one that a header only names has its own part of the address's budget.
+    func budget(of sender: HTTPSender?) -> ByteBudget {
         // A body comes only after the protocol was chosen, and then the client is known.
         guard let own = client?.budget else { return ByteBudget(limit: 0) }
-        switch shard.senders?.sender(of: fields, claim: claim) {
-        case nil: return own
-        case .known(let account)?: return shard.budgets.account(account)
-        case .claimed(let account)?: return shard.budgets.claimed(account, at: own)
-        case .unknown?: return shard.budgets.claimed(nil, at: own)
+        guard let sender else { return own }
+        return shard.limits.budgets.withLock { budgets in
+            switch sender {
+            case .known(let account): budgets.account(account)
+            case .claimed(let account): budgets.claimed(account, at: own)
+            case .unknown: budgets.claimed(nil, at: own)
+            }
         }
     }
 

@@ -1,5 +1,6 @@
 import HTTP2
 import SansIO
+import Synchronization
 
 extension HTTPServerConfiguration {
     /// The limit for the body of a request.
@@ -12,7 +13,12 @@ extension ServerConnection {
     /// The budget of a body beyond the ordinary limit. Uploads therefore take no memory from other requests.
     func uploadBudget(_ fields: [HTTPField]) -> ByteBudget {
         var owner = UInt64(truncatingIfNeeded: client?.key.hashValue ?? 0)
-        if case .known(let account)? = shard.senders?.sender(of: fields, claim: claim) { owner = account }
-        return shard.budgets.uploads.part(owner, limit: Upload.bufferBytes, assured: Upload.bufferBytes / 2)
+        let sender = link?.lastSender(of: fields) ?? shard.senders?.sender(of: fields, claim: claim)
+        if case .known(let account)? = sender { owner = account }
+        return shard.limits.budgets.withLock { $0.uploads }.part(
+            owner,
+            limit: Upload.bufferBytes,
+            assured: Upload.bufferBytes / 2
+        )
     }
 }

@@ -2,6 +2,7 @@ import HTTP2
 import NIOCore
 import NIOHTTP1
 import SansIO
+import Synchronization
 import TLS
 
 /// One connection of a server, in one channel handler: TLS, the choice of protocol, HTTP/2, deadlines and closing. For HTTP/1.1
@@ -43,6 +44,8 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
     var sniffed = ByteBuffer()
     /// The client and its budget for bodies; nil until the protocol is chosen.
     var client: (key: String, budget: ByteBudget)?
+    /// Set while the connection's requests go to a handler on another loop.
+    var link: ConnectionLink?
     /// Names the client's address.
     private(set) var address = ""
     /// When the connection was opened, as long as nobody has signed a request on it; nil where requests are not signed.
@@ -57,7 +60,7 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
     private var drainIsWanted = false
     private var drainIsScheduled = false
     private var readIsHeld = false
-    /// Whether ``ServerShard/unsent`` counts bytes of this connection.
+    /// Whether ``SharedLimits/unsent`` counts bytes of this connection.
     private var hasUnsent: Bool = false
     /// When the present phase began, in monotonic nanoseconds.
     var phaseStartedAt: UInt64 = 0
@@ -149,7 +152,8 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
             }
         }
         session = nil
-        if let client { shard.budgets.leave(client.key) }
+        if let client { shard.limits.budgets.withLock { $0.leave(client.key) } }
+        if let link = link.take() { shard.loopEnd?.remove(link) }
         client = nil
         claim = nil
         countUnsent()
@@ -227,7 +231,7 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
     private var mustPauseReading: Bool {
         guard let context, phase != .closing, phase != .closed else { return false }
         if !context.channel.isWritable { return true }
-        if handlersAreBusy { return true }
+        if handlersAreBusy || link?.isWaitingForShard == true { return true }
         return http1?.mustPauseReading ?? false
     }
 
@@ -287,10 +291,10 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
     /// Reports the memory of responses that the socket has not taken. A body is in memory until its last byte is sent.
     func countUnsent() {
         let bodies = http1?.heldResponseBytes ?? session?.heldOutgoingBytes ?? 0
-        let bytes = phase == .closed ? 0 : bodies + (writer?.queuedBytes ?? 0)
+        let bytes = phase == .closed ? 0 : bodies + (writer?.queuedBytes ?? 0) + (link?.unrenderedBytes ?? 0)
         guard bytes > 0 || hasUnsent else { return }
         hasUnsent = bytes > 0
-        shard.unsent?.update(self, bytes: bytes, writtenBytes: writer?.writtenBytes ?? 0)
+        shard.limits.unsent?.update(self, bytes: bytes, writtenBytes: writer?.writtenBytes ?? 0)
     }
 
     /// Frees empty buffers that a large response has grown.

@@ -14,8 +14,9 @@ final class ServerShard {
     let streamHandler: (any HTTPStreamHandler)?
     /// The same handler, if its clients are accounts.
     let senders: (any HTTPSenderDirectory)?
-    /// For each address, the open connections on which nobody has signed a request yet.
-    var unsigned: [String: Int] = [:]
+    /// The same handler, if it passes requests to another loop.
+    let loopEnd: LoopEnd?
+    let limits: SharedLimits
     let counters: LoopCounters
     /// Memory for decrypted bytes. Do not use it across a call that may use it, too.
     let readScratch: UnsafeMutableRawBufferPointer
@@ -24,11 +25,7 @@ final class ServerShard {
     /// Memory for building HTTP/1.1 responses.
     var responseScratch: [UInt8] = []
     private var connections: [ServerConnection] = []
-    /// The budgets for request bodies of each client.
-    var budgets: ClientBudgets
-    /// Nil where clients are not accounts.
-    let unsent: UnsentResponses?
-    /// The index where ``closeIdle()`` continues.
+    /// The index where ``oldest(of:where:)`` continues.
     private var nextLook = 0
     /// The index of the next connection whose certificate is checked.
     private var nextTrustCheck = 0
@@ -50,7 +47,8 @@ final class ServerShard {
         configuration: HTTPServerConfiguration,
         tls: TLSContext?,
         handler: any HTTPRequestHandler,
-        counters: LoopCounters
+        counters: LoopCounters,
+        limits: SharedLimits? = nil
     ) {
         self.eventLoop = eventLoop
         self.configuration = configuration
@@ -58,15 +56,10 @@ final class ServerShard {
         self.tls = tls
         self.handler = handler
         streamHandler = handler as? any HTTPStreamHandler
-        senders = (handler as? any HTTPSenderDirectory).flatMap { $0.knowsSenders ? $0 : nil }
+        senders = handler.senderDirectory
+        loopEnd = handler as? LoopEnd
         self.counters = counters
-        budgets = ClientBudgets(
-            limit: configuration.maximumClientBufferedBytes,
-            total: configuration.maximumLoopBufferedBytes,
-            assured: configuration.maximumBodyBytes,
-            knowsAccounts: senders != nil
-        )
-        unsent = senders == nil ? nil : UnsentResponses(limit: configuration.maximumLoopBufferedBytes)
+        self.limits = limits ?? SharedLimits(configuration, knowsSenders: handler.senderDirectory != nil)
         readScratch = .allocate(byteCount: Self.scratchBytes, alignment: 16)
         writeScratch = .allocate(byteCount: Self.scratchBytes, alignment: 16)
     }
@@ -113,23 +106,23 @@ final class ServerShard {
     /// The present load of the connections.
     var load: HTTPServerLoad {
         var load = HTTPServerLoad()
-        load.bufferedBytes = budgets.held
         for connection in connections { load.add(connection) }
         return load
     }
 
-    /// Closes a connection to make room for a new one: one that is idle, or on which nobody has signed a request. Of a sample, it
-    /// chooses the one that has been so for longest. To check all connections each time would let a flood of new ones cause much
-    /// work.
-    ///
-    /// - Returns: false when the sample has no such connection.
-    func closeIdle() -> Bool {
-        let found = oldest(of: 64) { _ in true }
-        found?.closeNow()
-        return found != nil
+    /// Closes the connection that ``oldest(of:where:)`` finds; false if there is none.
+    func closeOldest(of sample: Int, where isCandidate: (ServerConnection) -> Bool) -> Bool {
+        guard let connection = oldest(of: sample, where: isCandidate)?.connection else { return false }
+        // At once, because the channel reports its end later.
+        endUnsigned(connection)
+        connection.closeNow()
+        return true
     }
 
-    private func oldest(of sample: Int, where isCandidate: (ServerConnection) -> Bool) -> ServerConnection? {
+    /// The candidate in a sample that has been idle, or without a signed request, for longest.
+    func oldest(of sample: Int, where isCandidate: (ServerConnection) -> Bool) -> (
+        connection: ServerConnection, since: UInt64
+    )? {
         var found: (connection: ServerConnection, since: UInt64)?
         // Spread over all, because connections of one client are often next to each other. The next sample begins one later.
         let step = max(1, connections.count / sample)
@@ -142,34 +135,33 @@ final class ServerShard {
             else { continue }
             found = (connection, since)
         }
-        return found?.connection
+        return found
     }
 
     /// Counts a new connection for its address until somebody signs a request on it. An address with too many such connections
     /// loses an old one for each new one, so that others behind the same address still get in.
     func countUnsigned(_ connection: ServerConnection) {
-        guard senders != nil else { return }
+        guard limits.knowsSenders else { return }
         connection.unsignedSince = connection.phaseStartedAt
-        let count = unsigned[connection.address, default: 0] + 1
-        unsigned[connection.address] = count
-        guard count > configuration.unsignedConnections else { return }
+        let (address, identity) = (connection.address, ObjectIdentifier(connection))
+        guard limits.addUnsigned(1, at: address) > configuration.unsignedConnections else { return }
         counters.hit(.clientConnections)
-        let found = oldest(of: 256) { other in
-            other !== connection && other.unsignedSince != nil && other.address == connection.address
+        let madeRoom = limits.closeOldest(of: 256, from: eventLoop) { other in
+            ObjectIdentifier(other) != identity && other.unsignedSince != nil && other.address == address
         }
-        if found == nil { counters.connectionsRefused.increment() }
-        let closed = found ?? connection
-        // At once, because the channel reports its end later.
-        endUnsigned(closed)
-        closed.closeNow()
+        madeRoom.assumeIsolated().whenSuccess { [self] hasRoom in
+            guard !hasRoom, connection.unsignedSince != nil else { return }
+            counters.connectionsRefused.increment()
+            endUnsigned(connection)
+            connection.closeNow()
+        }
     }
 
     /// Somebody has signed a request on the connection, or it is closed.
     func endUnsigned(_ connection: ServerConnection) {
         guard connection.unsignedSince != nil else { return }
         connection.unsignedSince = nil
-        let count = unsigned[connection.address, default: 1] - 1
-        unsigned[connection.address] = count > 0 ? count : nil
+        limits.addUnsigned(-1, at: connection.address)
     }
 
     /// Uses one timer for the deadlines of all connections: one timer for each would cost more than the regular checks.

@@ -1,4 +1,5 @@
 import NIOCore
+import Synchronization
 
 /// A connection's claim that names the account for which its responses count.
 package protocol AccountClaim: AnyObject {
@@ -11,62 +12,81 @@ package protocol WatchableReply {
     func watchResponse() -> () -> Bool
 }
 
-/// Bounds the memory of responses that clients have not read, for one listener on one event loop.
+/// Bounds the memory of responses that clients have not read, for one listener.
 ///
 /// The size of a response is unknown until it exists, so refusing requests would not bound it. Instead, the account that holds the
 /// most loses the connections that have been stalled for longest.
-final class UnsentResponses {
-    private struct Entry {
-        let connection: ServerConnection
-        var bytes: Int
-        var writtenBytes: Int
+final class UnsentResponses: Sendable {
+    private struct Entry: Sendable {
+        let connection: NIOLoopBound<ServerConnection>
+        /// Connections without a valid signature count as one account.
+        let account: UInt64?
+        let bytes: Int
+        let writtenBytes: Int
         var stalledSince: NIODeadline
+    }
+
+    private struct State {
+        var entries: [ObjectIdentifier: Entry] = [:]
+        /// Connections that their loops are about to close. They no longer count.
+        var evicted: Set<ObjectIdentifier> = []
+        var total: Int = 0
+
+        mutating func evict(downTo target: Int) -> [Entry] {
+            var stalled = Dictionary(grouping: entries.sorted { $0.value.stalledSince > $1.value.stalledSince }) {
+                $0.value.account
+            }
+            var held = stalled.mapValues { $0.reduce(0) { $0 + $1.value.bytes } }
+            var victims: [Entry] = []
+            while total > target, let largest = held.max(by: { $0.value < $1.value }),
+                let (key, entry) = stalled[largest.key]?.popLast()
+            {
+                held[largest.key] = largest.value - entry.bytes
+                total -= entry.bytes
+                entries[key] = nil
+                evicted.insert(key)
+                victims.append(entry)
+            }
+            return victims
+        }
     }
 
     /// Leaves room for the largest responses, however little is configured for requests.
     private static let minimumLimit: Int = 128 << 20
 
     private let limit: Int
-    private var entries: [ObjectIdentifier: Entry] = [:]
-    private var total: Int = 0
-    private var isEvicting: Bool = false
+    private let state: Mutex<State> = Mutex(State())
 
     init(limit: Int) { self.limit = max(limit, Self.minimumLimit) }
 
     /// Records what a connection holds now, and what it has written since it opened. May close connections, also this one.
     func update(_ connection: ServerConnection, bytes: Int, writtenBytes: Int) {
-        let former = remove(connection)
-        guard bytes > 0 else { return }
-        let since = former.flatMap { $0.writtenBytes == writtenBytes ? $0.stalledSince : nil } ?? .now()
-        let entry = Entry(connection: connection, bytes: bytes, writtenBytes: writtenBytes, stalledSince: since)
-        entries[ObjectIdentifier(connection)] = entry
-        total += bytes
-        if total > limit, !isEvicting { evict() }
-    }
-
-    @discardableResult
-    private func remove(_ connection: ServerConnection) -> Entry? {
-        let entry = entries.removeValue(forKey: ObjectIdentifier(connection))
-        total -= entry?.bytes ?? 0
-        return entry
-    }
-
-    /// Frees an eighth of the limit, so that the connections are not sorted for each response.
-    private func evict() {
-        isEvicting = true
-        defer { isEvicting = false }
-        // Connections without a valid signature count as one account.
-        var stalled = Dictionary(grouping: entries.values.sorted { $0.stalledSince > $1.stalledSince }) {
-            ($0.connection.claim as? any AccountClaim)?.accountNumber
+        let key = ObjectIdentifier(connection)
+        let entry = Entry(
+            connection: NIOLoopBound(connection, eventLoop: connection.shard.eventLoop),
+            account: connection.link?.account ?? (connection.claim as? any AccountClaim)?.accountNumber,
+            bytes: bytes,
+            writtenBytes: writtenBytes,
+            stalledSince: .now()
+        )
+        let victims: [Entry] = state.withLock { state in
+            var entry = entry
+            if let former = state.entries.removeValue(forKey: key) {
+                state.total -= former.bytes
+                if former.writtenBytes == writtenBytes { entry.stalledSince = former.stalledSince }
+            }
+            if bytes == 0 { state.evicted.remove(key) }
+            guard bytes > 0, !state.evicted.contains(key) else { return [] }
+            state.entries[key] = entry
+            state.total += bytes
+            // An eighth is freed, so that the connections are not sorted for each response.
+            return state.total > limit ? state.evict(downTo: limit - limit / 8) : []
         }
-        var held = stalled.mapValues { $0.reduce(0) { $0 + $1.bytes } }
-        while total > limit - limit / 8, let largest = held.max(by: { $0.value < $1.value }),
-            let entry = stalled[largest.key]?.popLast()
-        {
-            held[largest.key] = largest.value - entry.bytes
-            remove(entry.connection)
-            entry.connection.shard.counters.hit(.unsentBytes)
-            entry.connection.closeNow()
+        for victim in victims {
+            victim.connection.run { connection in
+                connection.shard.counters.hit(.unsentBytes)
+                connection.closeNow()
+            }
         }
     }
 }

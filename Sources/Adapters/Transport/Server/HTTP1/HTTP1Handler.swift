@@ -101,7 +101,7 @@ final class HTTP1Handler: ChannelInboundHandler {
         switch partial?.append(
             bytes,
             configuration,
-            budget: connection.bodyBudget,
+            budget: connection.holdBody,
             uploadBudget: connection.uploadBudget
         ) {
         case .taken?, nil: break

@@ -80,7 +80,7 @@ struct PartialRequest {
     mutating func append(
         _ bytes: ByteBuffer,
         _ limits: HTTPServerConfiguration,
-        budget: ([HTTPField]) -> ByteBudget,
+        budget: ([HTTPField]) -> HeldBytes,
         uploadBudget: ([HTTPField]) -> ByteBudget
     ) -> AppendResult {
         let size = request.body.count + bytes.readableBytes
@@ -100,7 +100,7 @@ struct PartialRequest {
             smallChunks += 1
             guard smallChunks <= limits.maximumSmallChunks else { return .tooManyChunks }
         }
-        let held = heldBytes ?? HeldBytes(budget(request.headers))
+        let held = heldBytes ?? budget(request.headers)
         heldBytes = held
         guard held.add(bytes.readableBytes) else { return .noRoom }
         bytes.withUnsafeReadableBytes { request.body.append(contentsOf: $0) }

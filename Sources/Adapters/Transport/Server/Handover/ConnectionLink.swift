@@ -1,0 +1,92 @@
+import HTTP2
+import NIOCore
+import SansIO
+
+/// What a connection on an I/O loop has learned from the shard about its client.
+///
+/// The budget of a body depends on the access key in its header, and only the shard knows the keys. The connection asks, and stops
+/// reading until the shard responds. So at most one read of each connection is outside the budgets.
+final class ConnectionLink {
+    /// A key of the account that has signed on this connection.
+    private struct KnownKey {
+        let credential: [UInt8]
+        let account: UInt64
+        let budget: ByteBudget
+        let expiry: NIODeadline
+    }
+
+    private struct Lookup {
+        let credential: [UInt8]
+        weak var bytes: HeldBytes?
+    }
+
+    /// For this long after its deletion, the bodies that name a key may still count for its account.
+    private static let keyLifetime: TimeAmount = .seconds(1)
+
+    let id: Int
+    /// Whether the loop prepares the connection's requests.
+    var isPrepared: Bool = false
+    /// The estimated size of the responses that wait for their turn.
+    var unrenderedBytes: Int = 0
+    /// The account that signed last.
+    private(set) var account: UInt64?
+    private unowned let connection: ServerConnection
+    private let end: LoopEnd
+    private var known: KnownKey?
+    private var lookups: CircularBuffer<Lookup> = CircularBuffer(initialCapacity: 1)
+    /// Bodies that did not fit their budget. While one is in memory, the connection gets no further bytes on credit.
+    private var overdrawn: [Lookup] = []
+
+    init(id: Int, _ connection: ServerConnection, end: LoopEnd) {
+        self.id = id
+        self.connection = connection
+        self.end = end
+    }
+
+    var isWaitingForShard: Bool { !lookups.isEmpty }
+
+    /// Begins to count the body of a request with these fields.
+    func holdBody(_ fields: [HTTPField]) -> HeldBytes {
+        guard let credential = Self.credential(in: fields) else { return HeldBytes(connection.budget(of: .unknown)) }
+        if let known, known.credential.elementsEqual(credential), .now() < known.expiry {
+            return HeldBytes(known.budget)
+        }
+        overdrawn.removeAll { $0.bytes == nil }
+        guard overdrawn.isEmpty else { return HeldBytes(connection.budget(of: .unknown)) }
+        let bytes = HeldBytes()
+        lookups.append(Lookup(credential: Array(credential), bytes: bytes))
+        end.post(.findSender(fields, connection: id))
+        return bytes
+    }
+
+    /// The sender, if the shard has last reported the same key as known.
+    func lastSender(of fields: [HTTPField]) -> HTTPSender? {
+        guard let known, Self.credential(in: fields)?.elementsEqual(known.credential) == true else { return nil }
+        return .known(account: known.account)
+    }
+
+    /// Takes the result of the oldest lookup.
+    func found(_ sender: HTTPSender) {
+        guard let lookup = lookups.popFirst() else { return }
+        let budget = connection.budget(of: sender)
+        known = nil
+        if case .known(let account) = sender {
+            let expiry: NIODeadline = .now() + Self.keyLifetime
+            known = KnownKey(credential: lookup.credential, account: account, budget: budget, expiry: expiry)
+        }
+        if lookup.bytes?.assign(to: budget) == false { overdrawn.append(lookup) }
+        connection.resumeReading()
+    }
+
+    func claimed(by account: UInt64?) {
+        self.account = account
+        known = nil
+        connection.shard.endUnsigned(connection)
+    }
+
+    /// The part of `Authorization` that is the same in all requests with a key.
+    private static func credential(in fields: [HTTPField]) -> Substring.UTF8View? {
+        let field = fields.first { $0.name.utf8.count == 13 && $0.name == "authorization" }
+        return field?.value.utf8.prefix { $0 != UInt8(ascii: "/") }
+    }
+}

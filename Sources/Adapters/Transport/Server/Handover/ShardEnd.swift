@@ -1,0 +1,132 @@
+import NIOCore
+import SansIO
+
+/// The shard's end of a ``Handover``. It presents the connections of an I/O loop to the handler as if they were the shard's own.
+final class ShardEnd {
+    private let handler: any HTTPRequestHandler
+    private let senders: (any HTTPSenderDirectory)?
+    private let shard: any EventLoop
+    fileprivate let mailbox: Mailbox<Handover.ToLoop>
+    private var batch: [Handover.ToLoop] = []
+    private var connections: [Int: ConnectionProxy] = [:]
+    /// The replies that are neither sent nor cancelled.
+    fileprivate var replies: [Int: ReplyProxy] = [:]
+
+    init(_ handler: any HTTPRequestHandler, on shard: any EventLoop, _ mailbox: Mailbox<Handover.ToLoop>) {
+        self.handler = handler
+        self.shard = shard
+        self.mailbox = mailbox
+        senders = handler.senderDirectory
+    }
+
+    func receive(_ messages: [Handover.ToShard]) {
+        for message in messages {
+            switch message {
+            case .request(let id, let request, let connection):
+                let reply = ReplyProxy(id, on: proxy(of: connection), end: self)
+                replies[id] = reply
+                handler.handle(request, reply)
+            case .cancelled(let id): replies.removeValue(forKey: id)?.cancel()
+            case .clientEnded(let id): replies[id]?.clientEnded()
+            case .findSender(let fields, let connection):
+                let sender = senders?.sender(of: fields, claim: connections[connection]?.claim)
+                post(.sender(sender ?? .unknown, connection: connection))
+            case .closed(let connection): connections.removeValue(forKey: connection)?.claim = nil
+            }
+        }
+    }
+
+    private func proxy(of id: Int) -> ConnectionProxy {
+        if let connection = connections[id] { return connection }
+        let connection = ConnectionProxy(id, end: self)
+        connections[id] = connection
+        return connection
+    }
+
+    fileprivate func post(_ message: consuming Handover.ToLoop) {
+        if batch.isEmpty {
+            batch.reserveCapacity(16)
+            shard.assumeIsolated().execute { [self] in mailbox.post(exchange(&batch, with: [])) }
+        }
+        batch.append(message)
+    }
+}
+
+private final class ConnectionProxy: HTTPConnection {
+    private let id: Int
+    private let end: ShardEnd
+    private var isPrepared: Bool = false
+
+    init(_ id: Int, end: ShardEnd) {
+        self.id = id
+        self.end = end
+    }
+
+    var claim: AnyObject? {
+        didSet {
+            guard let claim else { return }
+            end.post(.claimed(account: (claim as? any AccountClaim)?.accountNumber, connection: id))
+        }
+    }
+
+    func endSoon() { end.post(.endSoon(connection: id)) }
+
+    func enablePreparation() {
+        if !exchange(&isPrepared, with: true) { end.post(.enablePreparation(connection: id)) }
+    }
+}
+
+private final class ReplyProxy: HTTPReply {
+    private let id: Int
+    private let end: ShardEnd
+    private var state: ReplyState = ReplyState()
+    private var endAction: (() -> Void)?
+    private var clientHasEnded: Bool = false
+    private(set) var carrier: (any HTTPConnection)?
+
+    init(_ id: Int, on connection: ConnectionProxy, end: ShardEnd) {
+        self.id = id
+        self.end = end
+        carrier = connection
+    }
+
+    deinit {
+        // Not in the batch, because work on another thread may have held the last reference.
+        if !state.isAnswered { end.mailbox.post([.released(id)]) }
+    }
+
+    func send(_ response: HTTPResponse) { finish(.response(id, response)) }
+
+    func send(deferred response: DeferredResponse) { finish(.deferred(id, response)) }
+
+    private func finish(_ message: Handover.ToLoop) {
+        guard state.answer() else { return }
+        (endAction, carrier) = (nil, nil)
+        end.post(state.isCancelled ? .released(id) : message)
+        end.replies[id] = nil
+    }
+
+    var onCancel: (() -> Void)? {
+        get { state.onCancel }
+        set { state.setOnCancel(newValue)?() }
+    }
+
+    var onClientEnd: (() -> Void)? {
+        get { endAction }
+        set {
+            guard !state.isAnswered, !state.isCancelled else { return }
+            endAction = newValue
+            if clientHasEnded { clientEnded() }
+        }
+    }
+
+    func clientEnded() {
+        clientHasEnded = true
+        endAction.take()?()
+    }
+
+    func cancel() {
+        endAction = nil
+        state.cancel()?()
+    }
+}
