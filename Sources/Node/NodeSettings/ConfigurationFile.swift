@@ -137,6 +137,7 @@ package enum ConfigurationFile {
         if let data = reader.ownPath("data") { configuration.dataDirectory = data } else { reader.miss("data") }
         configuration.listeners = reader.list("listeners").compactMap { ListenerReader.listener($0) }
         if configuration.listeners.isEmpty { reader.miss("listeners", "needs at least one entry") }
+        configuration.ioThreads = reader.integer("ioThreads", in: NodeConfiguration.ioThreadRange)
         if let admin = reader.nested("admin") {
             configuration.adminAccess = AdminAccess(admin)
             configuration.admin = ListenerReader.listener(admin)

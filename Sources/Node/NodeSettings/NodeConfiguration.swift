@@ -154,6 +154,9 @@ package struct NodeConfiguration: Sendable {
         return store
     }()
     package var http = HTTPServerConfiguration()
+    /// The threads for API connections; 0 to serve them on the shard, and nil to choose by the cores.
+    package var ioThreads: Int?
+    package static let ioThreadRange: ClosedRange<Int> = 0...64
     package var audit = Audit()
     /// Where the spans of traces go; nil to make none.
     package var traces: Traces?

@@ -34,8 +34,8 @@ UNLIMITED = 1_000_000
 GOAL_RATE, GOAL_ISOLATION = 0.5, 1.1
 # What the threads of a node do, by the beginning of their names.
 THREADS = {
-    "NIO-ELT-1-": "shard: takes events in, and decides about deliveries",
-    "NIO-ELT-2-": "connections to targets",
+    "busbar-shard": "shard: takes events in, and decides about deliveries",
+    "busbar-targets": "connections to targets",
     "busbar-journal": "writes events to the disk",
 }
 

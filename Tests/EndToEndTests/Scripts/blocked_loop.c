@@ -17,7 +17,7 @@ int epoll_wait(int epoll, struct epoll_event *events, int most, int timeout) {
     char name[16] = "";
     pthread_getname_np(pthread_self(), name, sizeof name);
     const char *path = getenv("BLOCKED_LOOP");
-    while (path && strncmp(name, "NIO-ELT-1", 9) == 0 && access(path, F_OK) == 0) {
+    while (path && strcmp(name, "busbar-shard") == 0 && access(path, F_OK) == 0) {
         nanosleep(&(struct timespec){.tv_nsec = 10000000}, NULL);
     }
     return result;

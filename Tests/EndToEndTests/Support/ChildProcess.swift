@@ -45,6 +45,8 @@ final class ChildProcess: @unchecked Sendable {
         // An empty value takes a variable away.
         process.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }.filter { !$1.isEmpty }
         process.environment?["PYTHONFAULTHANDLER"] = "1"
+        // Several I/O loops, however few cores this machine has. `io_threads.py` covers a node without any.
+        process.environment?.merge(["BUSBAR_IO_THREADS": "2"]) { chosen, _ in chosen }
         if let directory { process.currentDirectoryURL = directory }
         let outputPipe = Pipe()
         let errorPipe = Pipe()

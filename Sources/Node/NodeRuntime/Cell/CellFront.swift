@@ -124,9 +124,11 @@ extension CellFront {
 }
 
 extension CellFront {
+    fileprivate var mayAnswerAtOnce: Bool { own != nil && lateAnswers.isEmpty && mayAnswer() }
+
     /// Sends an answer of the node's own handler as soon as the member may answer.
     fileprivate func answer(_ reply: FrontReply, _ response: HTTPResponse) {
-        if own != nil, lateAnswers.isEmpty, mayAnswer() { return reply.answer(response) }
+        if mayAnswerAtOnce { return reply.answer(response) }
         lateAnswers.append((reply, response))
         sendLateAnswers()
     }
@@ -209,6 +211,16 @@ private final class FrontReply: HTTPReply {
         var response = response
         response.headers.append(hints)
         front.answer(self, response)
+    }
+
+    /// The content is decided within the lease, so rendering it later is like a delay in the network.
+    func send(deferred response: DeferredResponse) {
+        guard !isAnswered else { return }
+        guard front.mayAnswerAtOnce else { return send(response.render()) }
+        (isAnswered, hasEnded) = (true, true)
+        forgetEnd()
+        base.send(deferred: response)
+        front.ended()
     }
 
     /// Sends the answer to the client.

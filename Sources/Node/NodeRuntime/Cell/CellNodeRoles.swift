@@ -40,6 +40,8 @@ final class CellNode: Sendable {
         let (configuration, file) = (loaded.configuration, loaded.file)
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: LoopRounds())
         let setup = try CellSetup(configuration, file: file, shard: group.next(), log: log)
+        setup.shard.nameThread("busbar-shard")
+        setup.cellLoop.nameThread("busbar-cell")
         let (events, asked) = AsyncStream.makeStream(of: Event.self)
         let standby = StandbyThread(
             setup.configuration.store,
@@ -87,7 +89,7 @@ final class CellNode: Sendable {
         let ownCertificates = CertificateFitness(stores: [certificates] + listeners.certificates)
         // The first members wait for each other, so a member is ready before the cell is.
         ServiceManager.own.ready("joining the cell", log: setup.log)
-        ServiceManager.own.watch([setup.shard, setup.cellLoop])
+        ServiceManager.own.watch([setup.shard, setup.cellLoop] + (listeners.loops?.all ?? []))
         try await setup.cellLoop.submit {
             driver.value.onActive = { active in
                 ServiceManager.own.show(active.map { "standing by, \($0.name) is active" } ?? "no member is active")

@@ -15,7 +15,11 @@ final class OutboundCalls {
     /// The loop of the connections.
     let eventLoop = OutboundCalls.loop
     /// One for the process, because a member of a cell can become active many times.
-    private static let loop = MultiThreadedEventLoopGroup(numberOfThreads: 1).next()
+    private static let loop: any EventLoop = {
+        let loop = MultiThreadedEventLoopGroup(numberOfThreads: 1).next()
+        loop.nameThread("busbar-targets")
+        return loop
+    }()
     private var open: [DetachedHTTPClient] = []
 
     /// Gives a router its clients, and the sealing key for connections.

@@ -140,6 +140,10 @@ final class NodeCore {
     /// The handler of the API listeners.
     var api: any HTTPRequestHandler { gateway?.entrance ?? front }
 
+    var loops: IOLoops? {
+        didSet { loops?.setTurns(areShort: clock.isShared) }
+    }
+
     private func connectEncryption(isInCell: Bool) {
         router.encryption.cipher = OpenSSLCipher()
         router.encryption.compressor = ZstdCompressor()
@@ -256,6 +260,7 @@ final class NodeCore {
             store.isShared = isShared
             clock.isShared = isShared
             ThreadTurns.set(areShort: isShared)
+            loops?.setTurns(areShort: isShared)
         }
         _ = clock.schedule(after: .seconds(1)) { [weak self] in self?.watchSharing() }
     }

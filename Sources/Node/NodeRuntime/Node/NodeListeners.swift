@@ -1,3 +1,4 @@
+import AWSWire
 import Logging
 import NIOCore
 import NIOPosix
@@ -24,6 +25,7 @@ package struct NodeListeners: Sendable {
 
     /// Decides who may use the admin API.
     let gate: AdminGate
+    let loops: IOLoops?
     /// The API listeners, in the order of the configuration.
     package private(set) var servers: [HTTPServer] = []
     /// The listener of the admin endpoints, if they have their own.
@@ -53,7 +55,8 @@ package struct NodeListeners: Sendable {
         @Sendable func withConsole(_ next: any HTTPRequestHandler, isAdmin: Bool) -> any HTTPRequestHandler {
             ConsoleFront(next, isAdmin: isAdmin, configuration, gate: gate, audit: audit) ?? next
         }
-        var opened = NodeListeners(gate: gate)
+        let loops = try IOLoops(configuration)
+        var opened = NodeListeners(gate: gate, loops: loops)
         var shown = ListenerCertificates {
             try SharedRevocations.clients.load(for: configuration, into: $0)
         }
@@ -61,14 +64,22 @@ package struct NodeListeners: Sendable {
         for listener in configuration.listeners {
             let tls = try shown.context(for: listener.tls)
             opened.servers.append(
-                try await bind(listener, kept, tls, configuration.apiLimits, group) { _ in
+                try await bind(listener, kept, tls, configuration.apiLimits, group, loops) { _ in
                     withConsole(handler(.api), isAdmin: false)
                 }
             )
         }
         if let webhooks = configuration.webhooks.listener {
             let tls = try shown.context(for: webhooks.tls)
-            opened.webhooks = try await bind(webhooks, kept, tls, configuration.http, group, for: " for webhooks") {
+            opened.webhooks = try await bind(
+                webhooks,
+                kept,
+                tls,
+                configuration.http,
+                group,
+                loops,
+                for: " for webhooks"
+            ) {
                 _ in
                 WebhooksOnly(handler(.api))
             }
@@ -112,10 +123,24 @@ package struct NodeListeners: Sendable {
         _ tls: TLSContext?,
         _ limits: HTTPServerConfiguration,
         _ group: MultiThreadedEventLoopGroup,
+        _ loops: IOLoops? = nil,
         for purpose: String = "",
         handler: @escaping @Sendable (any EventLoop) -> any HTTPRequestHandler
     ) async throws -> HTTPServer {
         do {
+            if let loops {
+                return try await HTTPServer.start(
+                    shard: group.next(),
+                    loops: loops.group,
+                    host: listener.host,
+                    port: listener.port,
+                    socket: kept[listener],
+                    tls: tls,
+                    configuration: limits,
+                    prepare: { loops.preparer.prepare($0) },
+                    makeHandler: handler
+                )
+            }
             return try await HTTPServer.start(
                 group: group,
                 host: listener.host,
@@ -139,7 +164,10 @@ package struct NodeListeners: Sendable {
         for (server, listener) in zip(servers, configuration.listeners) {
             log.info(
                 "serving the API",
-                metadata: ["address": "\(server.host):\(server.port)", "tls": "\(listener.tls != nil)"]
+                metadata: [
+                    "address": "\(server.host):\(server.port)", "tls": "\(listener.tls != nil)",
+                    "threads": "\(loops?.all.count ?? 0)",
+                ]
             )
         }
         if let webhooks { log.info("serving webhooks", metadata: ["address": "\(webhooks.host):\(webhooks.port)"]) }

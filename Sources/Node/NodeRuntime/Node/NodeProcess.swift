@@ -79,7 +79,7 @@ private struct NodeService: Service {
 
     func run() async throws {
         ServiceManager.own.ready("serving", log: node.log)
-        ServiceManager.own.watch([node.eventLoop])
+        ServiceManager.own.watch([node.eventLoop] + (node.listeners.loops?.all ?? []))
         await ready(node)
         for await change in changes.cancelOnGracefulShutdown() {
             let sockets = await node.end(for: change)

@@ -48,6 +48,7 @@ package final class RunningNode: Sendable {
     ) async throws -> RunningNode {
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: LoopRounds())
         let eventLoop = group.next()
+        eventLoop.nameThread("busbar-shard")
         let certificates = try configuration.openPeerCertificates()
         try await keys.unlock(storeIn: configuration.store.directory, log: log)
         let core: NIOLoopBound<NodeCore>
@@ -170,6 +171,7 @@ package final class RunningNode: Sendable {
                 listeners.servers + [listeners.webhooks, listeners.admin, listeners.monitoring].compactMap { $0 }
             admin.certificates = [certificates].compactMap { $0 } + listeners.certificates
             admin.peerServer = listeners.peers
+            core.value.loops = listeners.loops
             core.value.router.webhookSources.baseURL = {
                 [webhooks = configuration.webhooks, port = listeners.webhooks?.port] in
                 webhooks.baseURL(endpoint: $0, port: port)

@@ -1,0 +1,44 @@
+import AWSWire
+import EmbeddedStore
+import Foundation
+import NIOCore
+import NIOPosix
+import NodeSettings
+import ServiceHosting
+import ServiceRegistry
+
+/// The event loops for the connections of the API and webhook listeners (architecture §5). They run until the process ends.
+struct IOLoops: Sendable {
+    private static let variable: String = "BUSBAR_IO_THREADS"
+
+    let group: MultiThreadedEventLoopGroup
+    let preparer: CallPreparer
+
+    /// Starts the threads; nil if the shard serves the connections itself.
+    init?(_ configuration: NodeConfiguration) throws {
+        let environment = ProcessInfo.processInfo.environment
+        let count = try Self.count(configuration.ioThreads, environment, cores: UsableCores.count())
+        guard count > 0 else { return nil }
+        group = MultiThreadedEventLoopGroup(numberOfThreads: count)
+        preparer = CallPreparer(ServiceRegistry.all().compactMap(\.outline), digest: OpenSSLDigest())
+        for (index, loop) in all.enumerated() { loop.nameThread("busbar-io-\(index)") }
+    }
+
+    var all: [any EventLoop] { Array(group.makeIterator()) }
+
+    /// By default, half of the cores are left to the shard and the store. One shard cannot keep more than eight loops busy.
+    static func count(_ configured: Int?, _ environment: [String: String], cores: Int) throws(StartFailure) -> Int {
+        if let configured { return configured }
+        guard let text = environment[variable], !text.isEmpty else { return cores <= 2 ? 0 : min(cores / 2, 8) }
+        let range = NodeConfiguration.ioThreadRange
+        guard let count = Int(text), range.contains(count) else {
+            throw StartFailure(description: "\(variable) must be a number from 0 to \(range.upperBound)")
+        }
+        return count
+    }
+
+    /// Gives the threads the same time slices as the shard, because calls wait for both.
+    func setTurns(areShort: Bool) {
+        for loop in all { loop.execute { ThreadTurns.set(areShort: areShort) } }
+    }
+}
