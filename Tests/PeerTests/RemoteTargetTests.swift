@@ -77,8 +77,8 @@ import Testing
         #expect("\(report.violations)".contains("missing at function"))
     }
 
-    /// The outage and the retry delay stay within the five minutes for which the queue itself recognizes a repeat.
-    @Test(arguments: [(0, 0), (1, 0), (1, 180)])
+    /// The long outage exceeds the five minutes for which the queue itself recognizes a repeat.
+    @Test(arguments: [(0, 0), (1, 0), (1, 400)])
     func aCrashAtAnyMomentLeavesOneMessage(crashed: Int, outageSeconds: Int) {
         for step in 0..<30 {
             let scene = twoCells()
@@ -97,7 +97,8 @@ import Testing
             scene.crash(crashed)
             if outageSeconds > 0 { scene.run(.seconds(outageSeconds)) }
             scene.restart(crashed)
-            scene.run(.seconds(60))
+            for _ in 0..<20 where scene.book(a, on: 0).waiting > 0 { scene.run(.seconds(60)) }
+            #expect(scene.book(a, on: 0).waiting == 0)
             #expect(scene.numbers(b, on: 1) == ["1"], "step \(step)")
         }
     }
@@ -110,6 +111,30 @@ import Testing
         scene.run(.seconds(3_600))
         scene.restart(1)
         #expect(verdict(on: sent, in: scene) == "duplicate")
+    }
+
+    @Test(arguments: ["q", "q.fifo"]) func aStoredMessageIsADuplicateWheneverTheReceiverCrashed(name: String) {
+        var recoveries = 0
+        for step in 0..<40 {
+            let scene = twoCells()
+            let queue = openQueue(name, of: b, on: 1, in: scene)
+            let message = TargetMessage(payload: [49], groupID: "g", id: "00000000-0000-4000-8000-000000000001")
+            scene.cell(0).forwarder.forward(entry(message, to: queue), to: b) { _ in }
+            scene.run(.microseconds(500 * step))
+            // Between the crashes, the queue forgets the receipt.
+            for _ in 0..<2 {
+                scene.crash(1)
+                scene.run(.seconds(400))
+                scene.restart(1)
+                scene.run(.seconds(70))
+            }
+            let sources = scene.cell(1).router.context.duplicates.window.sources(of: "\(b)")
+            if sources.map(\.cell) == ["#receipts"] { recoveries += 1 }
+            let isStored = !scene.drain(b, on: 1, queue: name).isEmpty
+            #expect(verdict(on: entry(message, to: queue), in: scene) == (isStored ? "duplicate" : "accepted"))
+            #expect(verdict(on: entry(message, to: queue, event: 8), in: scene) == "accepted")
+        }
+        #expect(recoveries > 0, "no crash fell between the message and its id")
     }
 
     @Test func aMessageWaitsForItsPredecessor() {

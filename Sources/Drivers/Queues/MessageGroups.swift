@@ -16,7 +16,7 @@ extension QueueState {
     /// The deduplication of an event delivery to a FIFO queue, so that a retry adds no second message. Other targets of the same event
     /// have deduplications of their own.
     func deduplication(of delivery: QueueDelivery, _ id: MessageID) -> Deduplication? {
-        if let digest = delivery.digest { return Deduplication(digest: digest, id: WordPair(id.high, id.low)) }
+        if let deduplication = delivery.deduplication { return deduplication }
         guard queue.attributes.isFIFO else { return nil }
         let target = delivery.ref.target
         let event = delivery.deduplicationID.flatMap { MessageID($0) }

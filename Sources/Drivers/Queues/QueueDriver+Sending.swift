@@ -67,7 +67,7 @@ public struct QueueDelivery: Sendable {
     /// What a dead letter keeps of its delivery (``QueueMessageContent/keptDelivery``).
     public var keptDelivery: [UInt8]?
     /// What the repeats of a delivery from another cell have in common, whose `ref` differs each time.
-    public var digest: WordPair?
+    public var deduplication: Deduplication?
 
     /// Creates a delivery.
     public init(

@@ -13,7 +13,14 @@ final class DuplicateWindowData: DurableService {
         self.context = context
     }
 
-    func load(completion: @escaping StoreCompletion<[String]>) { loadWindow { completion($0.map { [] }) } }
+    func load(completion: @escaping StoreCompletion<[String]>) {
+        loadWindow { [context] result in
+            guard case .success = result, context.duplicates.isReady else { return completion(result.map { [] }) }
+            context.inboxWindow.load(context.queues) { completion($0.map { [] }) }
+        }
+    }
+
+    func start() { context.inboxWindow.start() }
 
     /// Reads the duplicate window and the number of this store (``EventRouter/origin``).
     private func loadWindow(completion: @escaping (Result<Void, StoreError>) -> Void) {

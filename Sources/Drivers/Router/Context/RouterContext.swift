@@ -34,6 +34,7 @@ package final class RouterContext {
     package private(set) lazy var partitions: Set<String> = Set((settings.regions ?? []).map(ARN.partition))
     /// The duplicate window: the deliveries that buses of this cell took in lately.
     let duplicates: DurableWindow
+    private(set) lazy var inboxWindow: InboxWindow = InboxWindow(duplicates, store: store, clock: clock)
     package var generator: SeededGenerator
     /// Sends events to remote cells; nil when this cell is alone.
     package var forwarder: PeerForwarder?

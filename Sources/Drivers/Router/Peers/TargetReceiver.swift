@@ -27,7 +27,9 @@ final class TargetReceiver {
     private struct Key: Hashable {
         var id: DeliveryID
         let sender: DuplicateWindow.Sender
+        let account: AccountID
         let arn: String
+        let canonicalARN: String
     }
 
     /// What follows from the claims of an entry.
@@ -47,8 +49,6 @@ final class TargetReceiver {
     private var running: Set<Key> = []
     /// The failures that no poll has fetched, in two generations. A delivery whose failure is forgotten runs again.
     private var failures: (new: [Key: PeerVerdict], old: [Key: PeerVerdict]) = ([:], [:])
-    /// The ids of this turn, on their way to the durable window.
-    private var accepted: WindowRecord = WindowRecord()
 
     init(_ receiver: PeerReceiver) {
         self.receiver = receiver
@@ -126,8 +126,15 @@ final class TargetReceiver {
             batch.give(verdict, index)
             return true
         }
+        let canonical = destination.arn.canonical.description
         for (index, entry) in run {
-            let key = Key(id: entry.id, sender: batch.sender, arn: entry.bus)
+            let key = Key(
+                id: entry.id,
+                sender: batch.sender,
+                account: entry.sourceAccount,
+                arn: entry.bus,
+                canonicalARN: canonical
+            )
             let message: TargetMessage
             do throws(FrameError) { message = try TargetMessage(decoding: Array(entry.content)) } catch {
                 batch.give(.malformed(error.message), index)
@@ -150,7 +157,7 @@ final class TargetReceiver {
                 traceHeader: entry.traceHeader
             ) { [self] verdict in
                 running.remove(key)
-                if verdict.isTaken { remember(key) }
+                if verdict.isTaken { context.inboxWindow.remember(key.id, from: key.sender, on: key.arn) }
                 if !answer(verdict, index), !verdict.isTaken { keep(verdict, of: key) }
             }
             deliveries.append(delivery)
@@ -169,7 +176,11 @@ final class TargetReceiver {
         return failure ?? (isPoll ? .target(.resend, "") : nil)
     }
 
-    private func isAccepted(_ key: Key) -> Bool { context.duplicates.contains(key.id, from: key.sender, on: key.arn) }
+    private func isAccepted(_ key: Key) -> Bool {
+        if context.duplicates.contains(key.id, from: key.sender, on: key.arn) { return true }
+        let receipt = InboxWindow.receipt(of: key.id, from: key.sender, account: key.account)
+        return context.inboxWindow.hasRecovered(receipt, in: key.canonicalARN)
+    }
 
     /// Why an allowed delivery must come again later.
     private func delay(_ key: Key, _ message: TargetMessage, _ entry: ForwardEntry, _ batch: Batch) -> PeerVerdict? {
@@ -190,19 +201,5 @@ final class TargetReceiver {
     private func keep(_ failure: PeerVerdict, of key: Key) {
         if failures.new.count >= Self.failuresPerGeneration { failures = ([:], failures.new) }
         failures.new[key] = failure
-    }
-
-    /// Adds a delivery to the duplicate window. The ids of a turn share one write, for which no verdict waits.
-    private func remember(_ key: Key) {
-        context.duplicates.note(key.id, from: key.sender, on: key.arn)
-        if accepted.isEmpty {
-            _ = context.clock.schedule(after: .zero) { [self] in
-                context.duplicates.adopt(accepted) { [context] result in
-                    if case .failure(let error) = result { context.notice(.storeFailed(error)) }
-                }
-                accepted = WindowRecord()
-            }
-        }
-        accepted.add(key.id, from: key.sender, on: key.arn)
     }
 }
