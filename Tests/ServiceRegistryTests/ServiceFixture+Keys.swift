@@ -20,4 +20,12 @@ extension ServiceFixture {
         try client.call("kms", "DisableKey", "'KeyId':'\(key)'")
         return before.contains("KmsDisabled") && after.contains("hello") ? "paused, then readable" : before + after
     }
+
+    static let keyPauses = Self(evidence: "1 paused") {
+        try keys.fill($0)
+        try $0.putRule(target: $0.arn("sqs", "q"))
+        try $0.putEvent()
+    } read: {
+        "\($0.node.router.durableServices.inventory(of: $0.account)["targets that waited for a key"] ?? 0) paused"
+    }
 }

@@ -19,7 +19,7 @@ struct ServiceFixture: Sendable {
     /// By the name of the service.
     static let all: [String: ServiceFixture] = [
         "partner-registration": eventSources, "event-source": eventSources, "partner-source": eventSources,
-        "kms-key": keys, "kms-alias": keys, "kms-lifecycle": keys, "data-key": keys,
+        "kms-key": keys, "kms-alias": keys, "kms-lifecycle": keys, "data-key": keys, "key-pause": keyPauses,
         "iam-identity": iam, "iam-policy": iam, "iam-key": iam, "iam-provider": iam, "iam-placeholders": iam,
         "catalog": catalog, "queues": queues, "schedules": schedules, "deliveries": deliveries, "metrics": metrics,
         "duplicate-window": window, "connection": connections, "api-destination": destinations, "functions": functions,

@@ -13,8 +13,6 @@ final class OperationTarget: TargetKind {
     static let isLocal = false
 
     let target: RuleTarget
-    /// When an operation last failed for an unavailable key of the target's own account.
-    private(set) var lastKeyRefusal: Timestamp?
     private let context: RouterContext
     private var arn: String { target.revision.target.arn }
 
@@ -75,13 +73,7 @@ final class OperationTarget: TargetKind {
             var call = common
             call.input = input
             call.bytes = payload.body.count
-            operations.run(call) { [self] failure in
-                if let text = failure?.message, KeyFault.isPause(text),
-                    text.split(separator: " ").lazy.compactMap({ ARN(String($0)) }).first?.account
-                        == target.account.description
-                {
-                    lastKeyRefusal = context.clock.now
-                }
+            operations.run(call) { failure in
                 results.add(DeliveryResult(index, failure.map { .failed($0.waitingForKey()) } ?? .delivered))
             }
             return nil

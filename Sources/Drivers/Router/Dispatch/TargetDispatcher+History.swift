@@ -5,8 +5,9 @@ import StorePorts
 /// What the history gets of deliveries.
 extension TargetDispatcher {
     package func note(_ results: [DeliveryResult], of attempts: [DeliveryAttempt], began: Timestamp) {
-        guard let history = context.history, let target = attempts.first?.ref.target else { return }
-        history.note(results, of: attempts, to: { place(target) }, began: began)
+        guard let target = attempts.first?.ref.target else { return }
+        notePauses(in: results, of: target)
+        context.history?.note(results, of: attempts, to: { place(target) }, began: began)
     }
 
     package func note(_ ref: DeliveryRef, postponedUntil due: Timestamp) {

@@ -27,8 +27,28 @@ extension TargetDispatcher {
         guard let kind = target(key), let fault = keyFault(of: kind), !fault.isFinal else { return nil }
         waitingForKeys[fault.key, default: []].insert(key)
         if kind.target.owns(key: fault.key) { keyWaits[key] = .waiting }
+        notePause(of: kind.target)
         context.keys.note(fault, holding: kind.target.rule)
         return fault
+    }
+
+    /// Notes the pauses that only an attempt reveals. The response of an external target cannot pass for one.
+    func notePauses(in results: [DeliveryResult], of key: UInt64) {
+        let isPaused = results.contains { result in
+            guard case .failed(let failure) = result.outcome else { return false }
+            return (failure.isOwn || failure.isOfLink) && KeyFault.isPause(failure.message)
+        }
+        if isPaused, let kind = target(key) { notePause(of: kind.target) }
+    }
+
+    /// Removing a target from its rule ends the pause, so that another account's key cannot occupy the sender's storage forever.
+    private func notePause(of target: RuleTarget) {
+        let revision = target.revision
+        if target.keyedBus != nil {
+            let rule = try? context.catalog.state.existingRule(revision.rule, on: revision.bus)
+            guard rule?.targets.contains(where: { $0.arn == revision.target.arn }) == true else { return }
+        }
+        keyPauses.note(target)
     }
 
     func keyChanged(_ arn: String) {
@@ -36,17 +56,19 @@ extension TargetDispatcher {
         delivery.retryNow(waiting.sorted())
     }
 
-    /// Keeps deliveries from expiring during a pause, and for their maximum age after it. Only keys of the target's own account do
-    /// that, so that nobody can fill the storage of another account.
+    /// Keeps deliveries from expiring during a pause, and for their maximum age after it.
     func extending(_ policy: RetryPolicy, of kind: any TargetKind, _ key: UInt64) -> RetryPolicy {
-        guard let elapsed = timeSinceKeyWait(of: kind, key), elapsed < policy.maximumEventAge else { return policy }
+        let age = policy.maximumEventAge
+        let hasWaited = timeSinceKeyWait(of: kind, key).map { $0 < age } ?? false
+        guard keyPauses.protects(kind.target, within: age) || hasWaited else { return policy }
         return policy.lasting(.seconds(10 * 365 * 86_400))
     }
 
-    /// Zero during a pause. Its end is observed here, because any policy, alias or binding can bring it about.
+    /// Zero while a key of the target's own account pauses it. The end is observed here, because any policy, alias or binding can
+    /// bring it about.
     private func timeSinceKeyWait(of kind: any TargetKind, _ key: UInt64) -> Duration? {
         let now = context.clock.now
-        var latest = kind.lastKeyRefusal
+        var latest: Timestamp?
         var needsKey = false
         for case let needed? in [context.keys.source(of: kind.target), kind.destinationKey]
         where kind.target.owns(key: needed.arn) {
@@ -60,7 +82,7 @@ extension TargetDispatcher {
         }
         switch keyWaits[key] {
         case .ended(let time)?: return now - max(time, latest ?? time)
-        case nil where !needsKey: return latest.map { now - $0 }
+        case nil where !needsKey: return nil
         // Without a record, a pause may have lasted until this node took over the target.
         case nil, .waiting?:
             keyWaits[key] = .ended(now)

@@ -64,13 +64,15 @@ extension TargetDispatcher {
         return letter(plain, of: target, limit: Quotas.maximumEventBytes)
     }
 
-    /// A letter waits for its cell for the retention, counted from the maximum age of its event.
+    /// A letter waits for its cell for the retention, counted from the maximum age of its event, and for a key without limit.
     private func outcome(of letter: DeadLetter, after failure: DeliveryFailure) -> DeadLetterOutcome {
         let (key, acceptedAt) = (letter.attempt.ref.target, letter.attempt.acceptedAt)
         if isInDoubt(key) { return .retryLater(failure.message) }
         guard failure.isRetryable else { return .refused(failure.message) }
         let expiry = (retryPolicy(of: key, acceptedAt: acceptedAt) ?? RetryPolicy()).deadline(acceptedAt: acceptedAt)
-        guard context.clock.now > expiry + (context.settings.peers?.retention ?? .zero) else {
+        guard !KeyFault.isPause(failure.message),
+            context.clock.now > expiry + (context.settings.peers?.retention ?? .zero)
+        else {
             let fields = ["queue": target(key)?.target.deadLetterQueue ?? "", "reason": failure.message]
             let text = "dead letters wait for another cell"
             context.notice(.service(ServiceNotice(kind: "remote dead letters", .warning, text, fields: fields)))

@@ -29,9 +29,11 @@ package final class TargetDispatcher {
     var waitingForKeys: [String: Set<UInt64>] = [:]
     /// The targets that need or needed a key of their own account.
     var keyWaits: [UInt64: KeyWait] = [:]
+    let keyPauses: KeyPauses
 
     init(_ context: RouterContext) {
         self.context = context
+        keyPauses = KeyPauses(context)
         kinds = TargetRegistry(host: context)
         context.resolveServiceResource = { [weak kinds] in kinds?.resource($0, caller: $1) }
         refusesNew = context.settings.peers.map { $0.queues.overflow == .refuseNew && $0.queues.isBounded } ?? false

@@ -66,9 +66,6 @@ package protocol TargetKind: AnyObject {
     /// The tenant's key that the destination needs; nil if it has none, or if it is in another cell.
     var destinationKey: NeededKey? { get }
 
-    /// When an attempt last failed for an unavailable key of the target's account that ``destinationKey`` cannot name in advance.
-    var lastKeyRefusal: Timestamp? { get }
-
     /// Whether the target keeps events whose deliveries have ended, and needs its revision for them after a crash.
     var isHolding: Bool { get }
 
@@ -121,7 +118,6 @@ extension TargetKind {
     package var isResting: Bool { false }
 
     package var destinationKey: NeededKey? { nil }
-    package var lastKeyRefusal: Timestamp? { nil }
     package var isHolding: Bool { false }
 
     package var limits: BacklogLimits? { nil }
