@@ -186,4 +186,12 @@ import Testing
             if let report = HopReport(decoding: bytes) { #expect(HopReport(decoding: report.encoded) == report) }
         }
     }
+
+    @Test(arguments: [false, true]) func aCauseDoesNotCallADeliveryAnEvent(isMemberDown: Bool) {
+        scene.addCell([a])
+        var limits = StorySearch.Limits()
+        if isMemberDown { limits.missing = ["n2"] }
+        let cause = StoryCause(router: scene.cell(0).router, arrivals: [], limits: limits, id: "d-1", isForPeer: true)
+        #expect(!cause.find().cause.text.contains("d-1"))
+    }
 }

@@ -110,6 +110,9 @@ public struct ForwardFailure: Error, Equatable, Sendable, CustomStringConvertibl
     /// The longest wait before the next attempt, if the cell may take events again at any moment; nil for the usual delays.
     public var retryWithin: Duration?
 
+    /// The link's own message, which may name addresses.
+    private var detail: String?
+
     /// Creates a failure.
     public init(_ code: Code, _ message: String, mayHaveArrived: Bool = false, retryWithin: Duration? = nil) {
         self.code = code
@@ -127,7 +130,8 @@ public struct ForwardFailure: Error, Equatable, Sendable, CustomStringConvertibl
             case .overloaded: .overloaded
             case .refused: .refused
             }
-        self.init(code, error.message, mayHaveArrived: error.mayHaveArrived)
+        self.init(code, error.messageWithoutAddresses, mayHaveArrived: error.mayHaveArrived)
+        detail = error.message
     }
 
     /// The failure of an event for an account that no cell hosts, as far as this node knows.
@@ -138,8 +142,8 @@ public struct ForwardFailure: Error, Equatable, Sendable, CustomStringConvertibl
     /// Whether the failure was caused by this node, which had no room: the cell was not asked.
     public var isOwn: Bool { code == .overloaded }
 
-    /// Code and message.
-    public var description: String { "\(code.rawValue): \(message)" }
+    /// Code and message for the operator, with addresses.
+    public var description: String { "\(code.rawValue): \(detail ?? message)" }
 }
 
 /// Counts of a forwarder since the process started.

@@ -39,7 +39,7 @@ final class TrunkPool {
         guard dialling[node]?.count == 1 else { return }
         links.openChannel(path: PeerPath.uplink, with: node.address) { [self] result in
             let outcome = result.map { begin($0, to: node) }.mapError {
-                TunnelEnd(.unreachable, "Node \(node.identity.label) cannot be reached: \($0.message).")
+                TunnelEnd(.unreachable, "Node \(node.identity.label) cannot be reached: \($0.messageWithoutAddresses)")
             }
             for waiter in dialling.removeValue(forKey: node) ?? [] { waiter(outcome) }
         }

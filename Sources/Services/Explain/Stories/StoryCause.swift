@@ -72,17 +72,20 @@ struct StoryCause {
             let advice = "set store.historyMegabytes in the configuration of the node; it is 0 now."
             return Cause(kind: .unknown, text: "This node keeps no history of events.", advice: advice)
         }
+        // Another cell asks about a message by the id of its delivery, which the user has never seen.
         if let names = missingNames {
             return Cause(
                 kind: .unknown,
-                text: "Nothing is known of event \(id), but the records of \(names) are missing.",
+                text:
+                    "Nothing is known of \(isForPeer ? "the event" : "event \(id)"), but the records of \(names) are missing.",
                 advice: "start \(names) again, and repeat the question."
             )
         }
         let reach = limits.since.map { "It reaches back to \(EventStory.text($0))" } ?? "It is empty"
         return Cause(
             kind: .unknown,
-            text: "The history of this cell has no event with the id \(id). \(reach).",
+            text:
+                "The history of this cell has \(isForPeer ? "no record of the event" : "no event with the id \(id)"). \(reach).",
             advice: isForPeer
                 ? "if the account has moved since then, ask its former cell, which keeps the history: busbar explain \(id)"
                 : "take the EventId from the response of PutEvents, and ask a node of the cell that has the bus. An entry that was "
