@@ -3,6 +3,7 @@ import EventModel
 import Explain
 import PeerProtocol
 import Router
+import SansIO
 import Simulation
 import Testing
 
@@ -85,5 +86,40 @@ import Testing
         (put.rule, put.hops) = ("", [])
         #expect(scene.offer([forwarded], to: 1, as: 0) == [.accepted])
         #expect("\(scene.offer([put], to: 1, as: 0))".contains("unknown across cells"))
+    }
+
+    private func deny(_ condition: String) {
+        scene.putPolicy(
+            policy(denying: "'Resource':'*','Condition':\(condition)", principal: "'Principal':'*',"),
+            on: b,
+            of: 1
+        )
+    }
+
+    @Test(arguments: [
+        ("AROAEXAMPLEEXAMPLE234:*", true), ("AROA*", true), ("*:s", true), ("*:t", false), ("other:s", false),
+    ])
+    func aDenyOnAUniqueIDRefusesEveryoneWhoMayHaveIt(value: String, isDenied: Bool) throws {
+        deny("{'StringLike':{'aws:userid':'\(value)'}}")
+        let root = try #require(scene.entry(1))
+        var role = try #require(scene.entry(2))
+        (role.principal, role.session) = ("arn:aws:iam::\(a):role/r", "s")
+        #expect(scene.offer([root, role], to: 1, as: 0).map(\.kind) == ["accepted", isDenied ? "denied" : "accepted"])
+    }
+
+    @Test(arguments: [
+        ("PrincipalOrgID", "o-2/", false), ("PrincipalOrgID", "o-1/", true), ("SourceOrgID", "o-2/", false),
+        ("SourceOrgID", "o-1/", true), ("PrincipalOrgPaths", "o-1/r/a/", false), ("PrincipalOrgPaths", "o-1/", true),
+    ])
+    func aDenyHoldsForAnUnprovenOrganization(key: String, covered: String, isAllowed: Bool) {
+        deny("{'ForAnyValue:StringLike':{'aws:\(key)':'o-3*'}}")
+        let place = OrganizationPlace(id: "o-1", paths: ["o-1/r/a/", "o-1/r/b/"])
+        let organization = RemoteOrganization(place, within: OrganizationScope(paths: [covered]), trustDomain: "d")
+        let name = key == "SourceOrgID" ? "events.amazonaws.com" : "arn:aws:iam::\(a):root"
+        let sender = RemotePrincipal(account: a, name: name, session: "", sourceARN: scene.bus(a).ruleARN("r"))
+        let router = scene.cell(1).router
+        let resource = router.resources.resource(named: scene.bus(b).arn, caller: a, region: nil)
+        let request = sender.request("events:PutEvents", on: resource, organization: organization, host: router.context)
+        #expect(router.decider.decide(request).isAllowed == isAllowed)
     }
 }

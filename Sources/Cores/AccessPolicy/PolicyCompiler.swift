@@ -126,6 +126,8 @@ struct PolicyCompiler {
             keyName: slice(key.custom),
             takesTrue: false,
             takesFalse: false,
+            needsUniqueID: key.known == .userID
+                && condition.values.contains(where: UnknownConditionKeys.dependsOnUniqueID),
             values: .empty
         )
         for value in condition.values {

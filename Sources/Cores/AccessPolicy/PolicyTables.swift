@@ -61,6 +61,8 @@ struct CompiledCondition: Sendable {
     /// `Bool` and `Null`: whether `true`, or `false`, is among the values.
     var takesTrue: Bool
     var takesFalse: Bool
+    /// Whether the outcome depends on the unique ID in `aws:userid`.
+    var needsUniqueID: Bool
     /// The values: rows of `patterns` for texts (six rows for each ARN), of `numbers`, or of `addresses`.
     var values: TableRange
 }

@@ -1,21 +1,36 @@
 /// Condition keys that a request may have, but whose values the deciding cell cannot know. Unlike an absent key, such a key
 /// satisfies every condition of a `Deny`, and none of an `Allow`.
 package struct UnknownConditionKeys: OptionSet, Sendable {
-    package let rawValue: UInt8
+    package let rawValue: UInt16
 
-    package init(rawValue: UInt8) { self.rawValue = rawValue }
+    package init(rawValue: UInt16) { self.rawValue = rawValue }
 
     package static let sourceAddress: Self = Self(rawValue: 1)
     package static let clientHeaders: Self = Self(rawValue: 2)
     package static let session: Self = Self(rawValue: 4)
     package static let principalTags: Self = Self(rawValue: 8)
     package static let resourceTags: Self = Self(rawValue: 16)
+    package static let organizationID: Self = Self(rawValue: 32)
+    package static let organizationPaths: Self = Self(rawValue: 64)
+    package static let sourceOrganization: Self = Self(rawValue: 128)
+    /// `aws:userid` has the name of the user or role where its own cell may have a unique ID.
+    package static let uniqueID: Self = Self(rawValue: 256)
+
+    /// Whether a value in a condition on `aws:userid` can tell unique IDs apart. A name and `*:SESSION` cannot.
+    static func dependsOnUniqueID(_ value: String) -> Bool {
+        let id = value.prefix { $0 != ":" }.uppercased()
+        if id.contains(where: "*?$".contains) { return id != "*" }
+        return id.utf8.count == 21 && (id.hasPrefix("AIDA") || id.hasPrefix("AROA"))
+    }
 
     fileprivate func covers(_ known: KnownConditionKey?, name: ArraySlice<UInt8>) -> Bool {
         switch known {
         case .sourceIP?: contains(.sourceAddress)
         case .userAgent?, .referer?: contains(.clientHeaders)
         case .sourceIdentity?, .tokenIssueTime?, .federatedProvider?: contains(.session)
+        case .principalOrganizationID?: contains(.organizationID)
+        case .principalOrganizationPaths?: contains(.organizationPaths)
+        case .sourceOrganizationID?: contains(.sourceOrganization)
         case nil where name.starts(with: "aws:principaltag/".utf8): contains(.principalTags)
         case nil where name.starts(with: "aws:resourcetag/".utf8): contains(.resourceTags)
         default: false
@@ -24,12 +39,17 @@ package struct UnknownConditionKeys: OptionSet, Sendable {
 }
 
 extension PolicyTables {
-    /// Whether the key of a condition, or a variable in its values, is unknown. A key that has a value is known.
+    /// Whether the key of a condition, or a variable in its values, is unknown.
     func isUndecidable(_ condition: CompiledCondition, hasValue: Bool, isDeny: Bool, _ request: AuthorizationRequest)
         -> Bool
     {
         let known = KnownConditionKey(rawValue: condition.keyCode)
         if !hasValue, request.unknownKeys.covers(known, name: pool[condition.keyName.range]) { return true }
+        if condition.needsUniqueID, request.unknownKeys.contains(.uniqueID) { return true }
+        // The proven paths can satisfy an Allow, but one of the others might satisfy a Deny.
+        if isDeny, known == .principalOrganizationPaths, request.unknownKeys.contains(.organizationPaths) {
+            return true
+        }
         switch condition.comparison {
         case .stringEquals, .stringLike, .stringEqualsIgnoreCase, .arnEquals, .arnLike, .bool:
             return isDeny != condition.isNegated && hasUnknownVariable(condition.values, request)
@@ -47,6 +67,7 @@ extension PolicyTables {
 
 extension AuthorizationRequest {
     func isUnknown(_ key: ConditionKey) -> Bool {
-        unknownKeys.covers(key.known, name: key.custom[...]) && values(of: key).isEmpty
+        if key.known == .userID { return unknownKeys.contains(.uniqueID) }
+        return unknownKeys.covers(key.known, name: key.custom[...]) && values(of: key).isEmpty
     }
 }

@@ -6,6 +6,8 @@ public struct OrganizationPlace: Hashable, Sendable {
     public var id: String
     /// The paths of the account in the organization, e.g. `o-a1b2c3/r-1/ou-1/`.
     public var paths: [String]
+    /// Whether another cell has stated further paths, which its certificate does not cover.
+    package var hasUnprovenPaths: Bool = false
 
     /// Creates a place.
     public init(id: String, paths: [String] = []) {

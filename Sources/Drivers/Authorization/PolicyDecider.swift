@@ -68,10 +68,10 @@ public final class PolicyDecider: AccessDecider {
             let decision = PolicyEvaluator.decide(question, under: policies)
             if !request.needsAllow, case .deny(.implicit) = decision { return .allowed }
             guard let text = decision.denialText(for: question) else { return .allowed }
-            if let remark = question.unknownKeysRemark(under: policies) { return .denied("\(text) (\(remark))") }
+            var remarks = [question.unknownKeysRemark(under: policies)]
             // The cell that sends the event must learn why its organization did not help.
-            guard case .remote = request.subject, let remark = remark(request, policies) else { return .denied(text) }
-            return .denied("\(text) (\(remark))")
+            if case .remote = request.subject { remarks.append(remark(request, policies)) }
+            return .denied(remarks.compactMap { $0 }.reduce(text) { "\($0) (\($1))" })
         }
     }
 
@@ -134,7 +134,7 @@ public final class PolicyDecider: AccessDecider {
             context: context(request)
         )
         question.resourceAliases = request.resourceAliases
-        question.unknownKeys = request.unknownKeys
+        question.unknownKeys = request.unknownKeys(in: directory)
         if !request.contextAliases.isEmpty { question.contextAliases = context(request.contextAliases) }
         if identity.isClosed {
             return .refused(Self.refusal(question, missing: .identity) + " (one of its policies cannot be read)")

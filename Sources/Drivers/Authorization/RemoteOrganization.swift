@@ -23,11 +23,21 @@ public enum RemoteOrganization: Hashable, Sendable {
             self = .unstated
             return
         }
-        if let place = scope.covered(stated) {
+        if var place = scope.covered(stated) {
+            place.hasUnprovenPaths = place.paths.count < stated.paths.count
             self = .proven(place)
         } else {
             let name = OrganizationScope.name(of: stated.id, trustDomain: trustDomain)
             self = .unproven(id: stated.id, missingName: name)
+        }
+    }
+
+    /// The condition key of a service that acts for the account. Without a value, it counts as unknown.
+    package var sourceContext: ConditionValues {
+        switch self {
+        case .proven(let place): [("aws:SourceOrgID", [place.id])]
+        case .unproven: [("aws:SourceOrgID", [])]
+        case .unheard, .unstated: []
         }
     }
 

@@ -18,7 +18,7 @@ struct Asker: Equatable {
     let session: String
     /// The ARN of the rule; empty for a caller.
     let rule: String
-    var organization: OrganizationPlace?
+    var organization: RemoteOrganization = .unstated
 
     /// Nil unless the principal and the rule belong to one account.
     init?(principal: String, session: String = "", rule: String = "") {
@@ -37,7 +37,6 @@ struct Asker: Equatable {
         } else if let region = resource.region {
             context.append(("aws:RequestedRegion", [region]))
         }
-        let organization = organization.map(RemoteOrganization.proven) ?? .unstated
         return AccessRequest(
             subject: .remote(arn: principal, session: session, account: account, organization: organization),
             action: action,
@@ -49,14 +48,24 @@ struct Asker: Equatable {
     fileprivate init?(_ value: JSONValue) {
         guard let object = value.object, let principal = object["principal"]?.string else { return nil }
         self.init(principal: principal, session: object["session"]?.string ?? "", rule: object["rule"]?.string ?? "")
-        let paths = object["paths"]?.array?.compactMap(\.string) ?? []
-        organization = object["organization"]?.string.map { OrganizationPlace(id: $0, paths: paths) }
+        guard let id = object["organization"]?.string else { return }
+        var place = OrganizationPlace(id: id, paths: object["paths"]?.array?.compactMap(\.string) ?? [])
+        place.hasUnprovenPaths = object["unprovenPaths"]?.bool ?? false
+        organization = object["missingName"]?.string.map { .unproven(id: id, missingName: $0) } ?? .proven(place)
     }
 
     fileprivate var json: JSONValue {
         var object: JSONObject = ["principal": .string(principal), "session": .string(session), "rule": .string(rule)]
-        object["organization"] = organization.map { .string($0.id) }
-        object["paths"] = organization.map { .array($0.paths.map(JSONValue.string)) }
+        switch organization {
+        case .proven(let place):
+            object["organization"] = .string(place.id)
+            object["paths"] = .array(place.paths.map(JSONValue.string))
+            object["unprovenPaths"] = .bool(place.hasUnprovenPaths)
+        case .unproven(let id, let name):
+            object["organization"] = .string(id)
+            object["missingName"] = .string(name)
+        case .unheard, .unstated: break
+        }
         return .object(object)
     }
 }

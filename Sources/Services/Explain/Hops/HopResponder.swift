@@ -21,7 +21,7 @@ final class HopResponder {
         guard searches < Self.maximumSearches else {
             return respond(.unavailable("The cell is explaining too many events."))
         }
-        question.sender.organization = call.organization.provenPlace
+        question.sender.organization = call.organization
         report(question) { respond(.success($0.encoded)) }
     }
 
@@ -70,7 +70,7 @@ final class HopResponder {
             case .remote(let principal, let session, _, let organization) = path.sender.subject,
             var sender = Asker(principal: principal, session: session, rule: rule)
         else { return nil }
-        sender.organization = organization.provenPlace
+        sender.organization = organization
         var question = HopQuestion(id: id.lowercased(), place: path.bus, sender: sender)
         question.budget = HopBudget(questions: 8, time: .seconds(2))
         return ReportAnnotation(responder: self, question: question)
@@ -97,11 +97,5 @@ extension HopReport {
             "The owner does not tell what became of the event. Its policy would have to allow "
             + "\(HopResponder.action(for: place)) to each account that sent the event from cell to cell."
         return .gap(.hidden, text, advice: askThere(id))
-    }
-}
-
-extension RemoteOrganization {
-    fileprivate var provenPlace: OrganizationPlace? {
-        if case .proven(let place) = self { place } else { nil }
     }
 }

@@ -177,9 +177,9 @@ extension EventRouter {
             keys.append(("aws:RequestedRegion", [own]))
         }
         if case .service(_, _, let account) = subject, context.isRemote(account),
-            case .proven(let place) = context.statedOrganizations[account], question.first("aws:SourceOrgID") == nil
+            question.first("aws:SourceOrgID") == nil
         {
-            keys.append(("aws:SourceOrgID", [place.id]))
+            keys += context.statedOrganizations[account].sourceContext
         }
         var checks = AccessRequest.checks(subject: subject, action: question.action, resource: resource, context: keys)
         for index in checks.indices { checks[index].contextAliases += aliases }
