@@ -194,4 +194,15 @@ import Testing
         let cause = StoryCause(router: scene.cell(0).router, arrivals: [], limits: limits, id: "d-1", isForPeer: true)
         #expect(!cause.find().cause.text.contains("d-1"))
     }
+
+    @Test func searchesForEarlierReleasesAreLimitedToo() throws {
+        chain(readers: [a, b])
+        let sender = try #require(Asker(principal: "arn:aws:iam::\(b):root"))
+        let question = HopQuestion(id: put(), place: scene.bus(c).arn, sender: sender)
+        let responder = HopResponder(scene.cell(2).router)
+        var statuses: [EventStory.Hop.Status] = []
+        for _ in 0..<20 { responder.report(question) { statuses.append($0.status) } }
+        scene.run(.seconds(2))
+        #expect(statuses.count == 20 && statuses.count { $0 == .unreachable } == 4)
+    }
 }

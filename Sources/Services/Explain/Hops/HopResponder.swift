@@ -11,6 +11,7 @@ final class HopResponder {
 
     /// The most searches of the history for other cells at a time. Callers retry beyond it.
     private static let maximumSearches: Int = 16
+    private static let overload: String = "The cell is explaining too many events."
 
     init(_ router: EventRouter) { self.router = router }
 
@@ -19,7 +20,7 @@ final class HopResponder {
             ARN(question.place)?.account == call.account.description
         else { return respond(.rejected("The question is malformed.")) }
         guard searches < Self.maximumSearches else {
-            return respond(.unavailable("The cell is explaining too many events."))
+            return respond(.unavailable(Self.overload))
         }
         question.sender.organization = call.organization
         report(question) { respond(.success($0.encoded)) }
@@ -30,8 +31,12 @@ final class HopResponder {
         ARN(place)?.service == "sqs" ? "sqs:GetQueueAttributes" : "events:DescribeRule"
     }
 
-    fileprivate func report(_ question: HopQuestion, completion: @escaping (HopReport) -> Void) {
+    func report(_ question: HopQuestion, completion: @escaping (HopReport) -> Void) {
         guard shows(question.place, question) else { return completion(.hidden(question.place, id: question.id)) }
+        // Earlier releases arrive here unchecked, and would not retry.
+        guard searches < Self.maximumSearches else {
+            return completion(.gap(.unreachable, Self.overload, advice: "repeat the question later."))
+        }
         let began = router.clock.now
         let isBus = BusAddress(arn: question.place) != nil
         let sender = isBus ? question.sender.principal : HistoryKey.sender(question.sender.account)
