@@ -120,4 +120,15 @@ import Testing
         scene.world.network.certificates.renew(scene.gateway, as: identity)
         #expect(scene.call(wait: 3).failure == .rejected)
     }
+
+    @Test(arguments: [[], ["text/html"], ["text/xml"], ["application/x-amz-json-1.1", "text/html"]])
+    func aCellCannotRunScriptsOnTheGatewaysOrigin(types: [String]) {
+        let client = scene.call("/poll")
+        let fields = types.map { HTTPField("content-type", $0) }
+        scene.received.last?.reply.send(HTTPResponse(status: 200, headers: fields + [HTTPField("refresh", "0")]))
+        scene.run(1)
+        #expect(
+            client.response?.headers == fields + [HTTPField("content-security-policy", "sandbox; default-src 'none'")]
+        )
+    }
 }

@@ -35,7 +35,12 @@ package final class GatewayDriver {
     /// An invocation of a function may take 15 minutes.
     private static let responseTimeoutSeconds: Int = 960
     /// With these fields, one cell could steer the clients of the gateway's address.
-    private static let droppedFields: [String] = ["busbar-members", "alt-svc", "set-cookie", "location"]
+    private static let droppedFields: [String] = [
+        "busbar-members", "alt-svc", "set-cookie", "location", "refresh", "strict-transport-security",
+        "clear-site-data",
+    ]
+    /// Browsers do not render these. The console shares the gateway's origin, so a cell must not serve it a page.
+    private static let inertTypes: [String] = ["application/x-amz-json-1.0", "application/x-amz-json-1.1"]
 
     package init(
         directory: any GatewayDirectory,
@@ -162,6 +167,10 @@ package final class GatewayDriver {
         result.response.headers.removeAll { field in
             // Listeners send names in lower case, so a capital would get a field past the list.
             Self.droppedFields.contains(field.name) || field.name.utf8.contains { (0x41...0x5A).contains($0) }
+        }
+        let types = result.response.headers.lazy.filter { $0.name == "content-type" }
+        if types.isEmpty || !types.allSatisfy({ Self.inertTypes.contains($0.value) }) {
+            result.response.headers.append(HTTPField("content-security-policy", "sandbox; default-src 'none'"))
         }
         if let connection = pending.reply.carrier {
             if result.isKnownClient, pending.payer != .account(account) { front?.assign(connection, to: account) }
