@@ -158,4 +158,21 @@ import Testing
         let answer = scene.events("CreateConnection", basic)
         #expect(answer.message?.contains("endpoints.sealingKeyFile") == true)
     }
+
+    @Test func anEncryptedStoreNeedsNoSealingKey() {
+        let router = scene.router
+        router.sealer = nil
+        router.credentialSealer.makeSealer = { _ in Sealer() }
+        router.credentialSealer.load(candidate: [1]) { _ in }
+        scene.shard.run()
+        #expect(scene.events("CreateConnection", basic).message?.contains("not encrypted") == true)
+        router.encryption.unlock(storeKey: Array(repeating: 7, count: 32))
+        router.encryption.enable { _ in }
+        scene.shard.advance(by: .seconds(5))
+        #expect(scene.events("CreateConnection", basic).body["ConnectionState"] == "AUTHORIZED")
+        var stored: [[UInt8]]?
+        router.encryption.configuration(prefix: "credential-key") { stored = try? $0.get().map(\.value) }
+        scene.shard.run()
+        #expect(stored == [[1]])
+    }
 }

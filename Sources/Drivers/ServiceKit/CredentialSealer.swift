@@ -45,11 +45,15 @@ package final class CredentialSealer: SecretSealer {
 }
 
 extension ResourceStorage {
-    /// A storage that shares everything with this one, except that `sealer` seals its secrets.
-    package func sealing(with sealer: CredentialSealer) -> ResourceStorage {
+    /// A storage that shares everything with this one, except that `sealer` seals its secrets. Without a configured key,
+    /// it takes new secrets only while `allowsGeneratedKey` is true.
+    package func sealing(with sealer: CredentialSealer, allowsGeneratedKey: @escaping () -> Bool = { true })
+        -> ResourceStorage
+    {
         let storage = ResourceStorage(store: store, clock: clock, budget: budget, changes: changes, isPaused: isPaused)
         storage.sealer = sealer
         storage.requiredRows = { sealer.requiredRows }
+        storage.maySeal = { self.sealer != nil || allowsGeneratedKey() }
         return storage
     }
 }

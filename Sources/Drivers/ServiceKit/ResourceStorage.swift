@@ -13,6 +13,8 @@ package final class ResourceStorage {
     package let isPaused: (AccountID) -> Bool
     /// Nil if the node has no sealing key.
     package var sealer: (any SecretSealer)?
+    /// Whether ``sealer`` may seal new secrets now.
+    var maySeal: () -> Bool = { true }
     /// Rows without which the others cannot be read.
     var requiredRows: () -> [ConfigurationChange] = { [] }
 

@@ -103,7 +103,7 @@ package final class ResourceTable<Record: ResourceRecord> {
 
     /// Encrypts a secret for one of the record's ``ResourceRecord/sealedFields``.
     package func seal(_ secret: String, for key: ResourceKey) throws(ResourceError) -> String {
-        guard let sealer = storage.sealer else { throw .noSealingKey }
+        guard let sealer = storage.sealer, storage.maySeal() else { throw .noSealingKey }
         guard let sealed = sealer.seal(secret, of: key.text) else {
             throw .store(StoreError(.failed, "the secret cannot be encrypted"))
         }

@@ -56,6 +56,10 @@ package final class RouterContext {
     )
     private(set) lazy var credentialSealer: CredentialSealer = CredentialSealer(preferring: resourceStorage)
     private(set) lazy var credentialStorage: ResourceStorage = resourceStorage.sealing(with: credentialSealer)
+    /// For the secrets of other systems, which a copy of an unencrypted store must not reveal.
+    package private(set) lazy var secretStorage: ResourceStorage = resourceStorage.sealing(with: credentialSealer) {
+        [encryption] in encryption.status.phase != .off
+    }
     /// The keys that tenants manage.
     package private(set) lazy var keys: KeyCatalog = KeyCatalog(
         resourceStorage,

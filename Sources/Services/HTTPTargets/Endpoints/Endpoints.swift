@@ -64,7 +64,11 @@ public final class Endpoints {
         self.http = http
         self.context = context
         let (storage, quotas) = (context.resourceStorage, context.settings.quotas)
-        connections = ResourceTable(storage, quota: quotas.connectionsPerAccount, transfer: .configurationPieces)
+        connections = ResourceTable(
+            context.secretStorage,
+            quota: quotas.connectionsPerAccount,
+            transfer: .configurationPieces
+        )
         destinations = ResourceTable(storage, quota: quotas.apiDestinationsPerAccount, transfer: .configurationPieces)
         connections.onChange = { [weak self] in self?.release($0) }
         connections.onAccountChange = { [weak self] in self?.resume($0) }
@@ -184,7 +188,7 @@ extension CatalogError: ResourceFailure {
             case .noSealingKey:
                 .invalid(
                     "This node cannot store the secrets of connections: its configuration names no sealing key "
-                        + "(endpoints.sealingKeyFile)."
+                        + "(endpoints.sealingKeyFile), and its store is not encrypted."
                 )
             case .store(let error): .store(error)
             }

@@ -142,6 +142,7 @@ extension EventRouter {
             respond(.success(Array((id ?? "").utf8)))
         }
         credentialSealer.onGeneratedKeyUse = { [weak self] in
+            guard self?.encryption.status.phase == .off else { return }
             self?.warn("a credential is sealed with a key that backups contain; set endpoints.sealingKeyFile", [:])
         }
     }
