@@ -145,4 +145,20 @@ struct ArchiveConformanceTests {
         #expect(days == [])
         #expect(done.filter { $0.hasPrefix("write") } == ["write 0", "write 1", "write 2"])
     }
+
+    @Test func convertedBlocksCountWithTheirNewSize() throws {
+        let test = try StoreUnderTest(.embedded)
+        let store = try #require(test.embedded)
+        try test.archive(write(10, [.sample(1, minute: 0), .sample(2, minute: 1)]))
+        let before = try #require(test.archiveDays(7).first).size.bytes
+        var cursor: ConversionCursor? = ConversionCursor()
+        while let start = cursor {
+            let page: PlaintextPage = try test.shard.wait { store.plaintext(from: start, completion: $0) }
+            let longer = page.values.map { $0.bytes + [UInt8](repeating: 0, count: 48) }
+            // The second call finds the rows changed.
+            for _ in 0..<2 { try test.shard.wait { store.replace(page.values, with: longer, completion: $0) } }
+            cursor = page.next
+        }
+        #expect(try test.archiveDays(7).map(\.size.bytes) == [before + 96])
+    }
 }

@@ -6,7 +6,7 @@ package protocol ConversionPort: AnyObject {
     func retireJournal() -> Bool
     /// Reads some of the values that are not encrypted. A scan to the end finds all that were written before it began.
     func plaintext(from cursor: ConversionCursor, completion: @escaping StoreCompletion<PlaintextPage>)
-    /// Replaces the values that have not changed since they were read. Sizes, revisions and order stay as they are.
+    /// Replaces the values that have not changed since they were read. Revisions, order and all sizes but those of archives stay.
     func replace(_ values: [PlaintextValue], with ciphertexts: [[UInt8]], completion: @escaping StoreCompletion<Void>)
     /// What a stored purge request is waiting for; nil once all members of the cell have carried it out.
     func obstacle(to purge: PurgeRequest) -> String?

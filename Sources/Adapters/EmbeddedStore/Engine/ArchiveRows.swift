@@ -39,6 +39,14 @@ extension RocksEngine {
         throw StoreError(.failed, reason)
     }
 
+    /// Counts the change in the size of a block that is rewritten.
+    func resize(_ key: ArchiveDayRow.Key, by bytes: Int) throws(StoreError) {
+        guard var day = try archiveDay(key) else { return }
+        day.size.bytes = UInt64(clamping: Int(day.size.bytes) + bytes)
+        batch.put(.count, key.row, day.encoded)
+        overlay.archiveDays[key] = day
+    }
+
     private func archiveDay(_ key: ArchiveDayRow.Key) throws(StoreError) -> ArchiveDayRow? {
         if let known = overlay.archiveDays[key] { return known }
         return try database.read(.count, key.row) { ArchiveDayRow($0) } ?? nil

@@ -52,6 +52,12 @@ extension RocksEngine {
             else { continue }
             row.replaceSubrange(offset..., with: ciphertext)
             if family == .archive { row[0] = PackedBlock.encryptedVersion }
+            if case .block(let archive, let place) = value.location {
+                try resize(
+                    ArchiveDayRow.Key(archive: archive, day: place.day),
+                    by: ciphertext.count - value.bytes.count
+                )
+            }
             value.row.key.withUnsafeBytes { key in row.withUnsafeBytes { batch.put(family, key, $0) } }
         }
         recentlyRead.removeAll()
