@@ -93,6 +93,26 @@ for label in ("Review and save", "Save rule", "Send the event again", "Send even
     browser.click(label)
 a.await_depth("large", 1)
 
+part("an edited copy of a recent event is tested as pasted")
+browser.click("Show its path")
+browser.see("Path of an event")
+copy = {"id": browser.evaluate("location.hash").split("/")[-1], "source": "numbers", "detail": {"n": 3}}
+browser.click("large")
+browser.see("The selected event matches")
+browser.click("Paste an event")
+browser.type(event=json.dumps(copy))
+browser.click("Use event")
+browser.see("The selected event does not match")
+
+part("a replay includes the latest events by default")
+a("events:CreateArchive", ArchiveName="latest", EventSourceArn=bus_arn(A, "default"))
+before = browser.evaluate("Date.now()")
+browser.go("archives")
+browser.click("Replay…")
+check(browser.evaluate("Date.parse(document.querySelector('[name=to]').value)") >= before)
+browser.click("Close")
+a("events:DeleteArchive", ArchiveName="latest")
+
 part("the overview names a disabled key")
 kms = a.client("kms")
 key = kms.create_key()["KeyMetadata"]["Arn"]

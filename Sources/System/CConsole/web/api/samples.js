@@ -21,7 +21,8 @@ export const samples = (bus) => byBus.get(bus) ?? [];
  */
 export function toSample(text, origin) {
   const fields = parseObject(text);
-  return { id: String(fields.id ?? text), text, fields, origin };
+  // A pasted event is often an edited copy, which must not pass for its original.
+  return { id: origin === "pasted" ? text : String(fields.id ?? text), text, fields, origin };
 }
 
 /**

@@ -28,12 +28,14 @@ function timeInput(name, time) {
  * @param {() => void} done
  */
 function startReplay({ ArchiveName, EventSourceArn: bus }, done) {
+  // The field drops the seconds, which would leave out the latest events.
+  const end = now() + 60000;
   formDialog(`Replay ${ArchiveName}`, {
     label: "Start replay",
     fields: [
       notice("warn", `All rules of the bus ${describe(bus).name} will get these events again.`),
       field("Name of the replay", input("name", "", required)),
-      h("div", "pair", field("From", timeInput("from", now() - 3600000)), field("To", timeInput("to", now()))),
+      h("div", "pair", field("From", timeInput("from", now() - 3600000)), field("To", timeInput("to", end))),
     ],
     request: ({ name, from, to }) =>
       eventsCall("StartReplay", {

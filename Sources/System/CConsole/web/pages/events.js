@@ -34,10 +34,10 @@ export function summary(text, { source, "detail-type": type }) {
 }
 
 /** @param {Sample} sample */
-export const eventRow = ({ id, text, fields }) =>
+export const eventRow = ({ text, fields }) =>
   disclosure(
     [h("time", "muted", clock(fields.time)), summary(text, fields)],
-    () => [code(text), fields.id && actions(link(href(["events", id]), "Show its path", "button"))],
+    () => [code(text), fields.id && actions(link(href(["events", fields.id]), "Show its path", "button"))],
     "row",
   );
 
