@@ -13,6 +13,7 @@ from cell_load import Load
 from cell_members import Cell
 from harness import equal, fails, part, until
 from operator_commands import busbar, diagnose, run
+from root_key_scene import await_encrypted, command, new_key, use
 
 FORMER = sys.argv[1]
 TENANT = harness.B
@@ -52,6 +53,14 @@ def refuse_iam(leader):
     equal(leader.get(f"/iam/{harness.A}")["placeholderRoles"], "any")
 
 
+def refuse_encryption(member, reason):
+    part("encryption is refused while a member cannot read it")
+    use(member, root_key)
+    command(member, 1, reason, "encryption", "enable")
+    verify()
+
+
+root_key = new_key("root.key")
 cell = Cell()
 key = pathlib.Path(harness.WORK, "identities.key")
 key.write_text("07" * 32)
@@ -72,9 +81,18 @@ load.await_more()
 busbar(first, "drain", "--cancel")
 hand_over(first)
 refuse_iam(first)
+refuse_encryption(first, f"{last.name}: upgrade it first")
+equal(first.get("/encryption")["state"], "off")
 hand_over(last)
+refuse_encryption(first, "upgrade")
 upgrade(second)
 upgrade(last)
+
+part("the upgraded cell is encrypted under load")
+for member in cell.members:
+    use(member, root_key)
+busbar(first, "encryption", "enable", "--no-wait")
+await_encrypted(cell.await_active())
 
 part("the upgraded cell survives a crash")
 leader = cell.await_active()
