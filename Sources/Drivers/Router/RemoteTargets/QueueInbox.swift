@@ -34,7 +34,7 @@ struct QueueInbox: TargetInbox {
                 continue
             }
             var message = QueueDelivery(
-                ref: DeliveryRef(event: context.store.nextSequence(), target: 1),
+                ref: DeliveryRef(event: context.store.nextSequence(), target: InboxWindow.messageTarget),
                 payload: incoming.payload,
                 attributes: incoming.message.attributes.map { ($0.name, $0.value) },
                 traceHeader: incoming.traceHeader.isEmpty ? nil : incoming.traceHeader,
@@ -43,7 +43,12 @@ struct QueueInbox: TargetInbox {
                 acceptedAt: context.clock.now,
                 keptDelivery: incoming.message.keptDelivery
             )
-            message.digest = Self.digest(of: incoming)
+            message.deduplication = InboxWindow.receipt(
+                of: incoming.id,
+                from: incoming.sender,
+                account: incoming.principal.account,
+                event: incoming.message.id.flatMap { MessageID($0) }
+            )
             if message.deduplicationID != nil, ARN(incoming.principal.sourceARN)?.service == "pipes" {
                 let queue = QueueKey(arn).flatMap(context.queues.queue)
                 message.deduplicateAmongPipes(of: incoming.principal.account, in: queue)
@@ -56,6 +61,22 @@ struct QueueInbox: TargetInbox {
     private func write(_ items: [Item], to arn: ARN) {
         guard !items.isEmpty else { return }
         let number = context.writes.begin()
+        context.inboxWindow.hold(arn.canonical.description) { result in
+            switch result {
+            case .success(let hold):
+                store(items, in: arn) {
+                    context.inboxWindow.release(hold)
+                    context.writes.end(number)
+                }
+            case .failure(let error):
+                context.notice(.storeFailed(error))
+                for item in items { item.incoming.finish(.failed(error.reason)) }
+                context.writes.end(number)
+            }
+        }
+    }
+
+    private func store(_ items: [Item], in arn: ARN, then: @escaping () -> Void) {
         context.queues.deliver(
             items.map { $0.message },
             to: arn,
@@ -64,7 +85,7 @@ struct QueueInbox: TargetInbox {
             mayRepeat: false,
             isDurable: true
         ) { result in
-            defer { context.writes.end(number) }
+            defer { then() }
             let verdict: PeerVerdict
             switch result {
             case .success:
@@ -102,16 +123,6 @@ struct QueueInbox: TargetInbox {
         if let truncated = item.message.truncated(to: limit) { return (item.incoming, truncated) }
         item.incoming.finish(.tooLarge(DeliveryFailure.messageTooLong(limit).message))
         return nil
-    }
-
-    /// Identifies a delivery in the write that stores its message, because the duplicate window becomes durable only afterwards.
-    /// It contains the source account, so that no account can suppress the messages of another.
-    private static func digest(of incoming: IncomingDelivery) -> WordPair {
-        let source = "\(incoming.sender.cell) \(incoming.sender.origin) \(incoming.id.target)"
-        var generator = SeededGenerator(seed: Fingerprint.of(source.utf8))
-        // A FIFO queue also takes an event once that reached the rule twice.
-        let event = incoming.message.id.flatMap { MessageID($0) }.map { $0.high ^ $0.low } ?? incoming.id.event
-        return WordPair(event &+ generator.next(), incoming.principal.account.number << 24 | generator.next() >> 40)
     }
 
     private static func fault(in incoming: IncomingDelivery, isFIFO: Bool) -> String? {

@@ -78,9 +78,7 @@ package struct RemotePrincipal: Equatable {
         let subject: AccessRequest.Subject
         if isService {
             subject = .service(name: name, sourceARN: sourceARN, sourceAccount: account)
-            if case .proven(let place) = organization, !host.hosts(account) {
-                context.append(("aws:SourceOrgID", [place.id]))
-            }
+            if !host.hosts(account) { context += organization.sourceContext }
         } else {
             subject = .remote(arn: name, session: session, account: account, organization: organization)
             if !sourceARN.isEmpty {
