@@ -99,7 +99,8 @@ struct AdminClient {
     private func failure(_ status: Int, _ answer: JSONObject?) -> any Error {
         let text =
             answer?["error"]?.string
-            ?? "it responds with status \(status); is it the admin address of a node of this release?"
+            ?? "it responds with status \(status); is it the admin address of a node of this release? "
+            + "If an earlier release leads its cell, upgrade all members first"
         if status == 401 || status == 403 {
             return Denied(description: "\(url): \(text)\(status == 401 ? advice : "")")
         }
