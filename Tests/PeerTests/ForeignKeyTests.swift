@@ -1,6 +1,7 @@
 import Authorization
 import EventModel
 import PeerProtocol
+import ServiceKit
 import Simulation
 import StorePorts
 import Testing

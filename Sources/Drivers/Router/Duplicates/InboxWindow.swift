@@ -75,11 +75,11 @@ final class InboxWindow {
         )
     }
 
-    /// How the window stores a receipt. No cell can have this name.
+    /// How the window stores a receipt: under a name that no cell can have, with the source account as the origin.
     private static func entry(of receipt: Deduplication) -> (id: DeliveryID, sender: DuplicateWindow.Sender) {
         (
             DeliveryID(event: receipt.id.high, target: receipt.id.low),
-            .init(cell: "#receipts", origin: receipt.digest.low)
+            .init(cell: "#receipts", origin: receipt.digest.low >> 24)
         )
     }
 

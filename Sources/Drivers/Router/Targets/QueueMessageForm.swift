@@ -58,7 +58,8 @@ extension QueueDelivery {
     mutating func deduplicateAmongPipes(of account: AccountID, in queue: Queue?) {
         guard let id = deduplicationID, let attributes = queue?.attributes, attributes.isFIFO else { return }
         let text = "\(attributes.deduplicatesByGroup ? groupID ?? "" : "") \(id)".utf8
-        digest = WordPair(Fingerprint.of(text), account.number << 24 | Fingerprint.of(text.reversed()) >> 40)
+        let digest = WordPair(Fingerprint.of(text), account.number << 24 | Fingerprint.of(text.reversed()) >> 40)
+        deduplication = Deduplication(digest: digest, id: deduplication?.id ?? digest)
     }
 }
 

@@ -1,4 +1,5 @@
 import Authorization
+import Encryption
 import EventModel
 import PeerProtocol
 import Router
