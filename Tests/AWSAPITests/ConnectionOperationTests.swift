@@ -1,7 +1,10 @@
+import Encryption
 import EventModel
+import MemoryPorts
 import Router
 import SansIO
 import ServiceKit
+import StorePorts
 import Testing
 
 @Suite struct ConnectionOperationTests {

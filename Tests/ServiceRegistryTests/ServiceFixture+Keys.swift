@@ -1,3 +1,5 @@
+import Router
+import ServiceKit
 import Testing
 
 extension ServiceFixture {
