@@ -16,6 +16,9 @@ package final class GatewayDriver {
         set { links.onFailure = newValue }
     }
 
+    /// Encodes large uploads.
+    package var side: any SidePort = InlineWork()
+
     let keys: KeyDiscovery
     var counts: GatewayStatistics = GatewayStatistics()
     private let settings: GatewaySettings
@@ -23,6 +26,7 @@ package final class GatewayDriver {
     private let links: CellLinks
     private var routes: RouteMemory
     private var memory: MemoryShares
+    private var uploadBytes: Int = 0
     private var held: [PendingRequest] = []
     private var isRetryScheduled: Bool = false
     private var isStopped: Bool = false
@@ -98,7 +102,8 @@ package final class GatewayDriver {
         if claimed.isEmpty, !isStopped { keys.refresh() }
         let pending = PendingRequest(request, reply, owner: owner, payer: payer, now: now)
         counts.openRequests += 1
-        guard reserve(PendingRequest.overheadBytes, for: pending) else { return fail(pending, .busy) }
+        uploadBytes += pending.uploadBytes
+        guard uploadBytes <= Upload.bufferBytes, reserve(PendingRequest.overheadBytes, for: pending) else { return fail(pending, .busy) }
         // `finish` removes both actions.
         reply.onClientEnd = { [self] in
             pending.hurriedAt = now
@@ -139,9 +144,18 @@ package final class GatewayDriver {
 
     private func send(_ pending: PendingRequest, for account: AccountID, over session: GatewaySession) {
         let isKnown = pending.payer == .account(account)
+        let relayed = GatewayRequest(account: account, isKnownClient: isKnown, request: pending.request)
+        if pending.uploadBytes > 0, pending.encodedUpload == nil {
+            pending.encodedUpload = []
+            return side.run({ relayed.encoded }) { [self] bytes in
+                pending.encodedUpload = bytes
+                attempt(pending)
+            }
+        }
+        guard pending.encodedUpload?.isEmpty != true else { return }
         pending.ticket = session.call(
             .request,
-            GatewayRequest(account: account, isKnownClient: isKnown, request: pending.request).encoded,
+            pending.encodedUpload.take() ?? relayed.encoded,
             payer: pending.payer,
             timeoutSeconds: Self.responseTimeoutSeconds,
             admit: { [self] in reserve($0, for: pending) },
@@ -248,6 +262,7 @@ package final class GatewayDriver {
         (pending.ticket, pending.request.body, pending.request.headers) = (nil, [], [])
         (pending.reply.onCancel, pending.reply.onClientEnd) = (nil, nil)
         memory.release(pending.reservedBytes, of: pending.payer)
+        uploadBytes -= pending.uploadBytes
         counts.openRequests -= 1
         return request
     }

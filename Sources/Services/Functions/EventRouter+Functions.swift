@@ -1,3 +1,4 @@
+import Authorization
 import Router
 import ServiceKit
 
@@ -5,7 +6,13 @@ extension EventRouter {
     /// Adds functions and their workers. Call it before the start.
     public func installFunctions() {
         catalog.register(FunctionRecord.self)
+        catalog.register(VersionRecord.self)
         attach(FunctionWorkers(clock: clock) { [catalog] in catalog.state.paused.contains($0) })
+        functions.catalog = catalog
+        functions.roleID = { [decider] in decider.role($0)?.id }
+        attach(CodeStore(context))
+        durableServices.add(functionCode.manifests)
+        durableServices.add(functionCode)
         durableServices.add(FunctionData(self))
         registerPolicies { [unowned self] in functionPolicies }
         functionPort = LocalFunctions(context, workers: functions)

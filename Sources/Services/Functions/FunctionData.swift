@@ -7,7 +7,7 @@ import StorePorts
 /// The functions of accounts.
 final class FunctionData: DurableService {
     let name: String = "functions"
-    let keyPrefixes: [String] = [FunctionRecord.prefix]
+    let keyPrefixes: [String] = [FunctionRecord.prefix, VersionRecord.prefix]
     private unowned let router: EventRouter
 
     init(_ router: EventRouter) { self.router = router }
@@ -21,21 +21,30 @@ final class FunctionData: DurableService {
     func inventory(of account: AccountID) -> [String: Int] { ["functions": functions(of: account).count] }
 
     func remove(_ account: AccountID, completion: @escaping StoreCompletion<Void>) {
-        router.catalog.write(whilePaused: functions(of: account).map { .function($0, nil) }, completion: completion)
+        let deltas = functions(of: account).flatMap { router.catalog.state.removal(of: $0) }
+        router.catalog.write(whilePaused: deltas, completion: completion)
     }
 
-    /// Every release that moves accounts reads these pieces.
+    /// Every release that moves accounts reads these pieces. A deployed function has code, which states the requirement.
     func addRequirements(of account: AccountID, to offer: inout MoveOffer) {}
 
     func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep] {
         guard stage == .resources else { return [] }
-        return router.catalog.export(functions(of: move.account)) { .function($0, $1.functions[$0]) }
+        let (catalog, addresses) = (router.catalog, functions(of: move.account))
+        let versions = addresses.flatMap { address in
+            catalog.state.versions(of: address).sorted { $0.key < $1.key }.map {
+                VersionRecord(address: address, number: $0.key, version: $0.value)
+            }
+        }
+        return catalog.export(addresses) { .function($0, $1.functions[$0]) }
+            + catalog.export(versions) { version, _ in .record(version) }
     }
 
     func owns(_ piece: MovePiece) -> Bool { piece.hasRows(under: keyPrefixes) }
 
     func adopt(_ piece: MovePiece, in move: MoveContext, completion: @escaping MoveCompletion<Void>) {
         router.catalog.adopt(piece, completion: completion) { delta in
+            if case .record(let record as VersionRecord) = delta { return record.owner == move.account ? delta : nil }
             guard case .record(let record as FunctionRecord) = delta, var function = record.function,
                 record.address.account == move.account
             else {

@@ -18,12 +18,23 @@ struct FunctionInbox: TargetInbox {
         return .success(resources.function(reference).resource)
     }
 
+    /// Only senders that the policies allow learn which qualifiers exist.
+    private func missingQualifier(_ arn: ARN) -> PeerVerdict? {
+        guard let reference = FunctionReference(arn), resources.catalog.lacksQualifier(of: reference) else { return nil }
+        return .target(.noResource, "Function not found: \(arn)")
+    }
+
     func foresee(_ arn: ARN) -> PeerVerdict {
+        if let verdict = missingQualifier(arn) { return verdict }
         guard let reference = FunctionReference(arn), !workers.isServed(reference.function) else { return .accepted }
         return verdict(on: .returned(.noWorker), of: reference)
     }
 
     func accept(_ deliveries: [IncomingDelivery], to arn: ARN) {
+        if let verdict = missingQualifier(arn) {
+            for delivery in deliveries { delivery.finish(verdict) }
+            return
+        }
         let reference = FunctionReference(arn)
         for delivery in deliveries {
             // Workers put the ID into paths and headers.

@@ -57,6 +57,9 @@ final class FunctionTarget: TargetKind {
         guard host.hosts(owner) else {
             return .permanent("NO_RESOURCE", "Function not found: \(arn). This cell does not host account \(owner).")
         }
+        if host.resources.catalog.lacksQualifier(of: reference) {
+            return .permanent("NO_RESOURCE", "Function not found: \(arn)")
+        }
         // The caller of Invoke was asked when the invocation was accepted.
         if target.revision.isInvocation { return nil }
         let resource = host.resources.function(reference).resource

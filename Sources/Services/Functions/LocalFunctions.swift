@@ -19,14 +19,16 @@ final class LocalFunctions: FunctionPort {
         var facts = FunctionFacts(
             resource: context.resources.function(reference).resource,
             unqualifiedARN: reference.function.arn,
-            exists: context.catalog.state.functions[reference.function] != nil
+            exists: context.catalog.state.contains(reference)
         )
-        facts.timeout = workers.summary(of: reference.function).timeout
+        let version = context.catalog.state.version(reference)?.version
+        facts.role = version?.role
+        facts.timeout = version?.timeout ?? workers.summary(of: reference.function).timeout
         return facts
     }
 
     func whyUnserved(_ arn: String) -> String? {
-        guard let reference = ARN(arn).flatMap(FunctionReference.init) else { return "Function not found: \(arn)" }
+        guard let reference = resolve(arn) else { return "Function not found: \(arn)" }
         return workers.isServed(reference.function) ? nil : workers.whyUnserved(reference)
     }
 
@@ -37,7 +39,7 @@ final class LocalFunctions: FunctionPort {
         traceHeader: String,
         completion: @escaping (FunctionResult) -> Void
     ) {
-        guard let reference = ARN(arn).flatMap(FunctionReference.init) else {
+        guard let reference = resolve(arn) else {
             return context.clock.yield { completion(.unserved("Function not found: \(arn)")) }
         }
         var invocation = Invocation(reference, requestID: requestID, payload: payload[...])
@@ -51,6 +53,10 @@ final class LocalFunctions: FunctionPort {
     }
 
     func observe(_ observer: @escaping (String) -> Void) { workers.observers.append(observer) }
+
+    private func resolve(_ arn: String) -> FunctionReference? {
+        ARN(arn).flatMap(FunctionReference.init).flatMap { context.catalog.state.lacksQualifier(of: $0) ? nil : $0 }
+    }
 }
 
 extension FunctionResult {

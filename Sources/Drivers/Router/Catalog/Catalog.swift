@@ -30,6 +30,8 @@ public final class Catalog {
     package private(set) var declared: Set<AccountID>
     /// Is told of changes that are durable, with the state before them.
     var onChange: ([CatalogDelta], CatalogState) -> Void = { _, _ in }
+    /// Begins the keys of rows that are too large to read at the start.
+    package static let bulkPrefix: String = "bulk-"
     private static let epochKey = "meta/epoch"
     private static let hostedKey = "meta/hosted"
 
@@ -106,7 +108,7 @@ public final class Catalog {
     }
 
     /// The key of a record of an account that could not be decoded; nil if there is none.
-    func undecodableRecord(of account: AccountID) -> String? {
+    package func undecodableRecord(of account: AccountID) -> String? {
         undecodable.filter { $0.split(separator: "/").dropFirst(2).first == account.description[...] }.min()
     }
 
@@ -115,12 +117,14 @@ public final class Catalog {
         while let key = undecodableRecord(of: account) { undecodable.remove(key) }
     }
 
-    /// Reads all entries except those of schedules, which stay in the store because there can be millions.
+    /// Reads all entries except bulk data and schedules, which stay in the store because there can be millions.
     private func read(completion: @escaping StoreCompletion<[ConfigurationEntry]>) {
-        let (first, next) = ("schedule", "schedulf")
-        store.configuration(from: "", before: first, limit: .max) { [store] result in
-            guard case .success(let entries) = result else { return completion(result) }
-            store.configuration(from: next, before: nil, limit: .max) { completion($0.map { entries + $0 }) }
+        let ranges: [(from: String, before: String?)] = [("", Self.bulkPrefix), ("bulk.", "schedule"), ("schedulf", nil)]
+        var entries: [ConfigurationEntry] = []
+        ranges[...].forEachInTurn { [store] range, next in
+            store.configuration(from: range.from, before: range.before, limit: .max) { next($0.map { entries += $0 }) }
+        } completion: { (result: Result<Void, StoreError>) in
+            completion(result.map { entries })
         }
     }
 

@@ -2,9 +2,9 @@ import EventModel
 import Router
 import SansIO
 
-/// A function as the catalog keeps it. Its program is at the workers.
+/// A function as the catalog keeps it. Only workers run its program.
 ///
-/// A function exists once a worker asked for its events, or a permission was added to it, and until it is deleted.
+/// A function exists once it was deployed, a worker asked for its events, or a permission was added to it, and until it is deleted.
 public struct Function: Sendable, Equatable {
     /// When the function came into being.
     public var created: Timestamp
@@ -14,6 +14,8 @@ public struct Function: Sendable, Equatable {
     public var policies: [String: String] = [:]
     /// The key of the target revision that accepted asynchronous invocations wait for; nil before the first.
     public var invocations: UInt64?
+    /// Nil for a function whose workers bring their own program.
+    package var deployment: Deployment?
 
     /// Creates a function without a policy.
     public init(created: Timestamp) {
@@ -34,6 +36,7 @@ extension CatalogCoding {
             "policies": .object(JSONObject(policies.map { .init(key: $0.key, value: .string($0.value)) })),
         ]
         object["invocations"] = function.invocations.map { .integer($0) }
+        object["deployment"] = function.deployment?.json
         return .object(object)
     }
 
@@ -48,6 +51,10 @@ extension CatalogCoding {
             function.policies[member.key] = text
         }
         if case .number(let lexeme)? = object["invocations"] { function.invocations = UInt64(lexeme) }
+        if let value = object["deployment"] {
+            guard let deployment = value.object.flatMap(Deployment.init) else { return nil }
+            function.deployment = deployment
+        }
         return function
     }
 }

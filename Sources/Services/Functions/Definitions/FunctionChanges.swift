@@ -95,21 +95,6 @@ extension EventRouter {
         }
     }
 
-    /// Deletes a function with its policies. Events that wait for it go on waiting, and a worker creates the function anew.
-    public func deleteFunction(
-        _ address: FunctionAddress,
-        completion: @escaping (Result<Void, FunctionFault>) -> Void
-    ) {
-        let retire = { [self] (result: Result<Void, FunctionFault>) in
-            targets.retireUnused()
-            completion(result)
-        }
-        perform(for: address.account, retire) { state throws(FunctionFault) in
-            guard state.functions[address] != nil else { throw .noSuchFunction }
-            return ([.function(address, nil)], ())
-        }
-    }
-
     private func changePolicy(
         of reference: FunctionReference,
         revision: String?,

@@ -7,7 +7,10 @@ extension ResourceResolver {
     public func function(_ reference: FunctionReference) -> Resolved<FunctionReference> {
         let function = reference.function
         var resource = PolicyResource(arn: reference.arn, account: function.account, region: function.region)
-        resource.policy = catalog.functions[function]?.policy(reference.qualifier)
+        if let found = catalog.functions[function] {
+            resource.policy = found.policy(reference.qualifier)
+            resource.tags = found.deployment?.tags ?? []
+        }
         if reference.qualifier != nil { resource.aliases = [function.arn] }
         return Resolved(address: reference, resource: resource)
     }

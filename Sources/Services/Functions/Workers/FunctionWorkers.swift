@@ -29,6 +29,10 @@ public final class FunctionWorkers {
     private var lastNumber: UInt64 = 0
     private var isSweeping = false
     private var isStopped = false
+    /// Has the versions and limits of deployed functions.
+    var catalog: Catalog?
+    /// The unique ID of a role, if it exists.
+    var roleID: (_ arn: String) -> String? = { _ in nil }
     /// See ``FunctionPort/observe(_:)``.
     var observers: [(String) -> Void] = []
 
@@ -58,7 +62,7 @@ public final class FunctionWorkers {
         guard let line = lines[function], line.isServed(now: clock.now, patience: settings.patience) else {
             return false
         }
-        return !line.idle.isEmpty || hasRoom(for: Invocation.smallestSize, in: line)
+        return (!line.idle.isEmpty && mayStart(in: line)) || hasRoom(for: Invocation.smallestSize, in: line)
     }
 
     /// Notes that a function has no worker; true the first time, and again after a day. False for a function whose URL fails.
@@ -126,12 +130,12 @@ extension FunctionWorkers {
         }
         guard let line = lines[invocation.function.function], line.isServed(now: now, patience: settings.patience)
         else { return .noWorker }
+        var invocation = invocation
+        invocation.version = catalog?.state.version(invocation.function, requestID: invocation.requestID)?.name
         let waiting = FunctionLine.Waiting(invocation: invocation, since: now, completion: completion)
-        guard line.idle.isEmpty else {
-            let worker = line.idle.removeFirst()
+        if !line.idle.isEmpty, line.waitingCount == 0, mayStart(in: line) {
             line.count(invocation.size)
-            start(waiting, by: worker.request, in: line)
-            worker.answer(invocation)
+            assign(waiting, in: line)
             return nil
         }
         guard hasRoom(for: invocation.size, in: line) else { return .noRoom }
@@ -143,15 +147,44 @@ extension FunctionWorkers {
     /// Whether a further invocation may wait. An account may use at most as much as is left, and so may each of its functions, so
     /// that there is always room for others. One invocation may wait in any case.
     private func hasRoom(for size: Int, in line: FunctionLine) -> Bool {
-        if line.waitingCount == 0 { return true }
+        if line.waitingCount == 0 { return concurrency(of: line.function) > 0 }
         let free = min(settings.accountBytes, settings.totalBytes - use.bytes) - line.use.bytes
         return line.bytes + size <= free
+    }
+
+    private func mayStart(in line: FunctionLine) -> Bool { line.running.count < concurrency(of: line.function) }
+
+    /// Gives an invocation to an idle worker: if possible one that has its version ready, or else one without a program.
+    private func assign(_ waiting: FunctionLine.Waiting, in line: FunctionLine) {
+        var index = 0
+        if let (name, version) = version(of: waiting.invocation) {
+            let id = launchID(name, version)
+            index = line.idle.firstIndex { $0.request.ready == id } ?? line.idle.firstIndex { $0.request.ready == nil } ?? 0
+        }
+        let worker = line.idle.remove(at: index)
+        start(waiting, by: worker.request, in: line)
+        worker.answer(waiting.invocation)
+    }
+
+    /// Starts invocations that have waited for the function's concurrency limit.
+    private func assignWaiting(in line: FunctionLine) {
+        while !line.idle.isEmpty, mayStart(in: line), let waiting = takeOldest(of: line) { assign(waiting, in: line) }
+    }
+
+    /// Call it after a function was deployed, changed or deleted.
+    func noteChange(of function: FunctionAddress) {
+        announce(function)
+        guard let line = lines[function] else { return }
+        if catalog?.state.functions[function]?.deployment == nil {
+            while let idle = remove(from: line, where: \.request.runsDeployment) { idle.answer(nil) }
+        }
+        assignWaiting(in: line)
     }
 
     private func start(_ waiting: FunctionLine.Waiting, by worker: WorkerRequest, in line: FunctionLine) {
         line.running[worker.worker] = FunctionLine.Running(
             invocation: waiting.invocation,
-            limit: clock.now + worker.timeout + settings.grace,
+            limit: clock.now + timeLimit(of: waiting.invocation, at: worker) + settings.grace,
             completion: waiting.completion
         )
     }
@@ -177,7 +210,7 @@ extension FunctionWorkers {
         line.stated = (request.timeout, request.handler)
         sweepLater()
         let token = WorkerToken(function: request.function, number: lastNumber)
-        if let waiting = takeOldest(of: line) {
+        if mayStart(in: line), let waiting = takeOldest(of: line) {
             line.use.workers += 1
             start(waiting, by: request, in: line)
             answer(waiting.invocation)
@@ -321,6 +354,7 @@ extension FunctionWorkers {
             giveBack(of: line, .noWorker) { _ in true }
             forget(line)
         } else {
+            assignWaiting(in: line)
             giveBack(of: line, .noRoom) { now - $0 >= settings.longestWait }
         }
     }

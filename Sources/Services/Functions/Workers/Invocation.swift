@@ -14,6 +14,8 @@ public struct Invocation: Sendable, Equatable {
     public var clientContext: String?
     /// Whether somebody waits for what the function returns.
     public var wantsAnswer = false
+    /// The version to which the qualifier led when the invocation was taken; nil for a function without code.
+    package var version: String?
 
     /// Creates an invocation that nobody waits for.
     public init(_ function: FunctionReference, requestID: String, payload: ArraySlice<UInt8>) {
@@ -63,6 +65,10 @@ public struct WorkerRequest: Sendable, Equatable {
     public var wait: Duration
     /// The handler, as GetFunction shows it; nil for none.
     public var handler: String?
+    /// Whether the worker runs the deployed code. ``timeout`` is then the time that it may take to start another version.
+    package var runsDeployment: Bool = false
+    /// The ``FunctionWorkers/launchID(_:_:)`` of the program that such a worker has ready.
+    package var ready: String?
 
     /// Creates a request.
     public init(_ function: FunctionAddress, worker: String, timeout: Duration, wait: Duration, handler: String? = nil)
