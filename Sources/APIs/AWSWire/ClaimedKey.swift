@@ -37,7 +37,7 @@ package enum ClaimedKey {
         if let token = request.header("authorization").flatMap(APIFront.bearer) {
             return ("", { KeyProof.make(code: Array(token.utf8), account: $0, digest: digest) })
         }
-        guard let signed = try? SigV4Request.parse(request).get() else { return nil }
+        guard let signed = request.prepared?.signed ?? (try? SigV4Request.parse(request).get()) else { return nil }
         let text = signed.stringToSign(digest: digest)
         guard text.utf8.count <= maximumChallengeBytes else { return nil }
         return (text, { KeyProof.expected(for: signed, account: $0, digest: digest) })

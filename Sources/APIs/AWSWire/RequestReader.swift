@@ -104,6 +104,7 @@ struct RequestReader {
     /// The members in a JSON body; none without a body.
     private func body() throws(AWSError) -> JSONObject {
         guard !request.body.isEmpty else { return JSONObject() }
+        if let upload = request.prepared?.parsed as? UploadInput { return try upload.fields.get() }
         do throws(JSONError) {
             guard let object = try JSONValue(parsing: request.body).object else {
                 throw JSONError(.unexpectedCharacter, at: 0)

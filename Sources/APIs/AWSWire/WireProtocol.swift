@@ -104,14 +104,17 @@ public enum WireProtocol: Sendable {
             var xml = XMLWriter()
             xml.append(error, in: query, requestID: requestID)
             return Self.response(status, "text/xml", requestID, xml.bytes)
-        case .restJSON:
-            var members: JSONObject = ["Message": message]
-            members.put("Reason", error.reason)
-            var response = Self.response(status, "application/json", requestID, Self.body(members))
-            response.headers.append(HTTPField("x-amzn-errortype", error.kind.shape))
-            return response
+        case .restJSON: return Self.restResponse(error, requestID: requestID)
         case .foreign(let foreign): return foreign.response(error, requestID: requestID)
         }
+    }
+
+    static func restResponse(_ error: AWSError, requestID: String) -> HTTPResponse {
+        var members: JSONObject = ["Message": .string(error.message)]
+        members.put("Reason", error.reason)
+        var response = response(error.kind.status, "application/json", requestID, body(members))
+        response.headers.append(HTTPField("x-amzn-errortype", error.kind.shape))
+        return response
     }
 
     /// The error in the words of the query protocol, for clients that ask for them (spec: control §1.6).

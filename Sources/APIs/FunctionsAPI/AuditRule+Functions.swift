@@ -1,11 +1,32 @@
 import AWSWire
 
 extension AuditRule {
+    private static let deployment: AuditMembers = """
+        FunctionName FunctionArn Role Runtime Handler Description Timeout MemorySize Publish DryRun Version CodeSha256 CodeSize \
+        RevisionId Tags{} -Environment -Code -ZipFile
+        """
+    private static let alias: AuditMembers =
+        "FunctionName Name AliasArn FunctionVersion Description RoutingConfig RevisionId"
+
     static let functions: [String: AuditRule] = [
         "Invoke": data,
         "ReceiveInvocation": data,
         "ReportInvocation": data,
         "LeaveFunction": data,
+        "LaunchFunction": AuditRule(.change, "FunctionName Version Role CodeSha256 Credentials.AccessKeyId"),
+        "CreateFunction": AuditRule(.change, deployment, name: "CreateFunction20150331"),
+        "UpdateFunctionCode": AuditRule(.change, deployment, name: "UpdateFunctionCode20150331v2"),
+        "UpdateFunctionConfiguration": AuditRule(.change, deployment, name: "UpdateFunctionConfiguration20150331v2"),
+        "PublishVersion": AuditRule(.change, deployment, name: "PublishVersion20150331"),
+        "CreateAlias": AuditRule(.change, alias, name: "CreateAlias20150331"),
+        "UpdateAlias": AuditRule(.change, alias, name: "UpdateAlias20150331"),
+        "DeleteAlias": AuditRule(.change, alias, name: "DeleteAlias20150331"),
+        "PutFunctionConcurrency": AuditRule(
+            .change,
+            "FunctionName ReservedConcurrentExecutions",
+            name: "PutFunctionConcurrency20171031"
+        ),
+        "DeleteFunctionConcurrency": AuditRule(.change, "FunctionName", name: "DeleteFunctionConcurrency20171031"),
         "AddPermission": AuditRule(
             .change,
             """
@@ -19,7 +40,7 @@ extension AuditRule {
             "FunctionName Qualifier StatementId RevisionId",
             name: "RemovePermission20150331v2"
         ),
-        "TagResource": AuditRule(.change, "Resource Tags", name: "TagResource20170331v2"),
+        "TagResource": AuditRule(.change, "Resource Tags{}", name: "TagResource20170331v2"),
         "UntagResource": AuditRule(.change, "Resource TagKeys", name: "UntagResource20170331v2"),
         "DeleteFunction": AuditRule(.change, "FunctionName Qualifier", name: "DeleteFunction20150331"),
     ]

@@ -23,6 +23,25 @@ extension AWSError {
         AWSError(.functionNotFound, "Function not found: \(reference.arn)")
     }
 
+    static func parameter(_ text: String) -> AWSError { AWSError(.functionParameter, text) }
+
+    init(_ fault: DeploymentFault, of function: FunctionAddress) {
+        switch fault {
+        case .function(let fault): self.init(fault, FunctionReference(function))
+        case .notDeployed: self = .parameter("\(function.arn) has no code. Deploy it with CreateFunction.")
+        case .notFound(let text): self.init(.functionNotFound, text)
+        case .conflict(let text): self.init(.functionConflict, text)
+        case .invalid(let text): self = .parameter(text)
+        case .storageExceeded(let text): self.init(AWSErrorKind("CodeStorageExceededException"), text)
+        case .otherRevision:
+            self.init(
+                .functionRevision,
+                "The Revision Id provided does not match the latest Revision Id. Call the GetFunction/GetAlias API to "
+                    + "retrieve the latest Revision Id"
+            )
+        }
+    }
+
     /// The wire form of a refusal.
     init(_ fault: FunctionFault, _ reference: FunctionReference, statement: String = "") {
         switch fault {
@@ -66,6 +85,16 @@ extension TextPattern {
 
     /// Versions and aliases.
     static let functionQualifier = TextPattern("(|[a-zA-Z0-9$_-]+)", FunctionReference.isQualifier)
+
+    static let functionVersion: TextPattern = TextPattern(#"(\$LATEST|[0-9]+)"#) {
+        $0 == FunctionVersion.latest || $0.utf8.allSatisfy((0x30...0x39).contains)
+    }
+
+    static let functionAlias: TextPattern = TextPattern("(?!^[0-9]+$)([a-zA-Z0-9-_]+)") {
+        FunctionReference.isQualifier($0) && !functionVersion.matches($0)
+    }
+
+    static let functionHandler: TextPattern = TextPattern(#"[^\s]+"#) { $0.utf8.allSatisfy { $0 > 0x20 } }
 
     /// Statement ids of a function's policy.
     static let functionStatement = TextPattern("([a-zA-Z0-9-_]+)", TextPattern.statementID.matches)

@@ -7,7 +7,8 @@ extension FunctionService: CrossAccountService {
 
     /// Workers belong to the function's own account.
     private static let crossAccountOperations: Set<String> = [
-        "Invoke", "GetFunction", "DeleteFunction", "GetPolicy", "AddPermission", "RemovePermission",
+        "Invoke", "GetFunction", "GetFunctionConfiguration", "DeleteFunction", "GetPolicy", "AddPermission",
+        "RemovePermission",
     ]
 
     package func foreignAccess(of operation: String, _ call: APICall) -> ForeignAccess? {

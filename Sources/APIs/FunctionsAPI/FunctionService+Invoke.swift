@@ -1,6 +1,7 @@
 import AWSWire
 import EventModel
 import Functions
+import Router
 
 /// Invocations by callers.
 extension FunctionService {
@@ -41,7 +42,7 @@ extension FunctionService {
         let trace = checker.string("TraceHeader", length: 0...500) ?? ""
         let text = checker.string("Payload") ?? ""
         let reference = try authorise(call, "InvokeFunction", reference(call, &checker))
-        guard router.function(reference.function) != nil else { throw .missingFunction(reference) }
+        guard router.catalog.state.contains(reference) else { throw .missingFunction(reference) }
         let payload = Array((text.isEmpty ? "{}" : text).utf8)
         do throws(JSONError) {
             _ = try JSONValue(parsing: payload)
@@ -63,6 +64,7 @@ extension FunctionService {
             invocation.traceHeader = trace
             invocation.clientContext = context
             invocation.wantsAnswer = true
+            invocation.version = router.functions.version(of: invocation)?.name
             let refusal = router.functions.invoke(invocation) { [router] outcome in
                 answer(Self.answer(outcome, to: invocation, router.functions))
             }
@@ -73,7 +75,8 @@ extension FunctionService {
     private static func answer(_ outcome: InvocationOutcome, to invocation: Invocation, _ workers: FunctionWorkers)
         -> APIResult
     {
-        var output: JSONObject = ["StatusCode": 200, "ExecutedVersion": "$LATEST", "ContentType": "application/json"]
+        var output: JSONObject = ["StatusCode": 200, "ContentType": "application/json"]
+        output["ExecutedVersion"] = .string(invocation.version ?? FunctionVersion.latest)
         switch outcome {
         case .succeeded(let payload): output["Payload"] = .string(String(decoding: payload, as: UTF8.self))
         case .failed(let error):

@@ -1,6 +1,7 @@
 import AWSWire
 import EventModel
 import Functions
+import Router
 
 /// The policy of a function, statement by statement.
 extension FunctionService {
@@ -42,6 +43,7 @@ extension FunctionService {
         guard reference.qualifier != "$LATEST" else {
             throw AWSError(.functionParameter, "We currently do not support adding policies for $LATEST.")
         }
+        guard !router.catalog.state.lacksQualifier(of: reference) else { throw .missingFunction(reference) }
         guard permission.hasKnownPrincipal else {
             throw AWSError(
                 .functionParameter,

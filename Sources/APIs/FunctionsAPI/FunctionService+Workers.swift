@@ -7,7 +7,7 @@ import Functions
 ///
 /// Only the function's own account may run a function, with the action `lambda:RunFunction`.
 extension FunctionService {
-    private static let place = "/busbar/functions/{FunctionName}"
+    static let place = "/busbar/functions/{FunctionName}"
 
     func addWorkerOperations() {
         addChange("ReceiveInvocation", RESTBinding("POST", Self.place + "/next")) {
@@ -29,7 +29,7 @@ extension FunctionService {
         checker.string("Worker", required: true, length: 1...128) ?? ""
     }
 
-    private func ownFunction(_ call: APICall, _ checker: inout ConstraintChecker) throws(AWSError) -> FunctionAddress {
+    func ownFunction(_ call: APICall, _ checker: inout ConstraintChecker) throws(AWSError) -> FunctionAddress {
         let resolved = try reference(call, &checker)
         let reference = resolved.address
         guard reference.function.account == call.caller.account else {
@@ -41,27 +41,34 @@ extension FunctionService {
         return try authorise(call, "RunFunction", resolved).function
     }
 
-    /// Waits for an invocation; answers without members when there is none.
+    /// Waits for an invocation; answers without members when there is none. A worker of deployed code states `StartSeconds`.
     private func receiveInvocation(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
         var checker = ConstraintChecker(call.input)
         let worker = Self.worker(&checker)
         let timeout = checker.integer("TimeoutSeconds", required: true, range: 1...900) ?? 1
         let wait = checker.integer("WaitSeconds", range: 0...20) ?? 0
         let handler = checker.string("Handler", length: 0...128)
+        let (start, ready) = (
+            checker.integer("StartSeconds", range: 1...3_600), checker.string("Ready", length: 1...256)
+        )
         let function = try ownFunction(call, &checker)
-        let request = WorkerRequest(
+        if start != nil { _ = try deployment(of: function) }
+        var request = WorkerRequest(
             function,
             worker: worker,
-            timeout: .seconds(timeout),
+            timeout: .seconds(start ?? timeout),
             wait: .seconds(wait),
             handler: handler
         )
+        (request.runsDeployment, request.ready) = (start != nil, ready)
         // The first request of the first worker creates the function.
-        router.ensureFunction(function) { [router] result in
+        router.ensureFunction(function) { [router, request] result in
             if case .failure(let fault) = result {
                 return answer(.failure(AWSError(fault, FunctionReference(function))))
             }
-            let token = router.functions.next(request) { answer(.success($0.map(Self.members) ?? [:])) }
+            let token = router.functions.next(request) { [unowned workers = router.functions] invocation in
+                answer(.success(invocation.map { Self.members($0, workers) } ?? [:]))
+            }
             guard let token else {
                 return answer(.failure(AWSError(.functionThrottled, "The account has too many workers.")))
             }
@@ -70,7 +77,7 @@ extension FunctionService {
         }
     }
 
-    private static func members(_ invocation: Invocation) -> JSONObject {
+    private static func members(_ invocation: Invocation, _ workers: FunctionWorkers) -> JSONObject {
         var members: JSONObject = [
             "RequestId": .string(invocation.requestID), "FunctionArn": .string(invocation.function.arn),
             "WantsAnswer": .bool(invocation.wantsAnswer),
@@ -78,6 +85,10 @@ extension FunctionService {
         ]
         if !invocation.traceHeader.isEmpty { members["TraceHeader"] = .string(invocation.traceHeader) }
         members["ClientContext"] = invocation.clientContext.map(JSONValue.string)
+        if let (name, version) = workers.version(of: invocation) {
+            members["Version"] = .string(name)
+            members["LaunchId"] = .string(workers.launchID(name, version))
+        }
         return members
     }
 

@@ -3,11 +3,10 @@ import Authorization
 import EventModel
 import Functions
 import Router
-import SigV4
 
 /// The part of the service `lambda` that rules and their owners need, and the operations of workers.
 ///
-/// A function has no code here: programs that speak Lambda's Runtime API run it, behind `busbar function run`.
+/// A node stores the code of a function and never runs it. Workers do, behind `busbar function run`.
 public final class FunctionService: APIService {
     let router: EventRouter
     private var operations: [String: ServiceOperation] = [:]
@@ -20,18 +19,13 @@ public final class FunctionService: APIService {
         addInvoke()
         addTagOperations()
         addWorkerOperations()
-        let function = "/2015-03-31/functions/{FunctionName}"
+        addLaunchOperations()
+        addDescribingOperations()
+        addDeploymentOperations()
+        addVersionOperations()
+        addConcurrencyOperations()
         let qualifier = [WireMember("Qualifier")]
-        add("GetFunction", RESTBinding("GET", function, query: qualifier)) { [unowned self] call throws(AWSError) in
-            try getFunction(call)
-        }
-        let page = [
-            WireMember("Marker"), WireMember("MaxItems", .literal), WireMember("FunctionVersion"),
-            WireMember("MasterRegion"),
-        ]
-        let list = RESTBinding("GET", "/2015-03-31/functions", query: page)
-        add("ListFunctions", list) { [unowned self] call throws(AWSError) in try listFunctions(call) }
-        addChange("DeleteFunction", RESTBinding("DELETE", function, query: qualifier, status: 204)) {
+        addChange("DeleteFunction", RESTBinding("DELETE", Self.functionPath, query: qualifier, status: 204)) {
             [unowned self] call, answer throws(AWSError) in try deleteFunction(call, answer)
         }
     }
@@ -44,6 +38,9 @@ public final class FunctionService: APIService {
     /// The service as data.
     public var model: ServiceModel {
         var model = Self.outline.serving(operations, audit: AuditRule.functions, ignoring: IgnoredField.functions)
+        if let inspector = router.functionCode.inspector {
+            model.customRoutes = [.codeUploads(side: inspector.side, digest: inspector.digest)]
+        }
         for (_, part) in parts {
             model.operations.merge(part.operations) { own, _ in own }
             model.audit.merge(part.audit) { own, _ in own }
@@ -100,79 +97,40 @@ public final class FunctionService: APIService {
         _ action: String,
         _ resolved: Resolved<FunctionReference>
     ) throws(AWSError) -> FunctionReference {
-        try ask(call, action, resolved.resource)
+        try ask(call, "lambda:\(action)", resolved.resource)
         return resolved.address
     }
 
-    private func ask(_ call: APICall, _ action: String, _ resource: PolicyResource) throws(AWSError) {
-        let request = AccessRequest(
+    func ask(
+        _ call: APICall,
+        _ action: String,
+        _ resource: PolicyResource,
+        context: ConditionValues = [],
+        needsAllow: Bool = true
+    ) throws(AWSError) {
+        var request = AccessRequest(
             subject: call.caller.subject,
-            action: "lambda:\(action)",
+            action: action,
             resource: resource,
-            context: call.conditionContext
+            context: context + call.conditionContext
         )
+        request.needsAllow = needsAllow
         if case .denied(let text) = router.decider.decide(request) {
             throw AWSError(.functionAccessDenied, text)
         }
     }
-}
-
-/// What exists.
-extension FunctionService {
-    private func getFunction(_ call: APICall) throws(AWSError) -> JSONObject? {
-        var checker = ConstraintChecker(call.input)
-        let reference = try authorise(call, "GetFunction", reference(call, &checker))
-        guard let function = router.function(reference.function) else { throw .missingFunction(reference) }
-        return ["Configuration": .object(configuration(reference, function)), "Code": .object([:])]
-    }
-
-    private func listFunctions(_ call: APICall) throws(AWSError) -> JSONObject? {
-        var checker = ConstraintChecker(call.input)
-        let marker = checker.string("Marker")
-        let limit = checker.integer("MaxItems", range: 1...10_000)
-        try checker.finish()
-        try ask(call, "ListFunctions", call.anyResource)
-        let all = router.functions(of: call.caller.account, region: call.region)
-        let rest = all.drop { address in marker.map { address.name <= $0 } ?? false }
-        // AWS returns at most 50 functions at a time.
-        let page = rest.prefix(min(limit ?? 50, 50))
-        let functions = page.compactMap { address in
-            router.function(address).map { JSONValue.object(configuration(FunctionReference(address), $0)) }
-        }
-        var output: JSONObject = ["Functions": .array(functions)]
-        if page.count < rest.count { output["NextMarker"] = page.last.map { .string($0.name) } }
-        return output
-    }
 
     private func deleteFunction(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
         var checker = ConstraintChecker(call.input)
-        let resolved = try reference(call, &checker)
-        guard resolved.address.qualifier == nil else {
-            throw AWSError(.functionParameter, "A function is deleted as a whole: name no qualifier.")
+        let reference = try authorise(call, "DeleteFunction", reference(call, &checker))
+        guard let version = reference.qualifier else {
+            return router.deleteFunction(reference.function) { result in
+                answer(result.map { nil }.mapError { AWSError($0, reference) })
+            }
         }
-        let reference = try authorise(call, "DeleteFunction", resolved)
-        router.deleteFunction(reference.function) { result in
-            answer(result.map { nil }.mapError { AWSError($0, reference) })
+        change(reference.function, answer) { edit throws(DeploymentFault) in
+            try edit.deleteVersion(version)
+            return nil
         }
-    }
-
-    /// What is known of a function, in the members that AWS has for it.
-    private func configuration(_ reference: FunctionReference, _ function: Function) -> JSONObject {
-        let workers = router.functions.summary(of: reference.function)
-        var members: JSONObject = [
-            "FunctionName": .string(reference.function.name), "FunctionArn": .string(reference.arn),
-            "Version": "$LATEST",
-            "LastModified": .string(CivilTime(function.modified).iso8601Milliseconds.dropLast() + "+0000"),
-        ]
-        members["Timeout"] = workers.timeout.map { .integer($0.components.seconds) }
-        members["Handler"] = workers.handler.map(JSONValue.string)
-        guard !router.functions.isServed(reference.function) else {
-            members["State"] = "Active"
-            return members
-        }
-        members["State"] = "Inactive"
-        members["StateReason"] = .string(router.functions.whyUnserved(reference))
-        members["StateReasonCode"] = "Idle"
-        return members
     }
 }

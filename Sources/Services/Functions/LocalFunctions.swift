@@ -29,7 +29,14 @@ final class LocalFunctions: FunctionPort {
 
     func whyUnserved(_ arn: String) -> String? {
         guard let reference = resolve(arn) else { return "Function not found: \(arn)" }
+        guard workers.concurrency(of: reference.function) > 0 else { return "The reserved concurrency of \(arn) is 0." }
         return workers.isServed(reference.function) ? nil : workers.whyUnserved(reference)
+    }
+
+    func workerCount(_ arn: String) -> Int {
+        guard let function = resolve(arn)?.function else { return 0 }
+        let summary = workers.summary(of: function)
+        return min(summary.idle + summary.running, workers.concurrency(of: function))
     }
 
     func invoke(

@@ -2,6 +2,7 @@ import AWSWire
 import Accounting
 import EventModel
 import Gateway
+import NodeSettings
 import SansIO
 import SigV4
 import Webhooks
@@ -26,7 +27,11 @@ final class GatewayEntrance: HTTPSenderDirectory {
             return front.handle(request, reply)
         }
         if case .account(let account) = owner, hosting(of: account) == .serving { return front.handle(request, reply) }
-        driver.relay(request, of: owner, reply)
+        guard case .legacyKey = owner, request.largeUploadBytes > 0 else {
+            return driver.relay(request, of: owner, reply)
+        }
+        // The proof of a legacy key needs the hash of the body.
+        driver.side.run({ request.hashed(with: OpenSSLDigest()) }) { [driver] in driver.relay($0, of: owner, reply) }
     }
 
     /// An account of another cell counts only once it has signed on the connection. Anyone can invent ids for new accounts.

@@ -56,6 +56,7 @@ final class NodeGateway {
             clock: clock,
             settings: settings
         )
+        driver.side = host.side
         driver.onDialFailure = { [log = cluster.log] cell, error in
             log.warning(
                 "the gateway cannot relay to a cell",

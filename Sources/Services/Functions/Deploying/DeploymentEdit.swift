@@ -10,13 +10,19 @@ package struct DeploymentEdit {
     package var deployment: Deployment
     private let address: FunctionAddress
     private var function: Function
-    private var versions: [Int: FunctionVersion]
+    package private(set) var versions: [Int: FunctionVersion]
     private var changedVersions: [Int] = []
     private let now: Timestamp
     /// The revision of whatever this edit changes.
     private let revision: String
 
-    init(_ deployment: Deployment, at address: FunctionAddress, in state: CatalogState, now: Timestamp, revision: String) {
+    init(
+        _ deployment: Deployment,
+        at address: FunctionAddress,
+        in state: CatalogState,
+        now: Timestamp,
+        revision: String
+    ) {
         (self.deployment, self.address, self.now, self.revision) = (deployment, address, now, revision)
         function = state.functions[address] ?? Function(created: now)
         versions = state.versions(of: address)
@@ -39,6 +45,7 @@ package struct DeploymentEdit {
     package mutating func update(_ settings: JSONObject, code: FunctionCode? = nil) {
         var latest = deployment.latest
         for member in settings.members { latest.settings[member.key] = member.value }
+        latest.settings.members.sort { $0.key < $1.key }
         if let code, code.sha256 != latest.code.sha256 { latest.code = code }
         guard latest != deployment.latest else { return }
         (latest.revision, latest.modified) = (revision, now)
