@@ -47,8 +47,10 @@ package final class FunctionCrew: Sendable {
                 workers: concurrency,
                 eventLoop: eventLoop
             )
+            let launcher = job.workspace.map { Launcher(job, node: node, workspace: $0, eventLoop: eventLoop) }
             let workers = promises.enumerated().map { index, promise in
-                FunctionWorker(job, node: node, name: "\(name)/\(index)", eventLoop: eventLoop) { reason in
+                FunctionWorker(job, node: node, launcher: launcher, name: "\(name)/\(index)", eventLoop: eventLoop) {
+                    reason in
                     promise.succeed(reason)
                 }
             }

@@ -15,6 +15,9 @@ final class FunctionNode {
 
         /// Whether the same request would fail again: the node refuses it.
         var isPermanent: Bool { status.map { (400..<500).contains($0) && $0 != 408 && $0 != 429 } ?? false }
+
+        /// A failure at the worker that another attempt would not mend.
+        static func permanent(_ description: String) -> Failure { Failure(description: description, status: 400) }
     }
 
     private let client: CellClient

@@ -5,42 +5,12 @@ import NIOCore
 import SansIO
 import Transport
 
-/// What the workers of one `busbar function run` have in common.
-package struct FunctionJob: Sendable {
-    package var name: String
-    package var command: [String]
-    /// The variables of the program, without the address of its Runtime API.
-    package var environment: [String: String]
-    package var timeout: Duration
-    /// How long the program may take until it asks for its first event.
-    var initTimeout: Duration
-    package var handler: String?
-    /// Tells something to the person who runs the command.
-    var say: @Sendable (String) -> Void
-
-    package init(
-        name: String,
-        command: [String],
-        environment: [String: String],
-        timeout: Duration,
-        initTimeout: Duration,
-        handler: String? = nil,
-        say: @escaping @Sendable (String) -> Void
-    ) {
-        self.name = name
-        self.command = command
-        self.environment = environment
-        self.timeout = timeout
-        self.initTimeout = initTimeout
-        self.handler = handler
-        self.say = say
-    }
-}
-
 /// One copy of a function's program, with the Runtime API of AWS Lambda that it speaks.
 ///
 /// The program asks for an event, and the worker asks the node for one. The program reports the outcome, and the worker reports it to
 /// the node before the program gets an answer. A program that ends is started again. Everything runs on one event loop.
+///
+/// With deployed code, the worker also asks while it has no program, and starts the one that the event needs.
 final class FunctionWorker: HTTPRequestHandler {
     private struct Task {
         var id: String
@@ -49,10 +19,18 @@ final class FunctionWorker: HTTPRequestHandler {
         var limit: Timestamp
         var timer: TimerToken?
         var isReported = false
+        /// The invocation, while it waits for its program to start.
+        var pending: JSONObject?
     }
 
     private let job: FunctionJob
     private let node: FunctionNode
+    /// Nil for a worker with a command.
+    private let launcher: Launcher?
+    /// What the program of deployed code was started with.
+    private var current: Launch?
+    /// Whether the program was killed to make room for another.
+    private var isReplacing: Bool = false
     private let name: String
     private let eventLoop: any EventLoop
     private let clock: EventLoopClock
@@ -97,6 +75,7 @@ final class FunctionWorker: HTTPRequestHandler {
     init(
         _ job: FunctionJob,
         node: FunctionNode,
+        launcher: Launcher?,
         name: String,
         eventLoop: any EventLoop,
         onEnd: @escaping (String?) -> Void
@@ -104,6 +83,7 @@ final class FunctionWorker: HTTPRequestHandler {
         self.job = job
         initTimeout = job.initTimeout
         self.node = node
+        self.launcher = launcher
         self.name = name
         self.eventLoop = eventLoop
         self.onEnd = onEnd
@@ -113,8 +93,10 @@ final class FunctionWorker: HTTPRequestHandler {
     /// Starts the program. `port` is that of the Runtime API, whose requests come to this worker.
     func start(port: Int) {
         address = "127.0.0.1:\(port)"
-        launch()
+        if launcher == nil { launch() } else { preload() }
     }
+
+    private var timeout: Duration { current?.timeout ?? job.timeout }
 
     /// Ends the worker because of something that no further attempt can mend.
     private func giveUp(_ reason: String) {
@@ -138,16 +120,18 @@ final class FunctionWorker: HTTPRequestHandler {
 
 /// The program.
 extension FunctionWorker {
+    private var endHandler: @Sendable (Program.End) -> Void {
+        let bound = NIOLoopBound(self, eventLoop: eventLoop)
+        return { [eventLoop] end in eventLoop.execute { bound.value.ended(end) } }
+    }
+
     private func launch() {
         guard !isStopping else { return leave() }
         hasAsked = false
         var environment = job.environment
         environment["AWS_LAMBDA_RUNTIME_API"] = address
-        let bound = NIOLoopBound(self, eventLoop: eventLoop)
         do {
-            program = try Program(job.command, environment: environment) { [eventLoop] end in
-                eventLoop.execute { bound.value.ended(end) }
-            }
+            program = try Program(job.command, environment: environment, onEnd: endHandler)
             hasStarted = true
             resetWatchdog()
         } catch {
@@ -163,7 +147,7 @@ extension FunctionWorker {
     private func resetWatchdog() {
         watchdog.take().map(clock.cancel)
         guard program != nil, asking == nil, task == nil, !isStopping else { return }
-        let limit = hasAsked ? job.timeout : initTimeout
+        let limit = hasAsked ? timeout : initTimeout
         watchdog = clock.schedule(after: limit) { [self] in
             watchdog = nil
             let step = hasAsked ? "ask for the next event" : "initialize"
@@ -174,8 +158,12 @@ extension FunctionWorker {
     }
 
     private func ended(_ how: Program.End) {
-        program = nil
+        (program, current) = (nil, nil)
+        asking.take().map(withdraw)
         forgetAsking()
+        let wasReplaced = isReplacing
+        isReplacing = false
+        if wasReplaced, !isLeaving, let task, task.pending != nil { return load(for: task.id) }
         if let task, !task.isReported {
             let text = "RequestId: \(task.id) Error: Runtime exited with error: \(how)"
             fail("Runtime.ExitError", text)
@@ -183,6 +171,10 @@ extension FunctionWorker {
         guard !isStopping else {
             if task == nil { leave() }
             return endIfDone()
+        }
+        guard launcher == nil else {
+            job.say("the program ended (\(how)) and starts again with the next event")
+            return ask()
         }
         falseStarts = hasAsked ? 0 : falseStarts + 1
         let pause = hasAsked ? .zero : Self.pause(after: falseStarts)
@@ -215,6 +207,78 @@ extension FunctionWorker {
     }
 }
 
+/// Deployed code.
+extension FunctionWorker {
+    /// Loads `$LATEST` before the first event, so that a worker without the permissions or the runtime takes none.
+    private func preload() {
+        guard !isStopping else { return }
+        launcher?.prepare(FunctionVersion.latest) { [self] result in
+            guard !isStopping else { return }
+            guard case .failure(let failure) = result else { return ask() }
+            guard !failure.isPermanent else {
+                let advice = failure.status == 404 ? ". Create it, or name a program behind --." : ""
+                return giveUp("cannot load the function: \(failure)\(advice)")
+            }
+            failures += 1
+            if failures == 1 { job.say("no code from the node: \(failure)") }
+            node.retry(after: Self.pause(after: failures)) { [self] in preload() }
+        }
+    }
+
+    private func replaceProgram(for invocation: JSONObject, id: String) {
+        var task = Task(id: id, wantsAnswer: false, limit: clock.now + job.initTimeout, pending: invocation)
+        task.timer = clock.schedule(after: job.initTimeout) { [self] in
+            let seconds = job.initTimeout.components.seconds
+            failStart(
+                FunctionError.timeout,
+                "the code was not loaded and initialized within \(seconds) s (--init-timeout)"
+            )
+        }
+        self.task = task
+        guard let program else { return load(for: id) }
+        isReplacing = true
+        program.signal(SIGKILL)
+    }
+
+    private func needsProgram(for id: String) -> Bool {
+        task?.id == id && task?.pending != nil && program == nil && !isLeaving
+    }
+
+    private func load(for id: String, refusals: Int = 0) {
+        guard needsProgram(for: id) else { return }
+        guard let version = task?.pending?["Version"]?.string else {
+            return failStart("ResourceNotFoundException", "the function, version or alias was deleted")
+        }
+        launcher?.prepare(version) { [self] result in
+            // A later attempt of the same event may need another version.
+            guard needsProgram(for: id), task?.pending?["Version"]?.string == version else { return }
+            switch result {
+            case .success(let launch):
+                do {
+                    program = try Program(launch, address: address, onEnd: endHandler)
+                    (current, hasAsked) = (launch, false)
+                } catch {
+                    failStart("Runtime.InvalidEntrypoint", "\(error)")
+                }
+            case .failure(let failure):
+                let awaitsRenewal = node.renews(after: failure) && refusals < Self.maximumRefusals
+                guard !failure.isPermanent || awaitsRenewal else {
+                    return failStart("Runtime.LaunchError", "\(failure)")
+                }
+                node.retry(after: .milliseconds(500)) { [self] in
+                    load(for: id, refusals: refusals + (awaitsRenewal ? 1 : 0))
+                }
+            }
+        }
+    }
+
+    private func failStart(_ type: String, _ reason: String) {
+        job.say("request \(task?.id ?? "") fails: \(reason)")
+        fail(type, reason)
+        program?.signal(SIGKILL)
+    }
+}
+
 /// The events.
 extension FunctionWorker {
     private func forgetAsking() {
@@ -226,20 +290,27 @@ extension FunctionWorker {
 
     /// Asks the node for an event, if the program wants one.
     private func ask() {
-        guard asking != nil, task == nil, exchange == nil, !isStopping else { return }
+        guard asking != nil || (launcher != nil && program == nil), task == nil, exchange == nil, !isStopping else {
+            return
+        }
         // The first response names the other members of the cell, so it must not wait for an event.
         let wait = isKnown ? Self.wait : 0
         var request = identified([
             "TimeoutSeconds": .integer(job.timeout.components.seconds), "WaitSeconds": .integer(wait),
         ])
         request["Handler"] = job.handler.map(JSONValue.string)
+        let ready = current.flatMap { $0.isFresh(at: clock.now) ? $0.id : nil }
+        request["Ready"] = ready.map(JSONValue.string)
+        if launcher != nil { request["StartSeconds"] = .integer(job.initTimeout.components.seconds) }
         exchange = node.call("next", request, timeout: .seconds(Self.wait + 10)) { [self] result in
             exchange = nil
             switch result {
             case .success(let invocation):
                 if failures > 0 { job.say("the node responds again") }
                 (isKnown, failures) = (true, 0)
-                if invocation["RequestId"] == nil { ask() } else { begin(invocation) }
+                guard let id = invocation["RequestId"]?.string else { return ask() }
+                let isReady = launcher == nil || (ready != nil && ready == invocation["LaunchId"]?.string)
+                if isReady { begin(invocation) } else { replaceProgram(for: invocation, id: id) }
             case .failure(let failure):
                 if failure.isPermanent, !isKnown { return giveUp("the node refuses the worker: \(failure)") }
                 failures += 1
@@ -252,13 +323,13 @@ extension FunctionWorker {
     private func begin(_ invocation: JSONObject) {
         guard let asking, let id = invocation["RequestId"]?.string else { return }
         self.asking = nil
-        let deadline = clock.now + job.timeout
+        let deadline = clock.now + timeout
         var task = Task(
             id: id,
             wantsAnswer: invocation["WantsAnswer"]?.bool ?? false,
             limit: deadline + Self.grace
         )
-        task.timer = clock.schedule(after: job.timeout) { [self] in timeOut(id) }
+        task.timer = clock.schedule(after: timeout) { [self] in timeOut(id) }
         self.task = task
         let fields = RuntimeFields(invocation, id: id, deadline: deadline)
         asking.send(HTTPResponse(status: 200, headers: fields.list, body: fields.payload))
@@ -266,7 +337,7 @@ extension FunctionWorker {
 
     private func timeOut(_ id: String) {
         guard task?.id == id, task?.isReported == false else { return }
-        let seconds = job.timeout.components.seconds
+        let seconds = timeout.components.seconds
         job.say("request \(id) took longer than \(seconds) s; the program is ended")
         fail(FunctionError.timeout, "RequestId: \(id) Error: Task timed out after \(seconds).00 seconds")
         program?.signal(SIGKILL)
@@ -281,7 +352,7 @@ extension FunctionWorker {
     private func report(_ outcome: JSONObject, refusals: Int = 0, done: @escaping () -> Void) {
         guard var task else { return done() }
         if !task.isReported { task.limit = max(task.limit, clock.now + Self.patience) }
-        task.isReported = true
+        (task.isReported, task.pending) = (true, nil)
         task.timer.map(clock.cancel)
         self.task = task
         var request = identified(["RequestId": .string(task.id)])
@@ -326,11 +397,20 @@ extension FunctionWorker {
         case ("POST", "init", "error"):
             job.say("the program cannot begin: \(FunctionError(request.body))")
             accept(reply)
+            guard task?.pending != nil, !isReplacing else { return }
+            report(["Error": .string(String(decoding: request.body.prefix(256 << 10), as: UTF8.self))]) {}
+            program?.signal(SIGKILL)
         default: refuse(404, "NotFound", request.target, reply)
         }
     }
 
     private func next(_ reply: any HTTPReply) {
+        if launcher != nil, program == nil || isReplacing { return withdraw(reply) }
+        if let invocation = task?.pending {
+            task?.timer.map(clock.cancel)
+            (asking, hasAsked) = (reply, true)
+            return begin(invocation)
+        }
         guard task == nil || task?.isReported == true else {
             return refuse(403, "InvalidStateTransition", "The program runs an event already.", reply)
         }
@@ -357,7 +437,7 @@ extension FunctionWorker {
     }
 
     private func take(_ request: HTTPRequest, _ id: Substring, isError: Bool, _ reply: any HTTPReply) {
-        guard let task, task.id == id, !task.isReported else {
+        guard let task, task.id == id, !task.isReported, task.pending == nil else {
             return refuse(400, "InvalidRequestID", "The program does not run the request \(id).", reply)
         }
         if case .bodyTooLarge(let limit)? = request.fault {
@@ -382,34 +462,5 @@ extension FunctionWorker {
         let error: JSONObject = ["errorType": .string(type), "errorMessage": .string(text)]
         let field = HTTPField("content-type", "application/json")
         reply.send(HTTPResponse(status: status, headers: [field], body: JSONValue.object(error).bytes))
-    }
-}
-
-/// What a program gets with an event.
-private struct RuntimeFields {
-    var list: [HTTPField]
-    var payload: [UInt8]
-
-    init(_ invocation: JSONObject, id: String, deadline: Timestamp) {
-        payload = Array((invocation["Payload"]?.string ?? "{}").utf8)
-        // Runtimes expect a trace, also for an event without one.
-        let digits = id.filter { $0 != "-" }
-        let trace = "Root=1-\(digits.prefix(8))-\(digits.suffix(24));Sampled=0"
-        list = [
-            HTTPField("content-type", "application/json"),
-            HTTPField("lambda-runtime-aws-request-id", id),
-            HTTPField("lambda-runtime-deadline-ms", String(deadline.milliseconds)),
-            HTTPField("lambda-runtime-invoked-function-arn", invocation["FunctionArn"]?.string ?? ""),
-            HTTPField("lambda-runtime-trace-id", Self.plain(invocation["TraceHeader"]?.string) ?? trace),
-        ]
-        let context = invocation["ClientContext"]?.string.flatMap { Base64.decode(Array($0.utf8).span) }
-        if let context = Self.plain(context.map { String(decoding: $0, as: UTF8.self) }) {
-            list.append(HTTPField("lambda-runtime-client-context", context))
-        }
-    }
-
-    /// A text that a header can hold; nil for any other.
-    private static func plain(_ text: String?) -> String? {
-        text.flatMap { $0.utf8.allSatisfy { (0x20..<0x7F).contains($0) } ? $0 : nil }
     }
 }

@@ -1,3 +1,4 @@
+import CProcess
 import Foundation
 import Glibc
 
@@ -26,10 +27,31 @@ package final class Program: Sendable {
     ///   - environment: all its variables.
     ///   - onEnd: runs once on some thread when the program has ended.
     /// - Throws: ``Failure`` if it cannot be started.
-    init(_ command: [String], environment: [String: String], onEnd: @escaping @Sendable (End) -> Void) throws {
+    convenience init(_ command: [String], environment: [String: String], onEnd: @escaping @Sendable (End) -> Void)
+        throws
+    {
         let identifier = try Self.spawn(command, environment) { files in
             posix_spawn_file_actions_addopen(&files, 0, "/dev/null", O_RDONLY, 0)
         }
+        self.init(identifier, onEnd: onEnd)
+    }
+
+    /// Starts deployed code in its folder, as the user of its workspace. `address` is that of its Runtime API.
+    convenience init(_ launch: Launch, address: String, onEnd: @escaping @Sendable (End) -> Void) throws {
+        var environment = launch.environment
+        environment["AWS_LAMBDA_RUNTIME_API"] = address
+        let arguments = launch.command.map { strdup($0) }
+        let variables = environment.sorted { $0.key < $1.key }.map { strdup("\($0.key)=\($0.value)") }
+        defer { for text in arguments + variables { free(text) } }
+        let (user, group) = (launch.workspace.user, launch.workspace.group)
+        let identifier = busbar_spawn_confined(arguments + [nil], variables + [nil], launch.folder.path, user, group)
+        guard identifier > 0 else {
+            throw Failure(description: "cannot start \(launch.command[0]): \(String(cString: strerror(-identifier)))")
+        }
+        self.init(identifier, onEnd: onEnd)
+    }
+
+    private init(_ identifier: pid_t, onEnd: @escaping @Sendable (End) -> Void) {
         self.identifier = identifier
         let watch = ProgramWatch(group: identifier)
         Thread { onEnd(Self.wait(for: identifier, watch)) }.start()

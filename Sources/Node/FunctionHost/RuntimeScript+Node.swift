@@ -1,0 +1,94 @@
+extension RuntimeScript {
+    static let node: String = #"""
+        "use strict";
+        const fs = require("fs"), http = require("http"), path = require("path"), { pathToFileURL } = require("url");
+        const env = { ...process.env }, agent = new http.Agent({ keepAlive: true }), request = http.request;
+
+        function call(method, target, body) {
+          return new Promise((resolve, reject) => {
+            request(`http://${env.AWS_LAMBDA_RUNTIME_API}/2018-06-01/runtime/${target}`, { method, agent }, (response) => {
+              const parts = [];
+              response.on("data", (part) => parts.push(part)).on("error", reject);
+              response.on("end", () => resolve([response, Buffer.concat(parts)]));
+            }).on("error", reject).end(body);
+          });
+        }
+
+        function describe(error) {
+          console.error(error);
+          if (!(error instanceof Error)) return JSON.stringify({ errorType: typeof error, errorMessage: String(error) });
+          return JSON.stringify({ errorType: error.name, errorMessage: error.message, trace: String(error.stack).split("\n") });
+        }
+
+        const failure = (name, message) => Object.assign(new Error(message), { name: `Runtime.${name}` });
+
+        async function load() {
+          const [stem, ...names] = path.basename(env._HANDLER).split(".");
+          if (names.length === 0) throw failure("MalformedHandlerName", `Bad handler '${stem}': it must be FILE.FUNCTION`);
+          const base = path.resolve(env.LAMBDA_TASK_ROOT, path.dirname(env._HANDLER), stem);
+          const file = [".js", ".mjs", ".cjs", "/index.js"].map((end) => base + end).find((name) => fs.existsSync(name));
+          if (!file) throw failure("ImportModuleError", `Cannot find module '${stem}'`);
+          const loaded = await import(pathToFileURL(file)).catch((error) => {
+            if (error instanceof SyntaxError) throw failure("UserCodeSyntaxError", String(error));
+            throw /MODULE_NOT_FOUND/.test(error?.code) ? failure("ImportModuleError", String(error)) : error;
+          });
+          const found = [loaded, loaded.default].map((root) => names.reduce((value, name) => value?.[name], root));
+          const handler = found.find((value) => typeof value === "function");
+          if (!handler) throw failure("HandlerNotFound", `${env._HANDLER} is undefined or not exported`);
+          return handler;
+        }
+
+        // Runs when nothing is left to wait for, which ends a handler that returns no promise.
+        let onIdle = () => {};
+        process.on("beforeExit", () => onIdle());
+
+        function run(handler, headers, body) {
+          return new Promise((resolve, reject) => {
+            const done = (error, value) => (error == null ? resolve(value) : reject(error));
+            const client = headers["lambda-runtime-client-context"];
+            const context = {
+              functionName: env.AWS_LAMBDA_FUNCTION_NAME,
+              functionVersion: env.AWS_LAMBDA_FUNCTION_VERSION,
+              memoryLimitInMB: env.AWS_LAMBDA_FUNCTION_MEMORY_SIZE,
+              logGroupName: env.AWS_LAMBDA_LOG_GROUP_NAME,
+              logStreamName: env.AWS_LAMBDA_LOG_STREAM_NAME,
+              awsRequestId: headers["lambda-runtime-aws-request-id"],
+              invokedFunctionArn: headers["lambda-runtime-invoked-function-arn"],
+              clientContext: client && JSON.parse(client),
+              getRemainingTimeInMillis: () => Math.max(0, headers["lambda-runtime-deadline-ms"] - Date.now()),
+              callbackWaitsForEmptyEventLoop: true,
+              succeed: resolve,
+              fail: reject,
+              done,
+            };
+            process.env._X_AMZN_TRACE_ID = headers["lambda-runtime-trace-id"];
+            let settle = () => resolve(null);
+            onIdle = () => settle();
+            const result = handler(JSON.parse(body), context, (error, value) => {
+              if (error != null || !context.callbackWaitsForEmptyEventLoop) done(error, value);
+              else settle = () => resolve(value);
+            });
+            if (typeof result?.then !== "function") return;
+            settle = () => reject(failure("NodeJsExit", "The handler's promise was never settled"));
+            result.then(resolve, reject);
+          });
+        }
+
+        async function main() {
+          const wanted = env.AWS_EXECUTION_ENV.split("_").pop(), present = `nodejs${parseInt(process.versions.node)}.x`;
+          if (wanted !== present) console.error(`warning: the function's runtime is ${wanted}, and this host runs it with ${present}`);
+          const handler = await load().catch((error) => call("POST", "init/error", describe(error)).then(() => process.exit(1)));
+          for (;;) {
+            const [{ statusCode, headers }, body] = await call("GET", "invocation/next");
+            if (statusCode !== 200) process.exit(0);
+            const [outcome, result] = await run(handler, headers, body)
+              .then((value) => ["response", JSON.stringify(value) ?? "null"])
+              .catch((error) => ["error", describe(error)]);
+            await call("POST", `invocation/${headers["lambda-runtime-aws-request-id"]}/${outcome}`, result);
+          }
+        }
+
+        main();
+
+        """#
+}

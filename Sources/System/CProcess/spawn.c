@@ -1,0 +1,56 @@
+#define _GNU_SOURCE
+#include "cprocess.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+/* Runs between fork and exec, so it makes only system calls. */
+static int confine(const char *directory, uid_t user, gid_t group, long file_limit) {
+    for (int number = 1; number < NSIG; number++) signal(number, SIG_DFL);
+    int input = open("/dev/null", O_RDONLY);
+    if (input < 0 || dup2(input, STDIN_FILENO) < 0 || setsid() < 0) return -1;
+    if (close_range(3, ~0U, CLOSE_RANGE_CLOEXEC) != 0) {
+        /* Linux before 5.11. */
+        for (int file = 3; file < file_limit; file++) fcntl(file, F_SETFD, FD_CLOEXEC);
+    }
+    if (user != geteuid() && (setgroups(0, NULL) != 0 || setresgid(group, group, group) != 0 || setresuid(user, user, user) != 0)) {
+        return -1;
+    }
+    /* A service may have been given CAP_SETUID as an ambient capability, which would survive the exec. */
+    if (prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0) != 0 && errno != EINVAL) return -1;
+    if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 || chdir(directory) != 0) return -1;
+    sigset_t none;
+    sigemptyset(&none);
+    return sigprocmask(SIG_SETMASK, &none, NULL);
+}
+
+pid_t busbar_spawn_confined(char *const *arguments, char *const *environment, const char *directory, uid_t user, gid_t group) {
+    /* The child reports a failure through this pipe. A successful exec closes it. */
+    int report[2];
+    if (pipe2(report, O_CLOEXEC) != 0) return -errno;
+    long file_limit = sysconf(_SC_OPEN_MAX);
+    sigset_t all, former;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &former);
+    pid_t child = fork();
+    int error = child < 0 ? errno : 0;
+    if (child == 0) {
+        if (confine(directory, user, group, file_limit) == 0) execve(arguments[0], arguments, environment);
+        error = errno;
+        _exit(write(report[1], &error, sizeof error) < 0 ? 126 : 127);
+    }
+    close(report[1]);
+    if (child > 0 && read(report[0], &error, sizeof error) > 0) waitpid(child, NULL, 0);
+    close(report[0]);
+    pthread_sigmask(SIG_SETMASK, &former, NULL);
+    return error == 0 ? child : -error;
+}
+
+int busbar_hide_memory(void) {
+    return prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
+}
