@@ -178,7 +178,7 @@ install_rocksdb() {
 
 # What building, running and testing needs. Swift itself is not a Debian package.
 install_system() {
-    install_packages libnghttp2-dev libssl-dev libjemalloc-dev zlib1g-dev libzstd-dev libexpat1-dev pkg-config openssl curl \
+    install_packages libnghttp2-dev libssl-dev libjemalloc-dev zlib1g-dev libzstd-dev libexpat1-dev libzip-dev pkg-config openssl curl \
         python3 python3-venv tzdata
     install_raft
     install_rocksdb

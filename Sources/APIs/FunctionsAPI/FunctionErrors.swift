@@ -87,7 +87,7 @@ extension TextPattern {
     static let functionQualifier = TextPattern("(|[a-zA-Z0-9$_-]+)", FunctionReference.isQualifier)
 
     static let functionVersion: TextPattern = TextPattern(#"(\$LATEST|[0-9]+)"#) {
-        $0 == FunctionVersion.latest || $0.utf8.allSatisfy((0x30...0x39).contains)
+        $0 == FunctionVersion.latest || $0.utf8.allSatisfy { byte in (0x30...0x39).contains(byte) }
     }
 
     static let functionAlias: TextPattern = TextPattern("(?!^[0-9]+$)([a-zA-Z0-9-_]+)") {

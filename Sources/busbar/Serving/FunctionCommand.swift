@@ -18,10 +18,11 @@ struct FunctionCommand: AsyncParsableCommand {
     struct Run: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "run",
-            abstract: "Start a program that handles the events of a function.",
+            abstract: "Handle the events of a function, with its deployed code or with a program.",
             discussion: """
-                The program speaks the Runtime API of AWS Lambda, as every runtime of AWS does. Any number of these commands can \
-                run a function, on any host that reaches a node. The access key, the region and the node's address come from the \
+                Without a command, the worker fetches the code that was deployed with CreateFunction, and runs it with a session of the \
+                function's role. A program behind -- speaks the Runtime API of AWS Lambda, as every runtime of AWS does. Any number of \
+                workers can run a function, on any host that reaches a node. The access key, the region and the node's address come from the \
                 options, or from the variables and files of the aws command.
                 """
         )
@@ -30,12 +31,14 @@ struct FunctionCommand: AsyncParsableCommand {
         var name: String
         @Option(help: "The handler, for programs that read _HANDLER.")
         var handler: String?
-        @Option(help: "How many seconds the program may take for an event, from 1 to 900.")
-        var timeout = 60
+        @Option(help: "How many seconds the program may take for an event, from 1 to 900. (default: 60)")
+        var timeout: Int?
         @Option(help: "How many seconds the program may take to initialize, from 1 to 3600. (default: --timeout + 10)")
         var initTimeout: Int?
         @Option(help: "How many copies of the program run. Each handles one event at a time.")
         var concurrency = 1
+        @Option(help: "The system user who runs deployed code. The worker must run as root.")
+        var user: String?
         @Option(help: "The URL of the node's API listener.")
         var endpoint: String?
         @Option(help: "The region of the function.")
@@ -51,6 +54,8 @@ struct FunctionCommand: AsyncParsableCommand {
         @Argument(parsing: .postTerminator, help: "The program and its arguments, behind --.")
         var command: [String] = []
 
+        private var seconds: Int { timeout ?? 60 }
+
         func validate() throws {
             let isName = name.utf8.allSatisfy { byte in
                 (0x30...0x39).contains(byte) || (0x61...0x7A).contains(byte | 0x20) || byte == 0x2D || byte == 0x5F
@@ -58,7 +63,7 @@ struct FunctionCommand: AsyncParsableCommand {
             guard isName, (1...64).contains(name.utf8.count) else {
                 throw ValidationError("--name takes 1 to 64 letters, digits, '-' and '_'.")
             }
-            guard (1...900).contains(timeout) else { throw ValidationError("--timeout takes 1 to 900 seconds.") }
+            guard (1...900).contains(seconds) else { throw ValidationError("--timeout takes 1 to 900 seconds.") }
             if let initTimeout, !(1...3_600).contains(initTimeout) {
                 throw ValidationError("--init-timeout takes 1 to 3600 seconds.")
             }
@@ -66,8 +71,11 @@ struct FunctionCommand: AsyncParsableCommand {
             guard proxy == nil || !proxyFromEnvironment else {
                 throw ValidationError("Use only one of --proxy and --proxy-from-environment.")
             }
-            guard !command.isEmpty else {
-                throw ValidationError("Name the program behind --, for example: -- python3 -m awslambdaric app.handler")
+            guard command.isEmpty || user == nil else { throw ValidationError("--user applies only to deployed code.") }
+            guard !command.isEmpty || (handler == nil && timeout == nil) else {
+                throw ValidationError(
+                    "--handler and --timeout need a program behind --. Deployed code has its own settings."
+                )
             }
         }
 
@@ -81,17 +89,22 @@ struct FunctionCommand: AsyncParsableCommand {
             credentials.renewIfDue()
             if case .failure(let failure) = credentials.current, !failure.isTemporary { throw failure }
             credentials.renewInBackground()
-            let job = FunctionJob(
+            var job = FunctionJob(
                 name: name,
                 command: command,
-                environment: environment(variables, region: settings.region),
-                timeout: .seconds(timeout),
-                initTimeout: .seconds(initTimeout ?? timeout + 10),
+                environment: environment(
+                    command.isEmpty ? Self.confined(variables, settings) : variables,
+                    region: settings.region
+                ),
+                timeout: .seconds(seconds),
+                initTimeout: .seconds(initTimeout ?? seconds + 10),
                 handler: handler
             ) { [name] line in
                 // A terminal or a pipe that is gone must not end the worker.
                 StandardStreams.say("busbar function \(name): \(line)")
             }
+            if command.isEmpty { job.workspace = try Workspace(in: variables["TMPDIR"] ?? "/tmp", user: user) }
+            defer { job.workspace?.remove() }
             let signals = await UnixSignalsSequence(trapping: Self.signals)
             let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
             let crew = try await FunctionCrew.start(
@@ -122,7 +135,21 @@ struct FunctionCommand: AsyncParsableCommand {
             return [.sigterm, .sigint] + (isIgnored ? [] : [.sighup])
         }
 
-        /// The variables that AWS sets for a function; those of this process stay.
+        /// What deployed code gets instead of the worker's variables, which may hold or lead to its key.
+        private static func confined(_ own: [String: String], _ settings: AWSSettings) -> [String: String] {
+            var variables = [
+                "PATH": own["PATH"] ?? "/usr/local/bin:/usr/bin:/bin", "LANG": "C.UTF-8",
+                "AWS_ENDPOINT_URL": settings.endpoint,
+                "AWS_CONFIG_FILE": "/dev/null", "AWS_SHARED_CREDENTIALS_FILE": "/dev/null",
+                "AWS_EC2_METADATA_DISABLED": "true",
+            ]
+            for name in ["AWS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS"] {
+                variables[name] = settings.authority.map { URL(fileURLWithPath: $0).path }
+            }
+            return variables
+        }
+
+        /// Adds the variables that AWS sets for a function.
         private func environment(_ own: [String: String], region: String) -> [String: String] {
             let place = FileManager.default.currentDirectoryPath
             var variables = own
@@ -138,7 +165,7 @@ struct FunctionCommand: AsyncParsableCommand {
             variables["LAMBDA_RUNTIME_DIR"] = own["LAMBDA_RUNTIME_DIR"] ?? place
             variables["TZ"] = own["TZ"] ?? ":UTC"
             variables["_HANDLER"] = handler ?? own["_HANDLER"] ?? command.last
-            if let profile { variables["AWS_PROFILE"] = profile }
+            if let profile, !command.isEmpty { variables["AWS_PROFILE"] = profile }
             // The Runtime API is at the loopback address, where no proxy leads.
             for (key, other) in [("no_proxy", "NO_PROXY"), ("NO_PROXY", "no_proxy")] {
                 let hosts = own[key] ?? own[other] ?? ""

@@ -9,6 +9,9 @@ package protocol FunctionPort: AnyObject {
     /// Why nothing runs the function with this ARN now; nil if something does.
     func whyUnserved(_ arn: String) -> String?
 
+    /// How many invocations of the function with this ARN can run at a time.
+    func workerCount(_ arn: String) -> Int
+
     /// Runs a function once, and completes exactly once, on a later turn. `requestID` is a UUID that no other payload has.
     func invoke(
         _ arn: String,
