@@ -53,10 +53,11 @@ enum ModuleTable {
         "Transport": networking,
         "EmbeddedStore": system.union(["CStore", "CRocksDB", "CZstd"]),
         "Compression": ["CZlib", "CZstd"],
+        "ZipFiles": ["CZip", "Glibc"],
         "NodeSettings": process.union(["Yams"]),
         "ClientCredentials": process,
         "RootKeys": process,
-        "FunctionHost": process,
+        "FunctionHost": process.union(["CProcess"]),
         "NodeRuntime": process.union(["CConsole", "ServiceLifecycle", "UnixSignals"]),
         "busbar": process.union(["ArgumentParser", "ServiceLifecycle", "UnixSignals", "Yams"]),
     ]

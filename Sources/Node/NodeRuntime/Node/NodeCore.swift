@@ -104,6 +104,7 @@ final class NodeCore {
         )
         let services = ServiceRegistry.all(archives: configuration.archiveSettings)
         services.install(in: router)
+        router.functionCode.inspector = .beside(eventLoop)
         self.history = try history ?? NodeHistory(configuration.store, side: SideWork(eventLoop: eventLoop))
         if let history = self.history { router.history = EventHistory(history, clock: router.clock) }
         calls = OutboundCalls(configuration, for: router, shard: eventLoop, log: log)
