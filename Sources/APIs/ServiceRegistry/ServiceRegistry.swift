@@ -10,6 +10,7 @@ import IAMAPI
 import IdentityAPI
 import InspectionAPI
 import KMSAPI
+import Mappings
 import Partners
 import Polling
 import QueuesAPI
@@ -32,8 +33,12 @@ package enum ServiceRegistry {
             .init(
                 FunctionService.outline,
                 install: { $0.installFunctions() },
-                api: { FunctionService(router: $0.router) }
+                api: {
+                    FunctionService(router: $0.router)
+                        .including(MappingService(router: $0.router).model, resourceType: "event-source-mapping")
+                }
             ),
+            .init(install: { $0.installMappings() }),
             .init(ScheduleService.outline, api: { ScheduleService(router: $0.router, zones: $0.zones) }),
             .init(MetricService.outline, api: { MetricService(router: $0.router) }),
             .init(install: { $0.installPartners() }),

@@ -1,0 +1,72 @@
+import Authorization
+import Delivery
+import EventModel
+import Polling
+import Router
+import ServiceKit
+
+/// The function of a mapping. It is resolved for each use, so the mapping follows its role and its aliases.
+final class MappedFunction: BatchHandler {
+    private let arn: String
+    private let key: ResourceKey
+    private let reportsItemFailures: Bool
+    private weak var router: EventRouter?
+
+    init(_ mapping: Mapping, at key: ResourceKey, router: EventRouter) {
+        arn = mapping.function
+        reportsItemFailures = mapping.reportsItemFailures
+        self.key = key
+        self.router = router
+    }
+
+    /// A moved row could name a function of another account, whose policy a mapping does not check.
+    private var facts: FunctionFacts? {
+        let found = router?.functionPort?.function(named: arn, region: key.region, account: key.account)
+        return found?.exists == true && found?.resource.account == key.account ? found : nil
+    }
+
+    private var missing: DeliveryFailure { .permanent("NO_RESOURCE", "Function not found: \(arn)") }
+
+    var reader: QueueReader? {
+        guard let facts, let role = facts.role else { return nil }
+        return QueueReader(
+            role: role,
+            session: String(facts.unqualifiedARN.split(separator: ":").last ?? ""),
+            account: key.account,
+            service: "lambda.amazonaws.com",
+            sourceARN: facts.unqualifiedARN
+        )
+    }
+
+    var capacity: Result<Int, DeliveryFailure> {
+        guard let functions = router?.functionPort, facts != nil else { return .failure(missing) }
+        if let reason = functions.whyUnserved(arn) { return .failure(Self.failure("NO_WORKER", reason)) }
+        return .success(max(1, functions.workerCount(arn)))
+    }
+
+    func handle(_ batch: [PolledMessage], completion: @escaping (BatchOutcome) -> Void) {
+        guard let router, let functions = router.functionPort else { return completion(.failed(missing)) }
+        var payload = Array(#"{"Records":["#.utf8)
+        for (index, message) in batch.enumerated() {
+            if index > 0 { payload.append(UInt8(ascii: ",")) }
+            payload += message.encoded
+        }
+        payload += "]}".utf8
+        let ids = reportsItemFailures ? batch.map(\.id) : nil
+        let requestID = EventID.make(using: &router.context.generator)
+        let trace = batch.count == 1 ? batch[0].traceHeader : nil
+        functions.invoke(arn, requestID: requestID, payload: payload, traceHeader: trace ?? "") { result in
+            switch result {
+            case .succeeded(let response):
+                completion(ids.map { BatchOutcome(response: response, messageIDs: $0) } ?? .succeeded)
+            case .failed(let reason): completion(.failed(Self.failure("FUNCTION_ERROR", reason)))
+            case .unserved(let reason): completion(.failed(Self.failure("NO_WORKER", reason)))
+            case .throttled(let reason): completion(.failed(Self.failure("THROTTLING", reason)))
+            }
+        }
+    }
+
+    private static func failure(_ code: String, _ message: String) -> DeliveryFailure {
+        DeliveryFailure(code: code, message: message, isRetryable: true)
+    }
+}
