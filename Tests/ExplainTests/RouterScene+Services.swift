@@ -1,5 +1,6 @@
 import Explain
 import Functions
+import Polling
 import Router
 
 @testable import RouterTestSupport
@@ -8,6 +9,7 @@ extension RouterScene {
     /// A scene with explanations, and functions as targets.
     convenience init(settings: RouterSettings = RouterSettings()) {
         self.init(settings: settings) {
+            $0.installPolling()
             $0.installExplain()
             $0.installFunctions()
         }

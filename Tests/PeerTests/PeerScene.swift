@@ -7,6 +7,7 @@ import Functions
 import HTTPTargets
 import Membership
 import PeerProtocol
+import Polling
 import Queues
 import Router
 import SansIO
@@ -79,6 +80,7 @@ final class PeerScene {
             cell.router.installHTTPTargets()
             cell.router.installFunctions()
             cell.router.installArchiving()
+            cell.router.installPolling()
             cell.router.installExplain()
             cell.router.notice = { [unowned self] in notices[index].append($0) }
             onBoot(index, cell)

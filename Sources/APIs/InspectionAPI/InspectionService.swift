@@ -51,6 +51,7 @@ package final class InspectionService: APIService {
         add("GetLinkPolicy", on: rule, fields: ["bus", "rule", "target"], getLinkPolicy)
         add("GetScheduleTimes", on: schedule, fields: ["group", "schedule"], getScheduleTimes)
         add("ListQueueSizes", on: account, fields: ["prefix", "after", "limit"], listQueueSizes)
+        add("ListPollers", on: account, fields: ["after", "limit"], listPollers)
         add("ListDeadLetterQueues", on: account, fields: [], listDeadLetterQueues)
         add("TestPattern", on: account, fields: ["pattern", "events"], testPattern)
         add("TestTransformer", on: account, fields: ["bus", "rule", "target", "event"], testTransformer)

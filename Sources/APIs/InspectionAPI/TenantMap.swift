@@ -3,6 +3,7 @@ import Authorization
 import EventModel
 import KeyManagement
 import Metrics
+import Polling
 import Router
 import SansIO
 
@@ -60,12 +61,16 @@ private struct TenantMap {
             .object(["resource": .string(one.arn), "key": .string(one.key), "reason": .string(one.reason)])
         }
         let hasMore = overview.otherTargets > 0 || problems.count < overview.targets.count || shown.count < paused.count
+        let (account, region) = (access.call.caller.account, access.call.region)
+        let pollers = bus == nil ? router.pollers.mostUrgent(limit, of: account, in: region) : (first: [], others: 0)
         return [
             "time": .integer(router.now.milliseconds), "countedSince": .integer(activity.since.milliseconds),
             "buses": .array(buses.map { json(of: $0) }), "hasMoreBuses": .bool(names.count > Self.maximumBuses),
             "rules": .array(rules.compactMap { json(of: $0.rule, on: $0.bus) }),
             "hasMoreProblems": .bool(hasMore), "paused": .array(shown),
             "problems": .array(problems.map { .object($0.json(router)) }),
+            "pollers": .array(pollers.first.filter(access.shows).map(\.json)),
+            "hasMorePollers": .bool(pollers.others > 0),
         ]
     }
 

@@ -152,7 +152,7 @@ package final class QueuePoller: QueueWatcher {
             let isIdle = isWatched && isEmpty
             if !isIdle, health.handlerFailure == nil { log(failure) }
             health.handlerFailure = isIdle ? nil : failure
-            if !isIdle { queueChanged() }
+            if isIdle { health.sourceFailure = nil } else { queueChanged() }
         }
     }
 

@@ -61,6 +61,9 @@ static const busbar_console_file files[] = {
     BEGIN("pages/policy.js")
 #embed "web/pages/policy.js"
     END
+    BEGIN("pages/pollers.js")
+#embed "web/pages/pollers.js"
+    END
     BEGIN("pages/queues.js")
 #embed "web/pages/queues.js"
     END

@@ -1,4 +1,5 @@
 import EventModel
+import Polling
 
 /// The response of `GetMap` for a terminal.
 enum TenantMapText {
@@ -22,6 +23,6 @@ enum TenantMapText {
             if omitted > 0 { lines.append("    and \(ShortText.count(omitted, "more rule"))") }
         }
         if map["hasMoreBuses"]?.bool == true { lines.append("There are more buses: name one with --bus.") }
-        return lines
+        return lines + PollerText.lines(map["pollers"]?.array ?? [], hasMore: map["hasMorePollers"]?.bool == true)
     }
 }

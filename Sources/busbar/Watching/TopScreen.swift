@@ -50,7 +50,7 @@ struct TopScreen {
                 + "dead letters \(sum("deadLettered"))   lost \(sum("lost"))   waiting \(view["waiting"]?.integer ?? 0)",
             "",
         ]
-        let targets = targetLines
+        let targets = targetLines + pollerLines
         // Targets that need attention come first, and leave accounts a third of the screen.
         let room = height.map { max(4, $0 - lines.count - 1) }
         let accounts = accountLines
@@ -76,6 +76,22 @@ struct TopScreen {
         let head = ["STATE", "TARGET", "RULE", "ACCOUNT", "WAITING", "OLDEST", "LAST ERROR"]
         let others = view["otherTargets"]?.integer ?? 0
         return TextTable.lines([head] + rows) + (others > 0 ? ["… and \(others) further targets"] : [])
+    }
+
+    private var pollerLines: [String] {
+        let earlier = (former?["pollers"]?.array ?? []).compactMap(\.object)
+        let rows = (view["pollers"]?.array ?? []).compactMap(\.object).map { poller -> [String] in
+            let text = { (name: String) in poller[name]?.string ?? "" }
+            let old = earlier.first { $0["arn"] == poller["arn"] }
+            let ends = ["queue", "target"].map { ShortText.cut(ShortText.name(text($0), in: text("account")), to: 20) }
+            let rates = ["succeeded", "filtered"].map { rate($0, poller, old).map(String.init) ?? "-" }
+            let state = poller["error"] == nil ? text("state") : "FAILS"
+            return [state, ends[0], ends[1], text("account")] + rates + [ShortText.cut(text("error"), to: 200)]
+        }
+        guard !rows.isEmpty else { return [] }
+        let head = ["STATE", "QUEUE", "TARGET", "ACCOUNT", "DONE/s", "FILTERED/s", "LAST ERROR"]
+        let others = view["otherPollers"]?.integer ?? 0
+        return [""] + TextTable.lines([head] + rows) + (others > 0 ? ["… and \(others) more mappings and pipes"] : [])
     }
 
     private var accountLines: [String] {

@@ -6,6 +6,7 @@ import Explain
 import Functions
 import NodeSettings
 import Partners
+import Polling
 import Queues
 import Replication
 import Router
@@ -152,9 +153,11 @@ final class AdminEndpoints: HTTPRequestHandler {
             let sessions = SessionMap(router, filter: filter)
             var json = map.json.object ?? [:]
             json["sessions"] = sessions.json
-            return AdminResponse.json([
-                "map": .object(json), "lines": .array((map.lines + sessions.lines).map(JSONValue.string)),
-            ])
+            let pollers = PollerMap(router, filter: filter)
+            json["pollers"] = .array(pollers.json)
+            json["otherPollers"] = .integer(pollers.others)
+            let lines = map.lines + sessions.lines + pollers.lines
+            return AdminResponse.json(["map": .object(json), "lines": .array(lines.map(JSONValue.string))])
         } catch {
             return AdminResponse.json(["error": .string(error.text)], status: 400)
         }
@@ -201,6 +204,7 @@ final class AdminEndpoints: HTTPRequestHandler {
         page.add(router.moves)
         page.add(router.functions.total)
         page.add(router.webhookSources)
+        page.add(router.pollers)
         page.add(router.schedules, of: router.catalog.state.accounts)
         page.add(router.archives, now: router.now)
         page.add(router.replays)

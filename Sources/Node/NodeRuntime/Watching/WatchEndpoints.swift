@@ -1,4 +1,5 @@
 import EventModel
+import Polling
 import Router
 import SansIO
 
@@ -32,7 +33,11 @@ struct WatchEndpoints {
             return MaintenanceEndpoints.refuse("an account has twelve digits", reply)
         }
         router.overview(of: account) { [router] overview in
-            reply.send(AdminResponse.json(overview.json(router)))
+            let pollers = router.pollers.mostUrgent(Overview.mostTargets, of: account)
+            var fields = overview.json(router)
+            fields["pollers"] = .array(pollers.first.map(\.json))
+            fields["otherPollers"] = .integer(pollers.others)
+            reply.send(AdminResponse.json(fields))
         }
     }
 

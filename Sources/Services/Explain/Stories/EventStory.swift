@@ -13,7 +13,7 @@ public struct EventStory: Sendable, Equatable {
             case targetMissing, roleRefused, permissionMissing, targetRefused
             case cellAway, throttled, nodeProblem, keyUnavailable, targetFailing, receivedTooOften
             case busMissing, ruleDisabled, ruleChanged, patternMismatch, wrongBus, noRules, noTargets, sourcePending
-            case consumed, received, inQueue, gone, delivered, elsewhere, underWay, lost, unknown
+            case consumed, received, inQueue, filtered, gone, delivered, elsewhere, underWay, lost, unknown
         }
 
         /// The kind.

@@ -16,6 +16,8 @@ struct PlacedMessage: Sendable, Equatable {
     var end: String?
     /// When a consumer deleted it here.
     var deleted: Timestamp?
+    /// What a mapping or a pipe did with it here last.
+    var polled: PollOutcome?
     /// Whether the queue has the message at present; nil if that is not known.
     var isThere: Bool?
 
@@ -66,6 +68,9 @@ extension EventStory.TargetPart {
             case .moved:
                 present = PlacedMessage(queue: fact.next ?? "(unknown)")
                 notes.append("\(time) moved to queue \(present.queue)")
+            case .polled:
+                present.polled = fact.next.flatMap(PollOutcome.init(text:))
+                if let outcome = present.polled { notes.append("\(time) \(outcome.summary)") }
             default: break
             }
             placed = present

@@ -388,6 +388,7 @@ extension StoryCause {
     private func outcome(of message: PlacedMessage) -> (Int, Cause) {
         let place = short(message.queue)
         if let source = message.source { return (1, receivedTooOften(message, source)) }
+        if let cause = polled(message) { return cause }
         if let time = message.deleted {
             let text = "A consumer took the event from \(place), and deleted the message at \(EventStory.text(time))."
             return (6, Cause(kind: .consumed, text: text, advice: "look for another program that reads this queue."))

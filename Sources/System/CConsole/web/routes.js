@@ -6,6 +6,7 @@ import { deadLetterQueuesPage, deadLettersPage } from "./pages/dead-letters.js";
 import { eventsPage } from "./pages/events.js";
 import { certificatesPage, doctorPage, edgesPage, tenantsPage } from "./pages/operator.js";
 import { overviewPage } from "./pages/overview.js";
+import { pollersPage } from "./pages/pollers.js";
 import { queuePage, queuesPage } from "./pages/queues.js";
 import { rulePage } from "./pages/rule.js";
 import { schedulesPage } from "./pages/schedules.js";
@@ -23,6 +24,7 @@ export const sections = {
       pages: { buses: busesPage, "buses/*": busPage, "buses/*/new-rule": rulePage, "buses/*/rules/*": rulePage },
     },
     { title: "Queues", icon: "queue", pages: { queues: queuesPage, "queues/*": queuePage } },
+    { title: "Pipes and mappings", icon: "target", pages: { pollers: pollersPage } },
     {
       title: "Dead letters",
       icon: "letter",

@@ -98,6 +98,7 @@ interface TenantMap {
   problems: Problem[];
   paused: { resource: string; key: string; reason: string }[];
   hasMoreProblems: boolean;
+  pollers?: Fields[];
 }
 
 interface QueueSize {

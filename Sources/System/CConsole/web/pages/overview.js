@@ -4,6 +4,7 @@ import { live } from "../ui/live.js";
 import { href } from "../ui/names.js";
 import { badge, card, heading, link, muted } from "../ui/widgets.js";
 import { drawMap } from "./map.js";
+import { failingPollersCard } from "./pollers.js";
 import { problemsCard, Rates, ratePauses, workloadStats } from "./workload.js";
 
 /** @param {View} view */
@@ -16,14 +17,16 @@ export async function overviewPage({ query, signal }) {
       /** @type {TenantMap} */
       const map = await call("inspect", "GetMap", { bus, limit: 30 }, signal);
       const problems = problemsCard(map.problems, [], map.paused);
+      const pollers = failingPollersCard(map.pollers ?? []);
       const hint = map.hasMoreBuses
         ? link("#/buses", "Only 100 buses count here. List all")
         : muted("Each shield shows the policy of its link");
       return [
         workloadStats(map.buses, rates, map.time),
         problems,
+        pollers,
         card(
-          ["Map", !problems && !map.hasMoreProblems && badge("good", "No target is failing")],
+          ["Map", !problems && !pollers && !map.hasMoreProblems && badge("good", "No target is failing")],
           drawMap(map, rates),
           hint,
         ),

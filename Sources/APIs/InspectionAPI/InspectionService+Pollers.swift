@@ -1,0 +1,37 @@
+import AWSWire
+import EventModel
+import Polling
+import Router
+import SansIO
+
+extension InspectionService {
+    func listPollers(_ account: AccountID, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+        var input = ConstraintChecker(call.input)
+        let after = input.string("after", length: 1...256) ?? ""
+        let limit = input.integer("limit", range: 1...100) ?? 100
+        try input.finish()
+        let access = access(of: call)
+        let kinds = PollerDefinition.Kind.allCases.filter(access.lists)
+        let arns = router.pollers.arns(of: account)
+        var page: [QueuePoller] = []
+        for arn in arns[arns.orderedIndex { $0 <= after }...] where page.count <= limit {
+            guard let poller = router.pollers[arn], poller.definition.region == call.region else { continue }
+            if kinds.contains(poller.definition.kind) { page.append(poller) }
+        }
+        var output: JSONObject = ["pollers": .array(page.prefix(limit).filter(access.shows).map(\.json))]
+        if page.count > limit { output.put("next", page[limit - 1].definition.arn) }
+        respond(.success(output))
+    }
+}
+
+extension CallerAccess {
+    fileprivate func lists(_ kind: PollerDefinition.Kind) -> Bool {
+        allows(kind == .pipe ? "pipes:ListPipes" : "lambda:ListEventSourceMappings", on: call.anyResource)
+    }
+
+    /// The status quotes filters. Lambda's list has them too, but that of Pipes does not.
+    func shows(_ poller: QueuePoller) -> Bool {
+        let (kind, arn) = (poller.definition.kind, poller.definition.arn)
+        return lists(kind) && (kind == .mapping || allows("pipes:DescribePipe", on: resource(arn)))
+    }
+}

@@ -1,0 +1,51 @@
+import Delivery
+import EventModel
+import Polling
+import Queues
+import Router
+
+/// Messages in queues that mappings and pipes read.
+extension StoryCause {
+    /// The rank and the cause; nil if no poller explains where the message is.
+    func polled(_ message: PlacedMessage) -> (Int, Cause)? {
+        guard let outcome = message.polled else { return message.isGone ? nil : waitingForPoller(message) }
+        let text = "The event came to \(short(message.queue)), and \(outcome.summary)."
+        switch outcome.result {
+        case .succeeded: return (9, Cause(kind: .delivered, text: text))
+        case .filtered:
+            let advice = "change the filter if it should match. Consumers with different filters need a queue each."
+            return (5, Cause(kind: .filtered, text: text, advice: advice))
+        case .failed:
+            let advice = "busbar map shows the last error. The message returns after its visibility timeout."
+            return message.isGone ? nil : (2, Cause(kind: .targetFailing, text: text, advice: advice))
+        }
+    }
+
+    private func waitingForPoller(_ message: PlacedMessage) -> (Int, Cause)? {
+        // Only a queue that the asker may see has been searched for the message.
+        guard message.isThere == true, message.received == nil,
+            let queue = ARN(message.queue).flatMap({ QueueKey($0) })
+        else { return nil }
+        let own = router.pollers.pollers(reading: queue).filter { $0.definition.account == queue.account }
+        guard let poller = own.first(where: \.definition.isEnabled) ?? own.first else { return nil }
+        let name = "\(poller.definition.kind.rawValue) \(poller.definition.name)"
+        let state = poller.state.rawValue + (poller.problem.map { " (\($0.code))" } ?? "")
+        let text = "The event waits in \(short(message.queue)) for \(name), which is \(state)."
+        let advice = poller.state == .stopped ? "enable or start it." : "busbar map shows its progress and last error."
+        return (7, Cause(kind: .inQueue, text: text, advice: advice))
+    }
+}
+
+extension PollOutcome {
+    /// What happened, as the end of a sentence.
+    var summary: String {
+        let kind = ARN(poller)?.service == "pipes" ? "pipe" : "mapping"
+        let name = "\(kind) \(poller.split { $0 == ":" || $0 == "/" }.last ?? "")"
+        let reason = detail.isEmpty ? "" : ": \(detail)"
+        switch result {
+        case .succeeded: return "\(name) processed the message"
+        case .failed: return "\(name) failed to process the message\(reason)"
+        case .filtered: return "the filter of \(name) removed the message\(reason)"
+        }
+    }
+}

@@ -1,0 +1,46 @@
+import { call } from "../api/client.js";
+import { h } from "../ui/dom.js";
+import { number, sentence } from "../ui/format.js";
+import { live } from "../ui/live.js";
+import { resource } from "../ui/names.js";
+import { pager, pageSize, position, table } from "../ui/table.js";
+import { badge, card, empty, heading } from "../ui/widgets.js";
+
+/** @type {Record<string, Parameters<typeof badge>[0]>} */
+const tones = { blocked: "bad", failing: "warn", active: "good", idle: "good" };
+
+/** @param {string} [text] */
+const below = (text) => text && h("small", { class: "muted clamp", title: text }, text);
+
+/** @type {Column<Fields>[]} */
+const columns = [
+  {
+    title: "Route",
+    cell: (row) => [
+      h("strong", "", resource(row.queue), " → ", resource(row.target)),
+      below(`${sentence(row.kind)} ${row.name}`),
+      below(row.lastFiltered && `Last filtered: ${row.lastFiltered.reason}`),
+    ],
+  },
+  { title: "State", cell: (row) => [badge(tones[row.state] ?? "plain", sentence(row.state)), below(row.error)] },
+  { title: "In flight", isNumber: true, cell: (row) => number(row.inFlight) },
+  { title: "Succeeded", isNumber: true, cell: (row) => number(row.succeeded) },
+  { title: "Failed", isNumber: true, cell: (row) => number(row.failed) },
+  { title: "Filtered", isNumber: true, cell: (row) => number(row.filtered) },
+];
+
+/** @param {Fields[]} pollers */
+export function failingPollersCard(pollers) {
+  const rows = table(pollers.filter((row) => row.error).slice(0, 5), columns);
+  return rows && card("Failing pipes and mappings", rows);
+}
+
+/** @param {View} view */
+export async function pollersPage(view) {
+  const list = live(view.signal, async () => {
+    const page = await call("inspect", "ListPollers", { after: position(view).after, limit: pageSize });
+    const hint = "Create one with aws pipes create-pipe or aws lambda create-event-source-mapping.";
+    return [table(page.pollers, columns) ?? empty("No pipes or mappings to show", hint), pager(view, page.next)];
+  });
+  return [heading("Pipes and mappings", "Counts begin at the last restart or failover."), card("Consumers", list)];
+}
