@@ -42,7 +42,7 @@ struct DenyTable {
         addWebhookSources()
         addInspection()
         addMetrics()
-        rows = Self.keyRows(scene) + rows + Self.iamRows(scene)
+        rows = Self.keyRows(scene) + Self.mappingRows(scene) + rows + Self.iamRows(scene)
     }
 
     private mutating func add(
@@ -220,7 +220,7 @@ struct DenyTable {
         // Each needs its own action, and some an action of the ordinary API too.
         let table: [(String, Resource, String, String?)] = [
             ("GetMap ExplainEvent TestPattern TestTransformer", none, "", nil),
-            ("ListQueueSizes ListDeadLetterQueues", none, "", nil),
+            ("ListQueueSizes ListDeadLetterQueues ListPollers", none, "", nil),
             ("GetLinkPolicy", rule, "'bus':'b','rule':'r','target':'t'", "events:ListTargetsByRule"),
             ("GetScheduleTimes", schedule, "'schedule':'s'", "scheduler:GetSchedule"),
             (

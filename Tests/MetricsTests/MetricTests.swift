@@ -4,6 +4,16 @@ import Testing
 @testable import Metrics
 
 @Suite struct MetricTests {
+    @Test func earlierReleasesReadAPipeAsAQueueWithoutMetrics() throws {
+        let account = try #require(AccountID("111122223333"))
+        let row: [UInt8] = [1, MetricSubject.Kind.queue.rawValue] + Array("\u{1}r\0\u{3}7/p\0\0".utf8)
+        let directory = try #require(MetricDirectory(row, of: account))
+        #expect(directory.number(of: MetricSubject(.pipe, account: account, region: "r", name: "p")) == 0)
+        #expect(directory.encoded == row)
+        let slots = { (kind: MetricSubject.Kind) in Set(Metric.allCases.filter { $0.subjects == [kind] }.map(\.slot)) }
+        #expect(slots(.queue).isDisjoint(with: slots(.pipe).union(slots(.mapping))))
+    }
+
     @Test func aSubjectIsFoundByExactlyItsDimensions() throws {
         let account = try #require(AccountID("111122223333"))
         for metric in Metric.allCases {

@@ -216,7 +216,7 @@ role = iam.create_role(RoleName="staff", AssumeRolePolicyDocument=trust)["Role"]
 iam.put_role_policy(RoleName="staff", PolicyName="p", PolicyDocument=policy({"Effect": "Allow", "Action": "*", "Resource": "*"}))
 session = b.client("sts").assume_role(RoleArn=role, RoleSessionName="bo")["Credentials"]
 Tenant(node, B, [session[name] for name in ("AccessKeyId", "SecretAccessKey", "SessionToken")]).sign_in(browser)
-for text in tour("", "events", f"events/{marked}", "buses", "queues", "dead-letters", "schedules", "archives", "sources"):
+for text in tour("", "events", f"events/{marked}", "buses", "queues", "pollers", "dead-letters", "schedules", "archives", "sources"):
     check(not any(word in text for word in (A, "marked", "invoices", "bold")), text)
 
 part("a read-only user changes nothing")
