@@ -12,7 +12,10 @@ extension EmbeddedStore: ConversionPort {
     package func plaintext(from cursor: ConversionCursor, completion: @escaping StoreCompletion<PlaintextPage>) {
         submit(
             bytes: RocksEngine.conversionBytes,
-            { engine throws(StoreError) in try engine.plaintext(from: cursor) },
+            { engine throws(StoreError) in
+                if cursor.section == 0 { try engine.clearResidentLog() }
+                return try engine.plaintext(from: cursor)
+            },
             completion: completion
         )
     }

@@ -76,8 +76,10 @@ extension EmbeddedStore {
 
     private func accept(_ pending: PendingAppend, at offset: Int) {
         var sequence = pending.firstSequence
+        var end = offset + JournalFormat.firstRecordOffset(settling: pending.settling.count)
         for index in pending.records.indices {
-            table.add(sequence: sequence, offset: offset, targets: pending.records[index].targets)
+            end += JournalFormat.recordBytes(of: pending.records[index])
+            table.add(sequence: sequence, offset: offset, eventEnd: end, targets: pending.records[index].targets)
             sequence += 1
         }
         appendedRecords += UInt64(pending.records.count)
@@ -187,7 +189,11 @@ extension EmbeddedStore {
         if let last = records.last { latestSpilled = max(latestSpilled, last.sequence) }
         submit(
             .whenWritten,
-            { engine throws(StoreError) in try engine.spill(records, from: file, givesUp: givesUp) },
+            { [latestSpilled] engine throws(StoreError) in
+                // A send may have overtaken this move. The journal must get no note of a resident message.
+                try engine.spillResidents(through: MessageKey(major: latestSpilled, minor: .max))
+                return try engine.spill(records, from: file, givesUp: givesUp)
+            },
             completion: { [unowned self] result in
                 isSpilling = false
                 guard case .success(let spilled) = result else {

@@ -132,6 +132,7 @@ extension EmbeddedStore {
         )
         var table = scan.table
         try removeMoved(from: &table, engine)
+        try engine.recoverResidents(settling: &table)
         let parts = StoreParts(
             configuration: configuration,
             directory: directory,
@@ -238,7 +239,7 @@ extension EmbeddedStore {
             threads.append(try WorkerThread(name: "busbar-scrub") { scrubber.run() })
             threads.append(
                 try WorkerThread(name: "busbar-rocksdb") {
-                    owned.value.run(queue)
+                    owned.value.run(queue) { engine throws(StoreError) in try engine.spillOldResidents() }
                     owned.value.shutDown()
                 }
             )

@@ -6,17 +6,32 @@ extension EmbeddedStore {
     public func send(_ send: QueueSend, completion: @escaping StoreCompletion<[RepeatedMessage]>) {
         // Only durable sends have new sequences as keys. The keys of others belong to accepted deliveries.
         if send.durable, let unreserved { return later { completion(.failure(unreserved)) } }
+        let ends = eventEnds(of: send)
         submit(
             send.durable ? .whenSynchronised : .inSendOrder,
-            isUrgent: send.durable,
+            isUrgent: send.durable || send.isShortLived,
             at: .queue(send.queue),
             bytes: send.messages.reduce(0) { $0 + $1.content.count + Self.rowBytes },
-            { engine throws(StoreError) in try engine.send(send) },
+            { engine throws(StoreError) in try engine.send(send, eventEnds: ends) },
             completion: { [unowned self] result in
                 if case .success = result { settle(send.settling) }
                 completion(result)
             }
         )
+    }
+
+    /// Where the journal has the event of each message, if the messages may stay in memory: each must settle its own delivery.
+    private func eventEnds(of send: QueueSend) -> [EventEnd]? {
+        guard send.isShortLived, !send.durable, !send.mayRepeat, send.finishing.isEmpty,
+            send.settling.count == send.messages.count, !send.messages.isEmpty
+        else { return nil }
+        var ends: [EventEnd] = []
+        ends.reserveCapacity(send.settling.count)
+        for (index, ref) in send.settling.enumerated() {
+            guard send.messages[index].key == MessageKey(ref), let end = table.eventEnd(of: ref) else { return nil }
+            ends.append(end)
+        }
+        return ends
     }
 
     /// Receives visible messages and hides them for a while.

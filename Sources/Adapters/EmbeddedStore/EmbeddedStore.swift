@@ -384,9 +384,14 @@ public final class EmbeddedStore: StorePort {
             return
         }
         phase = .closingRocks
-        enqueue(.whenSynchronised, isUrgent: true, isLast: true, { _ throws(StoreError) in }) { [self] _ in
-            closeJournal()
-        }
+        // An earlier release may open the store next. If the spill fails, the messages are recovered as after a crash.
+        enqueue(
+            .whenSynchronised,
+            isUrgent: true,
+            isLast: true,
+            { engine throws(StoreError) in try engine.spillResidents() },
+            completion: { [self] _ in closeJournal() }
+        )
     }
 
     /// Closes the journal, which has received the last notes of RocksDB.

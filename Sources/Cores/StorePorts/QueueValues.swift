@@ -49,6 +49,11 @@ public struct QueueMessage: Sendable, Equatable {
     /// Body and attributes as the queue driver encodes them. Opaque to the store.
     public var content: [UInt8]
 
+    /// Whether it has no group, no deduplication, no delay and no receives.
+    package var isPlain: Bool {
+        group == nil && deduplication == nil && visibleAt == sentAt && receiveCount == 0 && firstReceivedAt == nil
+    }
+
     /// Creates a message.
     public init(
         key: MessageKey,
@@ -88,6 +93,8 @@ public struct QueueSend: Sendable, Equatable {
     /// True when completion must wait for the disk (an API call); false when the deliveries' intake records or parked
     /// rows still protect the messages until the store syncs.
     public var durable: Bool
+    /// A hint that consumers keep up with the queue, so that a store can avoid work for the long term. It changes no result.
+    package var isShortLived: Bool = false
 
     /// Creates a send.
     public init(

@@ -19,7 +19,7 @@ struct FilePurge: Sendable {
             return state.completed != state.requested && (rocks.hasLog || state.trimmed == state.requested)
         }
         guard let request, isDue else { return }
-        let payloads = request.includesPayloads ? RowFamily.allCases.filter(\.holdsBodies) + [.parked] : []
+        let payloads = request.includesPayloads ? RowFamily.allCases.filter(\.holdsBodies) + [.parked, .count] : []
         // This also ends RocksDB's write-ahead log.
         try rocks.flush()
         for family in payloads + [.configuration] { try rocks.rewrite(family) }

@@ -20,6 +20,8 @@ struct QueueStates {
         var removed: UInt64 = 0
         /// The hidden messages; nil until somebody asks for them.
         var hidden: HiddenMessages?
+        /// The written size of the resident messages, which no other field counts.
+        var resident: QueueSize = .zero
         var isDirty = false
 
         mutating func place(_ row: MessageRow, _ key: MessageKey) {
@@ -33,9 +35,14 @@ struct QueueStates {
         }
 
         var size: QueueSize {
-            let oldest = min(firstSent, line.firstSent)
-            let isKnown = count > 0 && firstSent > 0 && line.firstSent > 0 && oldest < .max
-            return QueueSize(count: count, bytes: bytes, oldest: isKnown ? Timestamp(ordered: oldest) : nil)
+            guard count > 0 else { return resident }
+            let oldest = min(firstSent, line.firstSent, resident.oldest?.ordered ?? .max)
+            let isKnown = firstSent > 0 && line.firstSent > 0 && oldest < .max
+            return QueueSize(
+                count: count + resident.count,
+                bytes: bytes + resident.bytes,
+                oldest: isKnown ? Timestamp(ordered: oldest) : nil
+            )
         }
     }
 
@@ -146,10 +153,8 @@ struct QueueStates {
 
     private static func isInLine(_ message: QueueMessage, _ state: QueueState?) -> Bool {
         guard let state, let newest = state.newest else { return false }
-        return message.group == nil && message.deduplication == nil && message.key > newest
-            && message.key >= state.line.unread
+        return message.isPlain && message.key > newest && message.key >= state.line.unread
             && message.sentAt.ordered >= state.line.newestSent
-            && message.visibleAt == message.sentAt && message.receiveCount == 0 && message.firstReceivedAt == nil
     }
 
     mutating func add(_ message: QueuedKey, bytes: Int) {
@@ -165,6 +170,15 @@ struct QueueStates {
     mutating func note(_ queue: UInt64, newest: MessageKey, newestSent: UInt64) {
         states[queue, default: QueueState()].newest = newest
         states[queue, default: QueueState()].line.newestSent = newestSent
+    }
+
+    mutating func note(_ queue: UInt64, resident: QueueSize) {
+        var state = self[queue]
+        guard state.resident != resident else { return }
+        state.resident = resident
+        let isForgotten = state.size.count == 0 && !state.isDirty && states.count > Self.remembered
+        states[queue] = isForgotten ? nil : state
+        changes.append((queue, state.size))
     }
 
     mutating func subtract(_ queue: UInt64, _ count: UInt64 = 1, bytes: UInt64) {
@@ -253,7 +267,7 @@ struct QueueStates {
             CountRows.write(Self.kind, queue, state.count, unread.major, unread.minor, to: batch)
             CountRows.write(Self.bytesKind, queue, state.count > 0 ? state.bytes : 0, state.count, to: batch)
             changes.append((queue, state.size))
-            let isForgotten = state.count == 0 && states.count > Self.remembered
+            let isForgotten = state.size.count == 0 && states.count > Self.remembered
             if isForgotten {
                 states[queue] = nil
             } else {

@@ -1,3 +1,4 @@
+import DequeModule
 import StorePorts
 
 /// The RocksDB thread: runs operations in order, writes many in one batch, and synchronises the log once for all that wait
@@ -12,12 +13,14 @@ final class RocksEngine {
         var settled: [DeliveryRef] = []
         /// The segments before this one are free.
         var releaseBefore: UInt64?
+        /// These and earlier notes cover the rows of the ``ResidentLog`` before this one.
+        var residentFloor: UInt64 = 0
 
         mutating func release(before oldest: UInt64) { releaseBefore = max(oldest, releaseBefore ?? 0) }
     }
 
     private let path: String
-    private let configuration: EmbeddedStoreConfiguration
+    let configuration: EmbeddedStoreConfiguration
     private let files: FileOperations
     let journal: Journal
     /// The way into the log of a cell; nil for a lone node.
@@ -40,6 +43,7 @@ final class RocksEngine {
     var groups: QueueGroups
     var spilled: SpilledIntake
     var archived: ArchivedDeliveries
+    let residents: ResidentMessages
     /// Counts the unencrypted messages that moved to a dead-letter queue, which a conversion could miss.
     var plaintextRedrives: UInt64 = 0
 
@@ -63,13 +67,15 @@ final class RocksEngine {
     private var unsynchronisedSince: UInt64?
     private var settledInBatch: [DeliveryRef] = []
     private var untold = JournalNews()
+    /// The number of the latest note that the journal has taken.
+    private var lastNote: UInt64 = 0
     /// The synchronisation that is under way on another thread, which has ``floor`` meanwhile, and what the journal hears after it.
     private var background: (work: BackgroundSynchronisation, news: JournalNews)?
     /// The same for the active member of a cell, which has no log of RocksDB.
     var persistence: RowPersistence?
     private var isClosing = false
 
-    private static let batchBytes = 1 << 20
+    static let batchBytes = 1 << 20
     private static let reopenDelays: ClosedRange<UInt64> = 20_000_000...1_000_000_000
     private static let repeatDelay: UInt64 = 1_000_000_000
     /// The maximum of postponed operations. If more are lost, deliveries only repeat after a restart.
@@ -113,18 +119,24 @@ final class RocksEngine {
         groups = try QueueGroups(database)
         spilled = try SpilledIntake(database)
         archived = try ArchivedDeliveries(database)
+        residents = ResidentMessages(journal)
         posted = (backlogs.total, UInt64(spilled.count))
         janitor.attach(database.space)
         scrubber.attach(database.space)
     }
 
-    /// Runs operations until the last, which closes the store.
-    func run(_ queue: RocksQueue) {
+    /// Runs operations until the last, which closes the store. `spill` runs whenever resident messages are due.
+    func run(_ queue: RocksQueue, spill: @escaping @Sendable (RocksEngine) throws(StoreError) -> Void) {
         let lag = configuration.lazySynchronisationMilliseconds * 1_000_000
-        while !isClosing, let operations = queue.take(until: deadline(lag)) {
+        while !isClosing, let operations = queue.take(until: earlier(deadline(lag), spillDeadline)) {
             repeatWhenDue()
             for operation in operations { perform(operation) }
+            if !isClosing, let due = spillDeadline, due <= monotonicNanoseconds() { performSpill(spill) }
             try? flush()
+            if breakage == nil {
+                residents.log.advanceFloor()
+                if let oldest = residents.takeRelease() { untold.release(before: oldest) }
+            }
             postFinished()
             if background?.work.isOver == true { finishBackground() }
             let isOverdue = unsynchronisedSince.map { $0 + lag <= monotonicNanoseconds() } ?? false
@@ -135,6 +147,26 @@ final class RocksEngine {
             }
             postFinished()
         }
+    }
+
+    private func earlier(_ first: UInt64?, _ second: UInt64?) -> UInt64? {
+        first.map { min($0, second ?? $0) } ?? second
+    }
+
+    /// A spill also reopens RocksDB, which a pending release of segments must wait for.
+    private var spillDeadline: UInt64? {
+        if breakage != nil, residents.isReleasePending { return residents.nextSpill }
+        return residents.log.live.first.map { max(deadline(of: $0), residents.nextSpill) }
+    }
+
+    private func performSpill(_ spill: @escaping @Sendable (RocksEngine) throws(StoreError) -> Void) {
+        residents.nextSpill = monotonicNanoseconds() + Self.repeatDelay
+        let work: @Sendable (RocksEngine) throws(StoreError) -> Void = { engine throws(StoreError) in
+            try spill(engine)
+            engine.residents.nextSpill = 0
+        }
+        // The shard ignores this number. With zero, failed attempts would pile up.
+        perform(RocksOperation(number: .max, completion: .whenWritten, work: work, fail: { _ in }))
     }
 
     private func deadline(_ lag: UInt64) -> UInt64? {
@@ -245,6 +277,8 @@ final class RocksEngine {
     /// - Throws: the error of RocksDB. In this case, the operations in the batch have failed.
     func flush() throws(StoreError) {
         if !batch.isEmpty {
+            residents.log.write(to: batch, journal)
+            residents.reportSizes(to: &queues)
             backlogs.writeCounts(to: batch)
             queues.writeCounts(to: batch)
             groups.write(to: batch)
@@ -365,11 +399,17 @@ final class RocksEngine {
         defer { untold = JournalNews() }
         unsynchronisedSince = nil
         archived.prepareNote()
+        untold.residentFloor = residents.log.floor
         return untold
     }
 
     private func tell(_ news: JournalNews) {
-        if !news.settled.isEmpty { archived.noted(journal.note(deliveries: news.settled, events: [])) }
+        if !news.settled.isEmpty {
+            let note = journal.note(deliveries: news.settled, events: [])
+            archived.noted(note)
+            if note != .max { lastNote = note }
+        }
+        residents.log.noted(before: news.residentFloor, by: lastNote)
         if let oldest = news.releaseBefore, changes?.failure == nil {
             do throws(StoreError) { try journal.release(before: oldest) } catch { integrity.reportFailure(error) }
         }
@@ -464,6 +504,7 @@ final class RocksEngine {
         archived = try ArchivedDeliveries(database)
         // A write that has failed may have taken effect.
         noteFromStart(archived.deliveries)
+        try reloadResidents(from: database)
     }
 
     /// Writes the rows that the active member of a cell has only in memory, before the database closes. If that fails, the store ends,
@@ -489,7 +530,7 @@ final class RocksEngine {
     }
 
     /// Marks deliveries as done in the journal, once the current writes are on disk.
-    func noteWhenSynchronised(_ refs: [DeliveryRef]) {
+    func noteWhenSynchronised(_ refs: some Sequence<DeliveryRef>) {
         settledInBatch.append(contentsOf: refs)
     }
 
@@ -500,9 +541,9 @@ final class RocksEngine {
         unsynchronisedSince = monotonicNanoseconds()
     }
 
-    /// Releases journal segments once the current writes are on disk.
+    /// Releases journal segments once no resident message needs them and the current writes are on disk.
     func releaseSegments(before oldest: UInt64) {
-        untold.release(before: oldest)
+        residents.requestRelease(before: oldest)
     }
 
     /// Throws when the disk has too little room for a durable write.

@@ -25,11 +25,14 @@ enum JournalFormat {
 
     /// Bytes of the frame of an append, with header and padding.
     static func frameBytes(of records: [IntakeRecord], settling: Int) -> Int {
-        var total = frameHeaderBytes + payloadPrefixBytes + settling * 16
-        for record in records {
-            total += recordPrefixBytes + record.targets.count * 8 + record.event.count
-        }
-        return roundUp(total, to: 8)
+        roundUp(records.reduce(firstRecordOffset(settling: settling)) { $0 + recordBytes(of: $1) }, to: 8)
+    }
+
+    static func firstRecordOffset(settling: Int) -> Int { frameHeaderBytes + payloadPrefixBytes + settling * 16 }
+
+    /// Bytes of a record, which ends with its event.
+    static func recordBytes(of record: IntakeRecord) -> Int {
+        recordPrefixBytes + record.targets.count * 8 + record.event.count
     }
 
     /// Bytes of a frame of notes.

@@ -1,6 +1,6 @@
 import Checksums
-import Glibc
 import SansIO
+import StorePorts
 
 /// The events that the active member has put into the log lately, by their sequences, so that rows can refer to them.
 struct RecentEvents {
@@ -96,7 +96,7 @@ struct RecentEvents {
         return piece.change.withUnsafeBytes { change -> (reference: EventReference, index: UInt64)? in
             let start = StoreChange.frameHeadBytes + event.start
             let bytes = UnsafeRawBufferPointer(rebasing: change[start..<start + event.count])
-            let count = Self.commonEnd(value, bytes)
+            let count = value.commonSuffixCount(with: bytes)
             guard count >= Self.leastBytes else { return nil }
             let reference = EventReference(
                 segment: piece.segment,
@@ -106,25 +106,5 @@ struct RecentEvents {
             )
             return (reference, piece.index)
         }
-    }
-
-    /// How many bytes are the same at the end of both.
-    private static func commonEnd(_ left: UnsafeRawBufferPointer, _ right: UnsafeRawBufferPointer) -> Int {
-        let most = min(left.count, right.count)
-        // Nearly always, one ends with all of the other. Memory is read faster from the front.
-        if let first = left.baseAddress, let second = right.baseAddress,
-            memcmp(first + left.count - most, second + right.count - most, most) == 0
-        {
-            return most
-        }
-        var count = 0
-        while count + 8 <= most,
-            left.loadUnaligned(fromByteOffset: left.count - count - 8, as: UInt64.self)
-                == right.loadUnaligned(fromByteOffset: right.count - count - 8, as: UInt64.self)
-        {
-            count += 8
-        }
-        while count < most, left[left.count - count - 1] == right[right.count - count - 1] { count += 1 }
-        return count
     }
 }

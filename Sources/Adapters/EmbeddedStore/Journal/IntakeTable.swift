@@ -27,6 +27,8 @@ struct IntakeTable {
         var sequence: UInt64
         var offset: UInt32
         var targetEnd: UInt32
+        /// The offset behind the event's last byte; zero for a recovered record.
+        var eventEnd: UInt32
         /// Whether a delivery moved to rows that may not be on disk yet. In this case, no single note may settle the
         /// whole event.
         var hasMoved = false
@@ -73,16 +75,26 @@ struct IntakeTable {
     }
 
     /// Adds a record to the newest segment. The sequences must ascend.
-    mutating func add(sequence: UInt64, offset: Int, targets: some Sequence<UInt64>) {
+    mutating func add(sequence: UInt64, offset: Int, eventEnd: Int = 0, targets: some Sequence<UInt64>) {
         guard let last = segments.indices.last else { return }
         let before = segments[last].targets.count
         segments[last].targets.append(contentsOf: targets)
         let after = segments[last].targets.count
         segments[last].entries.append(
-            Entry(sequence: sequence, offset: UInt32(offset), targetEnd: UInt32(after))
+            Entry(sequence: sequence, offset: UInt32(offset), targetEnd: UInt32(after), eventEnd: UInt32(eventEnd))
         )
         segments[last].unresolved += after - before
         unresolved += after - before
+    }
+
+    func contains(_ ref: DeliveryRef) -> Bool { eventEnd(of: ref) != nil }
+
+    /// Where the event of an unresolved delivery ends; nil for any other delivery.
+    func eventEnd(of ref: DeliveryRef) -> EventEnd? {
+        guard ref.target != 0, let (segment, entry) = locate(ref.event),
+            segments[segment].targetRange(entry).contains(where: { segments[segment].targets[$0] == ref.target })
+        else { return nil }
+        return EventEnd(segment: segments[segment].number, offset: Int(segments[segment].entries[entry].eventEnd))
     }
 
     /// Settles one delivery.

@@ -312,6 +312,8 @@ final class Journal: Sendable {
         }
     }
 
+    var isHalfUsed: Bool { shared.withLock { $0.live.count * 2 >= fileLimit } }
+
     private func isUnderPressure(_ used: Int) -> Bool { used * 4 >= fileLimit * 3 }
 
     /// The next work of the thread.

@@ -18,6 +18,7 @@ extension RocksEngine {
         sentBefore: Timestamp,
         now: Timestamp
     ) throws(StoreError) -> (removed: UInt64, mayHaveMore: Bool) {
+        try spillResidents(of: queue, through: residents[queue]?.lastKey(sentBefore: sentBefore))
         try flush(before: .queue(queue))
         let remembersMore = try expireDeduplications(of: queue, now: now)
         guard queues[queue].count > 0 else { return (0, remembersMore) }
@@ -110,12 +111,13 @@ extension RocksEngine {
     /// Counts a queue's messages; nil if not all rows were read yet. Then the next call goes on.
     func counts(queue: UInt64, now: Timestamp) throws(StoreError) -> QueueCounts? {
         try flush(before: .queue(queue))
-        var counts = QueueCounts(visible: queues[queue].count, inFlight: 0, delayed: 0)
-        guard counts.visible > 0 else { return counts }
+        var counts = residents[queue]?.counts(at: now) ?? QueueCounts(visible: 0, inFlight: 0, delayed: 0)
+        let rows = queues[queue].count
+        guard rows > 0 else { return counts }
         guard let hidden = try hidden(queue, now.ordered) else { return nil }
-        counts.inFlight = hidden.inFlight
-        counts.delayed = hidden.delayed
-        counts.visible -= min(counts.visible, counts.inFlight + counts.delayed)
+        counts.inFlight += hidden.inFlight
+        counts.delayed += hidden.delayed
+        counts.visible += rows - min(rows, hidden.inFlight + hidden.delayed)
         return counts
     }
 

@@ -9,6 +9,7 @@ extension RocksEngine {
         limit: Int,
         bytes: UInt64
     ) throws(StoreError) -> [QueueMessage] {
+        try spillResidents(of: queue)
         try flush(before: .queue(queue))
         guard queues[queue].count > 0, limit > 0 else { return [] }
         let start = after?.successor ?? MessageKey(major: 0, minor: 0)

@@ -35,7 +35,6 @@ extension RocksEngine {
         hiddenUntil: Timestamp,
         redrive: QueueRedrive?
     ) throws(StoreError) -> QueueReceipt {
-        try flush(before: .queue(queue))
         var receiving = QueueReceiving(
             queue: queue,
             now: now,
@@ -43,7 +42,18 @@ extension RocksEngine {
             hiddenUntil: hiddenUntil,
             redrive: redrive
         )
-        guard queues[queue].count > 0, limit > 0 else { return receiving.receipt }
+        guard limit > 0 else { return receiving.receipt }
+        try spillResidents(of: queue, through: residents[queue]?.lastTimedOut(at: now))
+        if queues[queue].count > 0, try !takeRows(&receiving) { return receiving.receipt }
+        takeResidents(&receiving)
+        return receiving.receipt
+    }
+
+    /// Takes the visible messages that have rows. Returns false if it stopped at a corrupt block.
+    private func takeRows(_ receiving: inout QueueReceiving) throws(StoreError) -> Bool {
+        let (queue, now) = (receiving.queue, receiving.now)
+        if let redrive = receiving.redrive { try spillResidents(of: redrive.deadLetterQueue) }
+        try flush(before: .queue(queue))
         try passRemoved(of: queue)
         if try returnVisible(queue, now) { try flush() }
         var walk = QueueWalk(queue, queues[queue], try database)
@@ -58,16 +68,16 @@ extension RocksEngine {
             // The messages before a corrupt block are delivered. The next receive gets the error.
             noteCorruption(error)
             receiving.receipt.nextVisibleAt = now
-            return receiving.receipt
+            return false
         }
         // All rows before the position of the walk were received or moved.
         queues.advance(queue, firstReady: walk.firstReady)
-        if receiving.receipt.messages.count < limit {
+        if receiving.receipt.messages.count < receiving.limit {
             let waiting = receiving.hasMovedMuch ? now : try nextVisible(receiving)
-            let hidden = receiving.receipt.messages.isEmpty ? nil : hiddenUntil
+            let hidden = receiving.receipt.messages.isEmpty ? nil : receiving.hiddenUntil
             receiving.receipt.nextVisibleAt = [waiting, hidden].compactMap { $0 }.min()
         }
-        return receiving.receipt
+        return true
     }
 
     /// Serves the groups of a queue one after the other. Messages without a group are served like one group.

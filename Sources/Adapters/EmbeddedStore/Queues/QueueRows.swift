@@ -113,7 +113,7 @@ extension RocksEngine {
 
     /// Looks up the highest key of a queue once. After that, each new message updates it. Call this before an operation
     /// writes anything, because it writes the batch of earlier operations.
-    private func findNewest(of queue: UInt64) throws(StoreError) {
+    func findNewest(of queue: UInt64) throws(StoreError) {
         let state = queues[queue]
         guard state.newest == nil else { return }
         var newest = MessageKey(major: 0, minor: 0)
@@ -133,30 +133,43 @@ extension RocksEngine {
         queues.note(queue, newest: newest, newestSent: newestSent)
     }
 
-    func send(_ send: QueueSend) throws(StoreError) -> [RepeatedMessage] {
+    /// With `eventEnds`, the messages may stay in memory.
+    func send(_ send: QueueSend, eventEnds: [EventEnd]? = nil) throws(StoreError) -> [RepeatedMessage] {
         if send.durable { try requireSpace() }
         let messages = try readable(send.messages)
         do throws(StoreError) { try findNewest(of: send.queue) } catch { try tolerate(error) }
-        var repeated: [RepeatedMessage] = []
-        var index = 0
-        while index < messages.count {
-            let end = queues.takeInLine(send.queue, messages, from: index)
-            for message in messages[index..<end] { putInLine(send.queue, message) }
-            index = end
-            guard index < messages.count else { break }
-            if let first = try firstMessage(like: messages[index], in: send.queue) {
-                repeated.append(RepeatedMessage(index: index, first: first.key, id: first.id))
-            } else {
-                try add(messages[index], to: send.queue, mayRepeat: send.mayRepeat)
-            }
-            index += 1
+        if let eventEnds, keepResident(send, eventEnds: eventEnds) { return [] }
+        if residents[send.queue] != nil {
+            // Groups take turns with all other messages, whatever their keys.
+            try spillResidents(of: send.queue, through: messages.lazy.map { $0.group == nil ? $0.key : .last }.max())
         }
+        let repeated = try writeRows(of: messages, to: send.queue, mayRepeat: send.mayRepeat)
         do throws(StoreError) { try removeDeduplications(of: send.queue, after: messages) } catch {
             try tolerate(error)
         }
         try finish(send.finishing.lazy.map(\.ref))
         settleSpilled(send.settling)
         noteWhenSynchronised(send.settling)
+        return repeated
+    }
+
+    func writeRows(of messages: [QueueMessage], to queue: UInt64, mayRepeat: Bool) throws(StoreError)
+        -> [RepeatedMessage]
+    {
+        var repeated: [RepeatedMessage] = []
+        var index = 0
+        while index < messages.count {
+            let end = queues.takeInLine(queue, messages, from: index)
+            for message in messages[index..<end] { putInLine(queue, message) }
+            index = end
+            guard index < messages.count else { break }
+            if let first = try firstMessage(like: messages[index], in: queue) {
+                repeated.append(RepeatedMessage(index: index, first: first.key, id: first.id))
+            } else {
+                try add(messages[index], to: queue, mayRepeat: mayRepeat)
+            }
+            index += 1
+        }
         return repeated
     }
 
@@ -190,7 +203,12 @@ extension RocksEngine {
     ) throws(StoreError) -> [MessageDeletion.Outcome] {
         var outcomes: [MessageDeletion.Outcome] = []
         outcomes.reserveCapacity(messages.count)
+        let resident = residents[queue]
         for deletion in messages {
+            if let resident, let outcome = deleteResident(deletion, of: queue, in: resident, now: now) {
+                outcomes.append(outcome)
+                continue
+            }
             let message = QueuedKey(queue: queue, key: deletion.key)
             guard let row = try messageRow(message) else {
                 outcomes.append(.missing)
@@ -213,6 +231,7 @@ extension RocksEngine {
         now: Timestamp,
         visibleAt: Timestamp
     ) throws(StoreError) -> Bool {
+        try spillResidents(of: queue, through: key)
         let message = QueuedKey(queue: queue, key: key)
         guard var row = try messageRow(message), row.firstReceivedAt != nil else { return false }
         if let receipt, row.receiveCount != receipt { return false }
@@ -223,6 +242,7 @@ extension RocksEngine {
     }
 
     func purge(queue: UInt64) throws(StoreError) {
+        try spillResidents(of: queue)
         try flush(before: .queue(queue))
         purgeGroups(of: queue)
         let state = queues[queue]

@@ -22,6 +22,9 @@ final class RocksBatch {
 
     var isEmpty: Bool { byteCount == 0 }
 
+    /// Counts bytes that are put just before the batch is written.
+    func reserve(_ bytes: Int) { byteCount += bytes }
+
     func clear() {
         rocksdb_writebatch_clear(batch)
         byteCount = 0

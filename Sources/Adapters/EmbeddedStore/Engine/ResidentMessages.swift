@@ -1,0 +1,110 @@
+import DequeModule
+import SansIO
+import StorePorts
+
+/// The messages that are served from memory (decision note 0049). Confined to the RocksDB thread.
+///
+/// Every change adds a record to the batch, so it is as durable as a change of rows, and is rolled back in the same way.
+final class ResidentMessages {
+    /// What a message takes in memory besides its content.
+    static let overheadBytes: Int = 256
+
+    let log: ResidentLog = ResidentLog()
+    let tails: JournalTails
+    private(set) var queues: [UInt64: ResidentQueue] = [:]
+    private(set) var memoryBytes: Int = 0
+    /// Messages of the log that must not be restored.
+    var discarded: Set<QueuedKey> = []
+    /// Only resident messages need the journal's segments before this one.
+    private(set) var releasedBefore: UInt64 = 0
+    private(set) var isReleasePending: Bool = false
+    /// When spilling is tried again after a failure.
+    var nextSpill: UInt64 = 0
+    /// The queues whose sizes the unwritten batch changes; may have duplicates.
+    private var resized: [UInt64] = []
+
+    init(_ journal: Journal) { tails = JournalTails(journal) }
+
+    subscript(queue: UInt64) -> ResidentQueue? { queues[queue] }
+
+    func add(_ messages: [QueueMessage], endingWith tails: [EventReference], to number: UInt64, _ batch: RocksBatch) {
+        let queue = resize(number)
+        for (message, tail) in zip(messages, tails) {
+            message.content.withUnsafeBytes { content in
+                let head = UnsafeRawBufferPointer(rebasing: content[..<(content.count - Int(tail.count))])
+                let key = QueuedKey(queue: number, key: message.key)
+                log.append(.added(sentAt: message.sentAt, tail: tail, head: head), for: key, to: batch)
+            }
+            let resident = ResidentMessage(
+                key: message.key,
+                sentAt: message.sentAt,
+                content: message.content,
+                origin: log.current
+            )
+            insert(resident, segment: tail.segment, into: queue)
+        }
+        if let last = messages.last { log.current.lastKeys.append(QueuedKey(queue: number, key: last.key)) }
+    }
+
+    /// Adds a message that the log has already.
+    func restore(_ message: QueuedKey, _ entry: ResidentLog.Entry, tail: [UInt8]) {
+        let resident = ResidentMessage(
+            key: message.key,
+            sentAt: entry.sentAt,
+            receipt: entry.receipt,
+            content: entry.head + tail,
+            origin: entry.origin
+        )
+        insert(resident, segment: entry.tail.segment, into: resize(message.queue))
+        entry.origin.lastKeys.append(message)
+    }
+
+    private func insert(_ message: ResidentMessage, segment: UInt64, into queue: ResidentQueue) {
+        message.origin.liveCount += 1
+        message.origin.segment = min(message.origin.segment, segment)
+        memoryBytes += message.content.count + Self.overheadBytes
+        queue.insert(message)
+    }
+
+    private func resize(_ number: UInt64) -> ResidentQueue {
+        if resized.last != number { resized.append(number) }
+        if let queue = queues[number] { return queue }
+        let queue = ResidentQueue()
+        queues[number] = queue
+        return queue
+    }
+
+    func remove(_ key: QueuedKey, from queue: ResidentQueue, _ batch: RocksBatch) {
+        guard let message = queue.remove(key.key) else { return }
+        if resized.last != key.queue { resized.append(key.queue) }
+        message.origin.liveCount -= 1
+        memoryBytes -= message.content.count + Self.overheadBytes
+        log.append(.removed, for: key, to: batch)
+    }
+
+    /// Empties the memory before the log is replayed.
+    func reset() { (queues, memoryBytes, resized) = ([:], 0, []) }
+
+    func reportSizes(to states: inout QueueStates) {
+        for number in resized {
+            guard let queue = queues[number] else { continue }
+            states.note(number, resident: queue.size)
+            if queue.isEmpty { queues[number] = nil }
+        }
+        resized.removeAll(keepingCapacity: true)
+    }
+
+    func requestRelease(before segment: UInt64) {
+        releasedBefore = max(releasedBefore, segment)
+        isReleasePending = true
+    }
+
+    /// Returns the requested release once no message needs its segments. Call it only while the database has every change.
+    func takeRelease() -> UInt64? {
+        guard isReleasePending, !log.live.contains(where: { $0.liveCount > 0 && $0.segment < releasedBefore }) else {
+            return nil
+        }
+        isReleasePending = false
+        return releasedBefore
+    }
+}
