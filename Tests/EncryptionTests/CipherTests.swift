@@ -106,6 +106,18 @@ import Testing
         }
     }
 
+    @Test func aKnownEventHidesNoChangeOfACompositeValue() throws {
+        let (own, other) = (try event(of: 65, size: 300), try event(of: 66, size: 300))
+        let message = [1, 2] + own.plaintext
+        let value = try #require(try values.encrypt(message, at: place, under: key, sharing: own))
+        for known in [own, other] { #expect(try values.decrypt(value, at: place, knowing: known).bytes == message) }
+        for index in value.indices {
+            var changed = value
+            changed[index] ^= 1
+            #expect(throws: CipherFailure.self) { try values.decrypt(changed, at: place, knowing: own) }
+        }
+    }
+
     @Test func ciphertextIsNotSharedWithOtherAccountsOrCustomerKeys() throws {
         let own = try event(of: 65, size: 300)
         for id in [DataKeyID(account: 9, number: 2), DataKeyID(account: 1, number: DataKeyID.storedFlag)] {

@@ -30,7 +30,7 @@ extension EncryptedStore {
                 known ?? currentKey(of: location.place)
             }
         do throws(CipherFailure) {
-            if sharesCiphertext, let event, let shared = recent[event],
+            if let event, let shared = recent[event],
                 let value = try values.encrypt(bytes, at: location, under: id, sharing: shared)
             {
                 return value
@@ -62,7 +62,9 @@ extension EncryptedStore {
     {
         if acceptsPlaintext, !value.withUnsafeBytes(StoredPayload.isEncrypted) { return value }
         do throws(CipherFailure) {
-            guard let (bytes, key) = try values?.decrypt(value, at: location) else { throw CipherFailure.noKey }
+            guard let (bytes, key) = try values?.decrypt(value, at: location, knowing: recentEvent(at: location)) else {
+                throw CipherFailure.noKey
+            }
             guard key == .node || isExpected(key) else { throw CipherFailure.notAuthentic }
             return bytes
         } catch {
@@ -79,6 +81,10 @@ extension EncryptedStore {
             onCorruption(failure)
             throw failure
         }
+    }
+
+    private func recentEvent(at location: ValueLocation) -> RecentAppends.Event? {
+        if case .message(_, let key) = location { recent[key.major] } else { nil }
     }
 
     /// All keys of an archive, for the thread that compresses its blocks.

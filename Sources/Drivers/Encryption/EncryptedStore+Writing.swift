@@ -19,7 +19,11 @@ extension EncryptedStore {
                 let location = ValueLocation.intake(target: target, acceptedAt: records[index].acceptedAt)
                 encrypted[index].event = try encrypt(records[index].event, at: location, under: last.key)
             }
-            guard sharesCiphertext else { return base.append(encrypted, settling: settling, completion: completion) }
+            guard sharesCiphertext || appendsToShare > 0 else {
+                recent = RecentAppends()
+                return base.append(encrypted, settling: settling, completion: completion)
+            }
+            appendsToShare = max(0, appendsToShare - 1)
             base.append(encrypted, settling: settling) { [weak self, encrypted] result in
                 if let first = try? result.get().first { self?.recent.add(records, as: encrypted, from: first) }
                 completion(result)
@@ -35,7 +39,7 @@ extension EncryptedStore {
                 encrypted[index].event = try encrypt(
                     delivery.event,
                     at: .parked(delivery.ref),
-                    event: delivery.ref.event
+                    event: sharesCiphertext ? delivery.ref.event : nil
                 )
                 if !delivery.state.isEmpty {
                     encrypted[index].state = try encrypt(delivery.state, at: .retryState(delivery.ref))
@@ -59,6 +63,7 @@ extension EncryptedStore {
     package func send(_ send: QueueSend, completion: @escaping StoreCompletion<[RepeatedMessage]>) {
         guard isEnabled else { return base.send(send, completion: counting(completion)) }
         attempt(completion) { () throws(StoreError) in
+            if send.isShortLived { appendsToShare = RecentAppends.maximumAppends }
             var encrypted = send
             let id = currentKey(of: .queue(send.queue))
             for index in send.messages.indices {
@@ -67,7 +72,7 @@ extension EncryptedStore {
                     content,
                     at: .message(queue: send.queue, key),
                     under: id,
-                    event: key.major
+                    event: sharesCiphertext || send.isShortLived ? key.major : nil
                 )
             }
             base.send(encrypted, completion: completion)

@@ -12,7 +12,7 @@ package final class EncryptedStore {
     package var compressor: (any CompressionPort)?
     /// Finds the resource that owns a queue, a target or an archive; nil for data of the node.
     package var resource: (StorePlace) -> KeyedResource? = { _ in nil }
-    /// Whether rows reuse the ciphertext of their event. That saves replication in a cell, and only costs time elsewhere.
+    /// Whether all rows reuse the ciphertext of their event, which saves replication in a cell. Short-lived messages always do.
     package var sharesCiphertext: Bool = false
     /// Receives the key of the history when encryption begins.
     package var onHistoryKey: (BlockCipher) -> Void = { _ in }
@@ -26,6 +26,8 @@ package final class EncryptedStore {
     /// The data key for new values of each place.
     var currentKeys: [StorePlace: DataKeyID] = [:]
     var recent: RecentAppends = RecentAppends()
+    /// How many more appends ``recent`` takes for short-lived messages. Each such send renews it.
+    var appendsToShare: Int = 0
     /// Operations that began without a key and have not completed. The conversion waits for them.
     var plaintextOperations: Int = 0
     /// Whether the store was empty and unlocked at the start, and has taken no payload since.

@@ -17,7 +17,7 @@ struct RecentAppends {
     }
 
     private static let maximumBytes: Int = 4 << 20
-    private static let maximumAppends: Int = 2_048
+    static let maximumAppends: Int = 2_048
 
     /// In the order of their sequences.
     private var appends: [Append] = []

@@ -1,8 +1,8 @@
 import SansIO
 import StorePorts
 
-/// A message or a parked event that ends with the ciphertext that its event has in the journal. The log of a cell replaces those
-/// bytes by a reference, so an event is still replicated only once.
+/// A message or a parked event that ends with the ciphertext that its event has in the journal. The store replaces those
+/// bytes by a reference, so an event is encrypted, written and replicated once for all its queues.
 ///
 /// After the marker and the size come an encrypted head and the encrypted event. The head contains the event's time of acceptance
 /// (8 bytes), how many of its first bytes to skip (4), its tag, and the bytes that precede the shared ones.
@@ -37,9 +37,12 @@ extension ValueCipher {
         return value
     }
 
-    func decrypt(composite value: [UInt8], at location: ValueLocation) throws(CipherFailure) -> (
-        bytes: [UInt8], key: DataKeyID
-    ) {
+    /// If the value ends with exactly the ciphertext of `known`, that is not decrypted and expanded again.
+    func decrypt(composite value: [UInt8], at location: ValueLocation, knowing known: RecentAppends.Event?)
+        throws(CipherFailure) -> (
+            bytes: [UInt8], key: DataKeyID
+        )
+    {
         let parts = value.dropFirst(StoredPayload.prefixBytes)
         guard let header = parts.withUnsafeBytes({ CiphertextHeader($0) }) else { throw .notAuthentic }
         let size = header.count + StoredPayload.overhead
@@ -49,7 +52,10 @@ extension ValueCipher {
             let tag = reader.range(CipherSize.tag), head[tag] == value.suffix(CipherSize.tag)
         else { throw .notAuthentic }
         let origin = ValueLocation.intake(target: 0, acceptedAt: Timestamp(milliseconds: time))
-        let event = try decrypt(single: parts.dropFirst(size), at: origin).bytes
+        let event =
+            if let known, known.ciphertext.count == parts.count - size,
+                Self.commonSuffix(value, known.ciphertext) == known.ciphertext.count
+            { known.plaintext } else { try decrypt(single: parts.dropFirst(size), at: origin).bytes }
         var plaintext: [UInt8] = []
         plaintext.reserveCapacity(value.plaintextCount)
         plaintext += head[reader.position...]
@@ -58,20 +64,7 @@ extension ValueCipher {
         return (plaintext, header.key)
     }
 
-    /// The length of the common suffix, rounded down to whole words.
     private static func commonSuffix(_ left: [UInt8], _ right: [UInt8]) -> Int {
-        left.withUnsafeBytes { left in
-            right.withUnsafeBytes { right in
-                let limit = min(left.count, right.count)
-                var count = 8
-                while count <= limit,
-                    left.loadUnaligned(fromByteOffset: left.count &- count, as: UInt64.self)
-                        == right.loadUnaligned(fromByteOffset: right.count &- count, as: UInt64.self)
-                {
-                    count &+= 8
-                }
-                return count - 8
-            }
-        }
+        left.withUnsafeBytes { left in right.withUnsafeBytes { left.commonSuffixCount(with: $0) } }
     }
 }

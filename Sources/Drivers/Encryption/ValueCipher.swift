@@ -75,10 +75,11 @@ final class ValueCipher {
     }
 
     /// Returns the plaintext, and the data key so that the caller can check its owner.
-    func decrypt(_ value: [UInt8], at location: ValueLocation) throws(CipherFailure) -> (bytes: [UInt8], key: DataKeyID)
+    func decrypt(_ value: [UInt8], at location: ValueLocation, knowing event: RecentAppends.Event? = nil)
+        throws(CipherFailure) -> (bytes: [UInt8], key: DataKeyID)
     {
         if value.withUnsafeBytes(StoredPayload.marker) == .composite {
-            return try decrypt(composite: value, at: location)
+            return try decrypt(composite: value, at: location, knowing: event)
         }
         return try decrypt(single: value[...], at: location)
     }
