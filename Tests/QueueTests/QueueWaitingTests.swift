@@ -1,8 +1,9 @@
 import AWSWire
 import EventModel
-import Queues
 import SansIO
 import Testing
+
+@testable import Queues
 
 /// Long polling (spec: control §13.3).
 @Suite struct QueueWaitingTests {
@@ -38,6 +39,34 @@ import Testing
         #expect(bench.driver.statistics.waiters == 0)
         bench.advance(.seconds(20))
         #expect(pending.results.count == 1)
+    }
+
+    @Test func aBatchServesTheLongestWaitsTogether() throws {
+        let bench = try QueueBench()
+        let url = try bench.create("q")
+        let waits = try (0..<5).map { _ in try wait(bench, url) }
+        let messages = ["a", "b", "c"].map { OutgoingMessage(body: Array($0.utf8), sender: "s") }
+        var started: Int?
+        bench.driver.send(messages, to: bench.key("q")) { _ in started = bench.driver.queues[bench.key("q")]?.receiving
+        }
+        bench.turns.run()
+        #expect(started == 3)
+        #expect(waits.map(\.bodies) == [["a"], ["b"], ["c"], nil, nil])
+        try bench.send("d", to: url)
+        #expect(waits[3].bodies == ["d"])
+    }
+
+    @Test func consumersKeepUpWhileTheyReceiveRecentMessages() throws {
+        let bench = try QueueBench()
+        let url = try bench.create("q")
+        let state = try #require(bench.driver.queues[bench.key("q")])
+        for (age, expected) in [(5, false), (0, true)] {
+            try bench.send("x", to: url)
+            bench.advance(.seconds(age))
+            #expect(try bench.receive(url).count == 1)
+            #expect(state.pace.keepsUp(at: bench.driver.now) == expected)
+        }
+        #expect(!state.pace.keepsUp(at: bench.driver.now + .seconds(1)))
     }
 
     @Test func endsEmptyAtTheDeadline() throws {

@@ -61,6 +61,8 @@ final class QueueWaiter {
     var attempt: String?
     var completion: ((Result<[ReceivedQueueMessage], QueueFault>) -> Void)?
     var isQueued = false
+    /// Whether it counts in ``QueueState/pumping``.
+    var isPumped: Bool = false
     /// Whether the store is looking for messages for this receive.
     var isAttempting = false
     /// Whether the deadline passed during an attempt. The result of the attempt is then the answer.
@@ -159,6 +161,7 @@ extension QueueDriver {
         let state = waiter.state
         if waiter.wait > .zero, !state.waiters.isEmpty {
             enqueue(waiter)
+            startWaiters(of: state)
         } else {
             attempt(waiter) { [self] version, _ in
                 guard !waiter.isDone else { return }
@@ -232,14 +235,29 @@ extension QueueDriver {
 
     /// Serves the waiting receives of a queue from the front, until the store has no more messages.
     private func pump(_ state: QueueState) {
-        guard !state.isPumping, let first = state.waiters.first else { return }
-        state.isPumping = true
-        attempt(first) { [self] version, mayHaveMore in
-            state.isPumping = false
-            // If the first waiter was answered or cancelled, the next one is served, unless it would find nothing.
-            if state.version != version || (mayHaveMore && state.waiters.first !== first) { pump(state) }
+        state.needsPump = !state.waiters.isEmpty
+        startWaiters(of: state)
+    }
+
+    /// Starts as many receives together as there are new messages for, so that they share a write. Otherwise one looks at a time.
+    private func startWaiters(of state: QueueState) {
+        while state.pumping == 0 && state.needsPump || state.pumping < Self.maximumPumping && state.pace.unclaimed > 0,
+            let waiter = state.waiters.first(where: { !$0.isPumped })
+        {
+            state.needsPump = false
+            state.pumping += 1
+            waiter.isPumped = true
+            attempt(waiter) { [self] version, mayHaveMore in
+                state.pumping -= 1
+                waiter.isPumped = false
+                // If the waiter was answered or cancelled, the next one is served, unless it would find nothing.
+                if state.version != version || (mayHaveMore && !waiter.isQueued) { return pump(state) }
+                startWaiters(of: state)
+            }
         }
     }
+
+    private static let maximumPumping: Int = 32
 
     /// Asks the store once for `waiter`, and answers it if there are messages or if it does not wait.
     ///
@@ -251,6 +269,7 @@ extension QueueDriver {
         let state = waiter.state
         waiter.isAttempting = true
         state.receiving += 1
+        state.pace.claim(waiter.limit)
         let (budget, bytes) = budget(reading: waiter.limit, from: state)
         let read = { [self] (admission: Result<Int, QueueFault>) -> Void in
             let room: Int
@@ -309,6 +328,7 @@ extension QueueDriver {
             finish(waiter, .failure(.store(error)))
             return then(version, true)
         }
+        state.pace.note(receipt, at: receivedAt, isCurrent: version == state.version)
         noteRedriven(receipt.redriven, from: state)
         let bound = receivedAt + (.zero - state.queue.attributes.retention)
         if receipt.messages.contains(where: { $0.sentAt < bound }) {
@@ -326,7 +346,11 @@ extension QueueDriver {
             // The receive moved as much to the dead-letter queue as it may, and there are others behind that.
             return attempt(waiter, then: then)
         }
-        let messages = receipt.messages.compactMap { message(from: $0, in: state, receivedAt: receivedAt) }
+        var messages: [ReceivedQueueMessage] = []
+        messages.reserveCapacity(receipt.messages.count)
+        for stored in receipt.messages {
+            if let message = message(from: stored, in: state, receivedAt: receivedAt) { messages.append(message) }
+        }
         if waiter.isDone {
             handBack(receipt.messages.map { $0.key }, to: state)
         } else if !messages.isEmpty || waiter.isExpired || waiter.wait <= .zero || isShutDown {
@@ -352,7 +376,7 @@ extension QueueDriver {
         in state: QueueState,
         receivedAt: Timestamp
     ) -> ReceivedQueueMessage? {
-        guard let content = QueueMessageContent(encoded: stored.content) else {
+        guard let content = QueueMessageContent(encoded: stored.content, likelyHome: state.arn) else {
             statistics.unreadable += 1
             return nil
         }
@@ -363,7 +387,7 @@ extension QueueDriver {
             receiveCount: stored.receiveCount,
             firstReceivedAt: clock.wallTime(of: stored.firstReceivedAt),
             receivedAt: receivedAt,
-            deadLetterSource: content.home.utf8.elementsEqual(state.arn.utf8) ? nil : content.home,
+            deadLetterSource: content.home == state.arn ? nil : content.home,
             content: content
         )
     }

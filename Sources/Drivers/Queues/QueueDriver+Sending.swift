@@ -145,6 +145,7 @@ extension QueueDriver {
         store.send(QueueSend(queue: state.queue.number, messages: stored, durable: true)) { [self, sent] result in
             usage.store(-bytes)
             usage.write(-bytes)
+            if case .success = result { state.pace.add(state.countAvailable(stored)) }
             wake(state)
             if case .success(let repeated) = result {
                 statistics.sent += UInt64(stored.count - repeated.count)
@@ -212,7 +213,7 @@ extension QueueDriver {
         let added = payer == usage.account ? 0 : stored.reduce(0) { $0 + $1.content.count }
         if let excess = usage.excess(storing: added) { return completion(.failure(.overQuota(excess))) }
         usage.store(added)
-        let send = QueueSend(
+        var send = QueueSend(
             queue: state.queue.number,
             messages: stored,
             settling: settling,
@@ -220,12 +221,15 @@ extension QueueDriver {
             mayRepeat: mayRepeat,
             durable: isDurable
         )
-        store.send(send) { [self] result in
+        send.isShortLived = state.expectsConsumer(of: send, at: now)
+        // The completion does not keep the messages, so an encrypted store frees their plaintext at once.
+        store.send(send) { [self, age, available = state.countAvailable(stored)] result in
             usage.store(-added)
+            if case .success = result { state.pace.add(available) }
             wake(state)
             if case .success(let repeated) = result {
-                statistics.sent += UInt64(stored.count - repeated.count)
-                statistics.delivered += UInt64(stored.count)
+                statistics.sent += UInt64(batch.count - repeated.count)
+                statistics.delivered += UInt64(batch.count)
                 statistics.deliveryMilliseconds += UInt64(age)
                 // A lazy sequence would evaluate a key path at run time, which is slow.
                 noteSent(batch.lazy.map { $0.payload.count }, to: state)

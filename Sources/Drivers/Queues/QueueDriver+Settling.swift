@@ -26,7 +26,11 @@ extension QueueDriver {
         guard !paused.contains(queue.account) else { return completion(.failure(.busy)) }
         store.delete(queue: state.queue.number, messages, now: clock.now) { [self] result in
             if case .success(let outcomes) = result {
-                let deleted = zip(messages, outcomes).filter { $0.1 == .deleted }.map(\.0.key)
+                var deleted: [MessageKey] = []
+                deleted.reserveCapacity(messages.count)
+                for (message, outcome) in zip(messages, outcomes) where outcome == .deleted {
+                    deleted.append(message.key)
+                }
                 let count = deleted.count
                 statistics.deleted += UInt64(count)
                 tally(of: state).count(.messagesDeleted, times: count)

@@ -229,8 +229,12 @@ final class QueueState {
     var version: UInt64 = 0
     /// Waiting receives, longest wait first.
     var waiters: [QueueWaiter] = []
+    /// How many of them are being served.
+    var pumping: Int = 0
+    /// Whether another one must look when those are done.
+    var needsPump: Bool = false
+    var pace: ConsumerPace = ConsumerPace()
     var watchers: [any QueueWatcher] = []
-    var isPumping = false
     /// Receives for which the store is looking. Each may move messages to the dead-letter queue.
     var receiving = 0
     var wakeTimer: TimerToken?

@@ -1,4 +1,5 @@
 import SansIO
+import StorePorts
 
 extension QueueMessageContent {
     private static let version: UInt8 = 1
@@ -56,12 +57,16 @@ extension QueueMessageContent {
     }
 
     /// Reads ``encoded``; nil when the bytes have another version or are damaged.
-    public init?(encoded: [UInt8]) {
+    public init?(encoded: [UInt8]) { self.init(encoded: encoded, likelyHome: "") }
+
+    /// The same, without allocating the texts that nearly all messages of a queue share.
+    init?(encoded: [UInt8], likelyHome: String) {
         var reader = ByteReader(encoded)
         guard reader.byte() == Self.version, let flags = reader.byte(),
             flags & ~(Self.hasTrace | Self.hasGroup | Self.hasDeduplication) == 0,
-            let high = reader.integer(UInt64.self), let low = reader.integer(UInt64.self), let home = reader.text(),
-            let sender = reader.text()
+            let high = reader.integer(UInt64.self), let low = reader.integer(UInt64.self),
+            let home = reader.text(likely: likelyHome),
+            let sender = reader.text(likely: QueueDriver.deliverySender)
         else { return nil }
         var trace: String?
         var group: String?
@@ -116,7 +121,8 @@ extension [UInt8] {
 
     fileprivate mutating func append(text value: String) {
         append(length: value.utf8.count)
-        append(contentsOf: value.utf8)
+        var value = value
+        value.withUTF8 { append(contentsOf: $0) }
     }
 }
 
@@ -139,6 +145,18 @@ extension ByteReader {
 
     fileprivate mutating func text() -> String? {
         data().map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    fileprivate mutating func text(likely: String) -> String? {
+        guard let count = length(), let range = range(count) else { return nil }
+        var likely = likely
+        return bytes.withUnsafeBytes { bytes in
+            let text = UnsafeRawBufferPointer(rebasing: bytes[range])
+            let isSame = likely.withUTF8 {
+                $0.count == count && text.commonSuffixCount(with: UnsafeRawBufferPointer($0)) == count
+            }
+            return isSame ? likely : String(decoding: text, as: UTF8.self)
+        }
     }
 
     fileprivate mutating func attribute() -> MessageAttribute? {
