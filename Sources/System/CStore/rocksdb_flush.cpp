@@ -3,6 +3,7 @@
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <cstring>
 #include <vector>
@@ -26,14 +27,15 @@ void busbar_rocksdb_avoid_flush_at_close(struct rocksdb_options_t *options) {
     reinterpret_cast<Options *>(options)->avoid_flush_during_shutdown = true;
 }
 
-// On Linux, each thread has a nice value of its own, and zero names the calling thread.
+// On Linux, each thread has a nice value of its own. Zero names the calling thread, and the process id the main thread.
 static void lowerOwnPriority(void *) {
-    const int nice = 10;
-    if (getpriority(PRIO_PROCESS, 0) < nice) setpriority(PRIO_PROCESS, 0, nice);
+    setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, getpid()) + 10);
 }
 
-void busbar_rocksdb_lower_flush_priority(void) {
+void busbar_rocksdb_lower_background_priority(void) {
     Env *environment = Env::Default();
-    environment->IncBackgroundThreadsIfNeeded(1, Env::HIGH);
-    environment->Schedule(lowerOwnPriority, nullptr, Env::HIGH);
+    for (Env::Priority pool : {Env::HIGH, Env::LOW}) {
+        environment->IncBackgroundThreadsIfNeeded(1, pool);
+        environment->Schedule(lowerOwnPriority, nullptr, pool);
+    }
 }

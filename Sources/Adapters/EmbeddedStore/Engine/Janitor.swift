@@ -7,7 +7,7 @@ import StorePorts
 /// that are needed no more, and has RocksDB rewrite the others that contain mostly removed rows. While the disk is full, it
 /// does so at once and for less.
 ///
-/// The janitor never changes what a read finds. It pauses after its work, and RocksDB's compactions have the lowest priority,
+/// The janitor never changes what a read finds. It pauses after its work, and RocksDB's compactions have a low priority,
 /// so that the thread that reads and writes rows is not disturbed.
 final class Janitor: Sendable {
     private struct Shared {

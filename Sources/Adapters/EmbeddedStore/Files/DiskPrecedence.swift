@@ -6,7 +6,7 @@ import Synchronization
 /// A disk can take tens of milliseconds to synchronise or to remove a large file, and does nothing else meanwhile. A write has several
 /// steps, and each step would wait for another file.
 ///
-/// The shard only counts, and the threads that wait look at the counts again and again. Most of these threads have the lowest priority, so
+/// The shard only counts, and the threads that wait look at the counts again and again. Most of these threads have a low priority, so
 /// the shard must share no lock and no condition with them.
 final class DiskPrecedence: Sendable {
     /// Where a write goes.

@@ -12,7 +12,8 @@ final class RocksTuning {
         self.memtableBytes = memtableBytes
         cache = rocksdb_cache_create_lru(cacheBytes)
         database = rocksdb_options_create()
-        Self.lowerBackgroundPriority(hasLog: hasLog)
+        // Flushes and compactions can wait; the shard and the journal cannot.
+        busbar_rocksdb_lower_background_priority()
         if !hasLog {
             // The files of all families count together. Only the log of the cell makes the rows complete after a crash.
             rocksdb_options_set_atomic_flush(database, 1)
@@ -52,19 +53,6 @@ final class RocksTuning {
         rocksdb_options_set_paranoid_checks(database, 0)
         rocksdb_options_set_wal_recovery_mode(database, Int32(rocksdb_skip_any_corrupted_records_recovery))
         for options in families { rocksdb_options_set_disable_auto_compactions(options, 1) }
-    }
-
-    /// Lowers the priority of flushes and compactions. They can wait; the shard and the journal cannot.
-    private static func lowerBackgroundPriority(hasLog: Bool) {
-        let environment = rocksdb_create_default_env()
-        rocksdb_env_lower_thread_pool_cpu_priority(environment)
-        if hasLog {
-            rocksdb_env_lower_high_priority_thread_pool_cpu_priority(environment)
-        } else {
-            // A takeover and a backup wait for a flush, also while all processors are busy.
-            busbar_rocksdb_lower_flush_priority()
-        }
-        rocksdb_env_destroy(environment)
     }
 
     deinit {

@@ -53,8 +53,9 @@ char *busbar_rocksdb_flush(
 /* Keeps RocksDB from flushing rows that are in no log when it closes. That flush waits for compactions, and tells no error. */
 void busbar_rocksdb_avoid_flush_at_close(struct rocksdb_options_t *options);
 
-/* Gives RocksDB's one thread for flushes a tenth of the processor time of a usual thread. RocksDB's own function gives it a seventieth. */
-void busbar_rocksdb_lower_flush_priority(void);
+/* Gives RocksDB's flush thread and its compaction thread a tenth of the CPU share of the main thread. RocksDB's own function sets
+   nice 19, at which they starve on a busy host, and writes stall. */
+void busbar_rocksdb_lower_background_priority(void);
 
 /* Runs before each read of `count` bytes. Returns false to cancel. */
 typedef bool (*busbar_read_pacer)(void *context, size_t count);
