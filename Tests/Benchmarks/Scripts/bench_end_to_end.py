@@ -15,7 +15,15 @@ import tempfile
 from pathlib import Path
 from typing import NamedTuple
 
-from end_to_end_servers import ACCOUNT, KEY, REGION, SECRET, Servers, start_busbar, start_nats
+from end_to_end_servers import (
+    ACCOUNT,
+    KEY,
+    REGION,
+    SECRET,
+    Servers,
+    start_busbar,
+    start_nats,
+)
 
 Figures = dict[str, float]
 
