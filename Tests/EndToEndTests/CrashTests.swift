@@ -16,6 +16,10 @@ extension DurabilityTests {
             print("\(Self.crashes) crashes: \(figures)")
         }
 
+        @Test func residentMessagesKeepTheirState() async throws {
+            expectSuccess(try await runWithOwnNodes("resident_messages.py"))
+        }
+
         /// `BUSBAR_ROUNDS=50` kills the node 50 times.
         @Test func archivesHaveExactlyWhatWasAcknowledged() async throws {
             let result = try await runWithOwnNodes("archive_crashes.py", within: 900)
