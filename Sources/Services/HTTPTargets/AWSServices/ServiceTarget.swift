@@ -2,6 +2,7 @@ import Authorization
 import Delivery
 import EventModel
 import EventTransform
+import Polling
 import Router
 import SansIO
 
@@ -218,6 +219,10 @@ final class ServiceTarget: HTTPTarget {
         let url = way.requests.url
         return "\(way.service.operation) at \(url) with \(payload.count) bytes; the service decides"
     }
+}
+
+extension ServiceTarget: ReadableTarget {
+    func makeSource() -> any QueueSource { ExternalQueue(target, host: host, services: services) }
 }
 
 extension DeliveryFailure {

@@ -1,14 +1,13 @@
-import AWSWire
 import EventModel
 import SansIO
 
 /// The service model's constraints on connections and API destinations (spec: control §3.2, §4.8).
-enum EndpointConstraints {
-    static let methods = ["HEAD", "POST", "PATCH", "DELETE", "PUT", "GET", "OPTIONS"]
-    static let authorizations = ["BASIC", "OAUTH_CLIENT_CREDENTIALS", "API_KEY"]
+package enum EndpointConstraints {
+    package static let methods = ["HEAD", "POST", "PATCH", "DELETE", "PUT", "GET", "OPTIONS"]
+    package static let authorizations = ["BASIC", "OAUTH_CLIENT_CREDENTIALS", "API_KEY"]
 
     /// Checks `AuthParameters`. A creation needs every member of a block, an update does not.
-    static func checkParameters(_ checker: inout ConstraintChecker, isCreation: Bool) {
+    package static func checkParameters(_ checker: inout ConstraintChecker, isCreation: Bool) {
         func text(_ checker: inout ConstraintChecker, _ names: [String]) {
             for name in names {
                 checker.secret(name, required: isCreation, length: 1...512, pattern: .authorizationText)
@@ -60,7 +59,7 @@ enum EndpointConstraints {
     }
 
     /// Checks `HttpParameters` of a target.
-    static func checkTarget(_ checker: inout ConstraintChecker) {
+    package static func checkTarget(_ checker: inout ConstraintChecker) {
         _ = checker.strings("PathParameterValues")
         for (name, pattern) in [("HeaderParameters", TextPattern.headerName), ("QueryStringParameters", .queryText)] {
             guard let map = checker.object(name) else { continue }
@@ -100,7 +99,7 @@ extension TextPattern {
     }
 
     /// The URL of an endpoint. The pattern does not ask for a scheme.
-    static let httpsEndpoint = TextPattern(
+    package static let httpsEndpoint = TextPattern(
         "^((%[0-9A-Fa-f]{2}|[-()_.!~*';/?:@\\x26=+$,A-Za-z0-9])+)([).!';/?:,])?$"
     ) { value in
         let text = Array(value.utf8)

@@ -1,0 +1,153 @@
+import Authorization
+import Delivery
+import EventModel
+import Polling
+import Queues
+import Router
+import SansIO
+import ServiceKit
+
+/// The pipes of a cell. It gives each a poller, and ends their transitions.
+package final class PipeCatalog {
+    /// How often the source is checked before a transition fails. Tools create a pipe and the policy of its role in parallel.
+    private static let checks: Int = 10
+    private static let checkInterval: Duration = .seconds(1)
+
+    package let table: ResourceTable<Pipe>
+    private unowned let router: EventRouter
+    private var active: [ResourceKey: ActivePipe] = [:]
+    /// The versions whose sources are being checked.
+    private var checking: Set<ObjectIdentifier> = []
+
+    fileprivate init(_ router: EventRouter) {
+        self.router = router
+        table = ResourceTable(router.resourceStorage, quota: Pipe.maximumPerRegion)
+        table.onChange = { [weak self] in self?.review($0) }
+        table.onAccountChange = table.onChange
+    }
+
+    /// A pipe as policies see it, whether or not it exists.
+    package func resolve(_ key: ResourceKey) -> Resolved<ResourceKey> {
+        Resolved(
+            address: key,
+            resource: PolicyResource(
+                arn: key.pipeARN,
+                account: key.account,
+                region: key.region,
+                tags: table[key]?.tags ?? []
+            )
+        )
+    }
+
+    /// `CurrentState` and `StateReason`.
+    package func status(of pipe: Pipe, at key: ResourceKey) -> (state: String, reason: String?) {
+        let poller = router.pollers[key.pipeARN]
+        if pipe.state == .stopped { return (poller?.runningBatches ?? 0 > 0 ? "STOPPING" : pipe.state.rawValue, nil) }
+        return (pipe.state.rawValue, pipe.stateReason ?? poller?.problem.map(Self.reason))
+    }
+
+    private static func reason(_ failure: DeliveryFailure) -> String {
+        String("\(failure.code): \(failure.message)".unicodeScalars.prefix(512))
+    }
+
+    /// Validates a pipe with its unencrypted parameters.
+    package func check(_ pipe: Pipe, at key: ResourceKey, parameters: JSONObject) throws(TargetFault) {
+        guard let queue = QueueKey(pipe.source), !queue.region.isEmpty, !queue.name.isEmpty,
+            queue.name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) })
+        else { throw .unsupported("The source of a pipe must be the ARN of an SQS queue: \(pipe.source).") }
+        guard pipe.target.canonical != pipe.source else { throw .invalid("The source of a pipe cannot be its target.") }
+        let source = PipeSender(pipe: key, role: pipe.role, to: pipe.source, dispatcher: router.targets)
+        if let gap = source.missingConfiguration { throw .invalid(gap) }
+        if let arn = pipe.enrichment {
+            try PipeStage(pipe, at: key, enrichment: arn, parameters: parameters, router: router).check()
+        }
+        try PipeStage(pipe, at: key, parameters: parameters, router: router).check()
+        _ = try SourceSettings(pipe, parameters: parameters)
+    }
+
+    private func review(_ key: ResourceKey) {
+        guard let pipe = table[key], let queue = QueueKey(pipe.source) else {
+            active[key] = nil
+            return router.pollers.remove(key.pipeARN)
+        }
+        if active[key]?.isCurrent(for: pipe) != true { activate(pipe, at: key, reading: queue) }
+        guard pipe.state.failure != nil, let version = active[key], checking.insert(ObjectIdentifier(version)).inserted
+        else { return }
+        checkSource(of: version, at: key, after: .zero, remaining: Self.checks)
+    }
+
+    private func activate(_ pipe: Pipe, at key: ResourceKey, reading queue: QueueKey) {
+        let version = ActivePipe(
+            pipe,
+            at: key,
+            source: PipeSource(queue, of: pipe, at: key, router: router),
+            router: router
+        )
+        var definition = PollerDefinition(
+            .pipe,
+            arn: key.pipeARN,
+            name: key.name,
+            account: key.account,
+            region: key.region,
+            queue: queue,
+            target: pipe.target.description
+        )
+        definition.enrichment = pipe.enrichment?.description
+        definition.isEnabled = pipe.state == .running
+        // During a move, the pipe may arrive before its key. It is reviewed again when the account resumes.
+        if let parameters = pipe.openParameters(at: key, keys: router.keys),
+            let settings = try? SourceSettings(pipe, parameters: parameters)
+        {
+            (definition.batchSize, definition.window, definition.filter) = (
+                settings.batchSize, settings.window, settings.filter
+            )
+        } else {
+            version.defect = .unreadableParameters
+        }
+        active[key] = version
+        router.pollers.set(definition, source: version.source, handler: version)
+    }
+
+    /// Repeats until the transition has ended, or until the version or its account is no longer served here.
+    private func checkSource(of version: ActivePipe, at key: ResourceKey, after delay: Duration, remaining: Int) {
+        _ = router.clock.schedule(after: delay) { [weak router = self.router] in
+            guard let router, case let pipes = router.pipes else { return }
+            guard pipes.active[key] === version, router.isServing, !router.context.isPaused(key.account) else {
+                pipes.checking.remove(ObjectIdentifier(version))
+                return
+            }
+            version.source.verify { router.pipes.sourceChecked($0, of: version, at: key, remaining: remaining - 1) }
+        }
+    }
+
+    private func sourceChecked(_ failure: DeliveryFailure?, of version: ActivePipe, at key: ResourceKey, remaining: Int)
+    {
+        let again = { [self] in checkSource(of: version, at: key, after: Self.checkInterval, remaining: remaining) }
+        // A source that is merely unreachable is left to the poller.
+        let refusal = failure?.isRetryable == true ? nil : failure
+        guard refusal == nil || remaining <= 0 else { return again() }
+        table.put(key) { [self] current throws(ResourceError) in
+            guard var pipe = current, active[key] === version, let failed = pipe.state.failure else {
+                throw .notFound(key)
+            }
+            pipe.state = refusal == nil ? .running : failed
+            pipe.stateReason = refusal.map(Self.reason)
+            return pipe
+        } completion: { [self] result in
+            if case .failure = result { again() } else { checking.remove(ObjectIdentifier(version)) }
+        }
+    }
+}
+
+extension EventRouter {
+    /// Adds pipes. Call it before the start, and after ``installPolling()``.
+    package func installPipes() {
+        let pipes = PipeCatalog(self)
+        attach(pipes)
+        durableServices.add(pipes.table)
+        context.serviceResolvers.append { [weak pipes] in ResourceKey(pipe: $0).flatMap { pipes?.resolve($0).resource }
+        }
+    }
+
+    package var pipes: PipeCatalog { attached(PipeCatalog.self) }
+}

@@ -1,0 +1,89 @@
+import Authorization
+import Delivery
+import EventModel
+import KeyManagement
+import Polling
+import Router
+import SansIO
+import ServiceKit
+
+/// One version of a pipe, as the handler of its poller.
+final class ActivePipe: BatchHandler {
+    let source: PipeSource
+    /// Why the stored parameters cannot be used.
+    var defect: DeliveryFailure?
+    private let pipe: Pipe
+    private let key: ResourceKey
+    private weak var router: EventRouter?
+    /// Nil until the pipe polls.
+    private var stages: (enrichment: PipeStage?, target: PipeStage)?
+
+    init(_ pipe: Pipe, at key: ResourceKey, source: PipeSource, router: EventRouter) {
+        self.pipe = pipe
+        self.key = key
+        self.source = source
+        self.router = router
+    }
+
+    /// Whether a stored pipe differs from this version at most in its tags.
+    func isCurrent(for stored: Pipe) -> Bool {
+        defect == nil && stored.modified == pipe.modified && stored.state == pipe.state
+    }
+
+    var capacity: Result<Int, DeliveryFailure> {
+        guard let router else { return .failure(.unreadableParameters) }
+        if let failure = keyFailure(in: router) ?? defect { return .failure(failure) }
+        guard let (enrichment, target) = preparedStages(router) else { return .failure(.unreadableParameters) }
+        return target.capacity(in: router).flatMap { count in
+            enrichment?.capacity(in: router).map { min($0, count) } ?? .success(count)
+        }
+    }
+
+    func handle(_ batch: [PolledMessage], completion: @escaping (BatchOutcome) -> Void) {
+        guard let router, let (enrichment, target) = preparedStages(router) else {
+            return completion(.failed(.unreadableParameters))
+        }
+        PipeRun(batch, enrichment: enrichment, target: target, router: router, completion: completion).proceed()
+    }
+
+    private func preparedStages(_ router: EventRouter) -> (enrichment: PipeStage?, target: PipeStage)? {
+        if stages == nil, let parameters = pipe.openParameters(at: key, keys: router.keys) {
+            stages = (
+                pipe.enrichment.map {
+                    PipeStage(pipe, at: key, enrichment: $0, parameters: parameters, router: router)
+                },
+                PipeStage(pipe, at: key, parameters: parameters, router: router)
+            )
+        }
+        return stages
+    }
+
+    /// Why the role cannot decrypt the parameters now.
+    private func keyFailure(in router: EventRouter) -> DeliveryFailure? {
+        guard let bound = pipe.boundKey else { return nil }
+        let conditions =
+            DeliveryAuthorizer.serviceContext + [
+                ("aws:SourceArn", [key.pipeARN]), ("aws:SourceAccount", ["\(key.account)"]),
+            ]
+        let user = KeyUser(.role(arn: pipe.role, session: key.name, account: key.account), conditions)
+        guard let fault = router.keys.fault(of: bound, .receive, for: .pipe(key.pipeARN), by: user) else { return nil }
+        router.keys.note(fault, holding: key.pipeARN)
+        return DeliveryFailure(fault)
+    }
+}
+
+extension Pipe {
+    /// The parameters, without a check of permissions; nil if their key was deleted.
+    package func openParameters(at key: ResourceKey, keys: KeyCatalog) -> JSONObject? {
+        var text: String? = parameters
+        if let boundKey { text = keys.openField(parameters.utf8, of: key.pipeARN, under: boundKey) }
+        return text.flatMap { try? JSONValue(parsing: $0) }?.object
+    }
+}
+
+extension DeliveryFailure {
+    static let unreadableParameters: DeliveryFailure = .permanent(
+        "INTERNAL_ERROR",
+        "The parameters of the pipe cannot be read."
+    )
+}

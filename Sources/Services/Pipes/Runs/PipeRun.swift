@@ -1,0 +1,138 @@
+import Delivery
+import Polling
+import Router
+import SansIO
+
+/// Takes one batch through the enrichment and the target (spec: pipes §7, §8).
+///
+/// Templates and enrichments can multiply a batch, so a stage renders only what fits into its next call, and makes one call at a
+/// time. Once an item of a FIFO group has failed, the later ones of that group are not sent.
+final class PipeRun {
+    /// No call begins later than this.
+    private static let timeLimit: Duration = .seconds(300)
+
+    private let router: EventRouter
+    private let batch: [PolledMessage]
+    private let target: PipeStage
+    private let deadline: Timestamp
+    private let completion: (BatchOutcome) -> Void
+    private var stage: PipeStage
+    private var pending: ArraySlice<PipeItem>
+    private var enriched: [PipeItem] = []
+    private var enrichedBytes: Int = 0
+    private var failed: Set<String> = []
+    private var blockedGroups: Set<String> = []
+    private var firstFailure: DeliveryFailure?
+
+    init(
+        _ batch: [PolledMessage],
+        enrichment: PipeStage?,
+        target: PipeStage,
+        router: EventRouter,
+        completion: @escaping (BatchOutcome) -> Void
+    ) {
+        self.router = router
+        self.batch = batch
+        self.target = target
+        self.completion = completion
+        stage = enrichment ?? target
+        pending = batch.map(PipeItem.init)[...]
+        deadline = router.clock.now + Self.timeLimit
+    }
+
+    func proceed() {
+        if pending.isEmpty, stage.isEnrichment {
+            (stage, pending) = (target, enriched[...])
+            (enriched, blockedGroups) = ([], [])
+        }
+        guard !pending.isEmpty, failed.count < batch.count else { return finish() }
+        guard router.isServing, router.clock.now < deadline else {
+            for item in pending { fail(item, .permanent("TIMEOUT", "The batch did not pass the pipe in time.")) }
+            for item in enriched { fail(item, nil) }
+            return finish()
+        }
+        let (items, records) = nextCall()
+        guard !items.isEmpty else { return proceedLater() }
+        stage.call(records, in: router) { [self] failures, response in
+            for case (let item, let failure?) in zip(items, failures) { fail(item, failure) }
+            if let response { read(response, to: items) }
+            if pending.isEmpty { proceed() } else { proceedLater() }
+        }
+    }
+
+    private func proceedLater() { router.clock.yield { [self] in proceed() } }
+
+    private func nextCall() -> (items: [PipeItem], records: [PipedRecord]) {
+        let (destination, now) = (stage.destination, router.now)
+        // Only a single write or a single payload is sure to arrive in order.
+        let keepsOrder = destination.takesArray || type(of: stage.sender.kind).isLocal
+        let countsPipe = (destination == .queue || destination == .bus) && !stage.sender.isExternal
+        var (items, records, bytes) = ([PipeItem](), [PipedRecord](), 1)
+        while let item = pending.first, items.count < destination.maximumBatchSize {
+            if let group = item.group {
+                guard keepsOrder || !items.contains(where: { $0.group == group }) else { break }
+                guard !blockedGroups.contains(group) else {
+                    fail(pending.removeFirst(), nil)
+                    continue
+                }
+            }
+            do throws(DeliveryFailure) {
+                let record = try stage.record(for: item, at: now, countsPipe: countsPipe)
+                bytes += record.payload.count + 1
+                guard items.isEmpty || bytes <= stage.maximumCallBytes else { break }
+                items.append(pending.removeFirst())
+                records.append(record)
+            } catch {
+                fail(pending.removeFirst(), error)
+                // Its rendering may have taken as long as that of a whole call.
+                break
+            }
+        }
+        return (items, records)
+    }
+
+    private func read(_ response: [UInt8], to items: [PipeItem]) {
+        do throws(DeliveryFailure) {
+            if stage.isEnrichment {
+                enrichedBytes += response.count
+                guard enrichedBytes <= PipedRecord.maximumBytes else {
+                    throw .permanent("INVALID_PARAMETER", "The enrichment returned more than 6 MB for a batch.")
+                }
+                enriched += try PipeItem.items(in: response, replacing: items)
+                return
+            }
+            switch BatchOutcome(response: response, messageIDs: batch.map(\.id)) {
+            case .succeeded: break
+            case .failed(let failure): throw failure
+            case .partial(let ids, let failure):
+                for message in batch where ids.contains(message.id) { fail(PipeItem(message), failure) }
+            }
+        } catch {
+            for item in items { fail(item, error) }
+        }
+    }
+
+    /// `failure` is nil where it follows from an earlier one.
+    private func fail(_ item: PipeItem, _ failure: DeliveryFailure?) {
+        firstFailure = firstFailure ?? failure
+        if let group = item.group { blockedGroups.insert(group) }
+        if let id = item.messageID {
+            failed.insert(id)
+        } else if failed.count < batch.count {
+            failed = Set(batch.map(\.id))
+        }
+    }
+
+    private func finish() {
+        guard let failure = firstFailure else { return completion(.succeeded) }
+        var groups: Set<String> = []
+        for message in batch {
+            guard let group = message.groupID, failed.contains(message.id) || groups.contains(group) else { continue }
+            groups.insert(group)
+            failed.insert(message.id)
+        }
+        // A failure of single records says nothing about the target, so it must not slow the pipe down.
+        let isOfRecords = ["BATCH_ITEM_FAILURES", "INVALID_PARAMETER", "LOOP_DETECTED"].contains(failure.code)
+        completion(failed.count == batch.count && !isOfRecords ? .failed(failure) : .partial(failed: failed, failure))
+    }
+}
