@@ -124,7 +124,7 @@ final class DenyScene {
         var role = PrincipalDeclaration(kind: .role, name: "admin", path: "/team/")
         user.policies = [policy(statements)]
         role.policies = user.policies
-        let services = "{'Service':['events.amazonaws.com','scheduler.amazonaws.com'],'AWS':'\(Self.account)'}"
+        let services = "{'Service':['events.amazonaws.com','scheduler.amazonaws.com','pipes.amazonaws.com'],'AWS':'\(Self.account)'}"
         role.trustPolicy = policy("{'Effect':'Allow','Action':'sts:*','Principal':\(services)}")
         var declaration = AccountDeclaration(account: api.accounts[0])
         declaration.principals = [user, role]
