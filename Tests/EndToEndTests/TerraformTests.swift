@@ -27,11 +27,12 @@ import Testing
         .disabled(
             if: ProcessInfo.processInfo.environment["BUSBAR_CLOCK_AHEAD_DAYS"] != nil,
             "terraform bypasses the C library's clock, and so BUSBAR_CLOCK_AHEAD_DAYS"
-        )
+        ),
+        arguments: ["iam_terraform.py", "consumers_terraform.py"]
     )
-    func eventsFlowUnderTheRolesOfTheExample() async throws {
+    func eventsFlowUnderTheRolesOfTheExample(script: String) async throws {
         let arguments = [try #require(Tools.onPath("terraform")), try #require(Tools.terraformMirror).path]
-        expectSuccess(try await runWithOwnNodes("iam_terraform.py", arguments, within: 900))
+        expectSuccess(try await runWithOwnNodes(script, arguments, within: 900))
     }
 }
 

@@ -203,6 +203,29 @@ said = {k: v["StringValue"] for k, v in letter["MessageAttributes"].items()}
 check(said["ERROR_CODE"] == "INVALID_PARAMETER" and "Message too long" in said["ERROR_MESSAGE"], said)
 until("the others are delivered", lambda: delivered() == 11 * len(targets) + 2)
 
+part("a pipe from a queue at AWS to each service")
+parameters = {
+    "workflow": {"StepFunctionStateMachineParameters": {"InvocationType": "FIRE_AND_FORGET"}},
+    "stream": {"KinesisStreamParameters": {"PartitionKey": "$.body.key"}},
+    "logs": {"CloudWatchLogsParameters": {"LogStreamName": "piped"}},
+    "bus": {"EventBridgeEventBusParameters": {"Source": "shop"}},
+    "function": {"LambdaFunctionParameters": {"InvocationType": "FIRE_AND_FORGET"}},
+}
+pipes, piped = node.client("pipes", A), '{"key":"k"}'
+counts = ["ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible"]
+for name, target in targets.items():
+    url = sqs.create_queue(QueueName=f"to-{name}")["QueueUrl"]
+    sqs.send_message(QueueUrl=url, MessageBody=piped)
+    given = {"InputTemplate": "<$.body>", **parameters.get(name, {})}
+    pipes.create_pipe(Name=name, RoleArn=mine, Source=arn("sqs", f"to-{name}"), Target=target["Arn"], TargetParameters=given)
+    until(url, lambda url=url: set(sqs.get_queue_attributes(QueueUrl=url, AttributeNames=counts)["Attributes"].values()) == {"0"})
+    pipes.delete_pipe(Name=name)
+equal(receive(sqs, direct), [piped])
+equal(json.loads(receive(sqs, behind_bus)[0])["detail"], {"key": "k"})
+equal(kinesis.get_records(ShardIterator=place["ShardIterator"])["Records"][-1]["PartitionKey"], "k")
+lines = aws("logs", mine_at_aws).get_log_events(logGroupName="/aws/events/shop", logStreamName="piped")["events"]
+equal([line["message"] for line in lines], [piped])
+
 part("a wrong secret, after a reload, leads to dead letters with the error of the service")
 with open(KEY, "w") as file:
     file.write("another-secret\n")
