@@ -65,6 +65,14 @@ import Testing
         #expect(scene.arrived().sorted() == ["n1", "n4", "n5"] && scene.left == [0, 2])
     }
 
+    @Test func nothingOvertakesAMessageThatIsTooLarge() {
+        let scene = PipeScene(isFIFO: true)
+        scene.base.root("sqs:SetQueueAttributes", "'QueueUrl':'out.fifo','Attributes':{'MaximumMessageSize':'1024'}")
+        scene.send("a", String(repeating: "b", count: 2_000), "c", group: "g")
+        scene.create(PipeScene.template("<$.body>", "'SqsQueueParameters':{'MessageGroupId':'g'}"))
+        #expect(scene.arrived() == ["a"] && scene.left == [0, 2])
+    }
+
     @Test func aLoopEnds() {
         let scene = PipeScene()
         let body = PipeScene.template("<$.body>")

@@ -119,7 +119,7 @@ final class QueueTarget: TargetKind {
                 report(all(.failed(DeliveryFailure(error))))
             case .failure(.tooLarge(let refs, let limit)):
                 let failure = DeliveryFailure.messageTooLong(limit)
-                let large = Set(refs)
+                let large = addingSuccessors(to: Set(refs), in: batch)
                 let rest = batch.filter { !large.contains($0.delivery.ref) }
                 if !rest.isEmpty { send(rest, attempts, to: queue, report: report) }
                 report(
@@ -127,6 +127,18 @@ final class QueueTarget: TargetKind {
                 )
             }
         }
+    }
+
+    /// Adds the records of a pipe that follow a refused one in its FIFO group.
+    private func addingSuccessors(to refused: Set<DeliveryRef>, in batch: [Message]) -> Set<DeliveryRef> {
+        var (refused, groups) = (refused, Set<String>())
+        for ref in batch.map(\.delivery.ref) {
+            guard let group = target.piped[ref.event]?.sourceGroup, refused.contains(ref) || groups.contains(group)
+            else { continue }
+            groups.insert(group)
+            refused.insert(ref)
+        }
+        return refused
     }
 
     func foresee(_ event: ForeseenEvent) -> TargetForecast {

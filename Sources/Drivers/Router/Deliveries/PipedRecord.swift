@@ -20,6 +20,8 @@ package final class PipedRecord {
     /// The message group, or the partition key.
     package var group: String?
     package var deduplicationID: String?
+    /// The FIFO group in the source, in which no record may overtake a failed one.
+    package var sourceGroup: String?
     /// The time of an event or a log event.
     package var time: Timestamp
     package var source: String = ""

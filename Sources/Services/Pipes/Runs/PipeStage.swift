@@ -101,6 +101,7 @@ final class PipeStage {
         var generator = SeededGenerator(seed: Fingerprint.of(item.identity.utf8, after: seed))
         let record = PipedRecord(id: EventID.make(using: &generator), payload: payload, time: time)
         record.document = document
+        record.sourceGroup = item.group
         record.wantsResponse = wantsResponse
         (record.source, record.detailType) = (defaultSource, "Event from aws:sqs")
         var trace = TraceContext(header: item.traceHeader)
