@@ -42,7 +42,7 @@ struct DenyTable {
         addWebhookSources()
         addInspection()
         addMetrics()
-        rows = Self.keyRows(scene) + Self.mappingRows(scene) + rows + Self.iamRows(scene)
+        rows = Self.keyRows(scene) + Self.pipeRows(scene) + Self.mappingRows(scene) + rows + Self.iamRows(scene)
     }
 
     private mutating func add(

@@ -24,7 +24,7 @@ struct ServiceFixture: Sendable {
         "catalog": catalog, "queues": queues, "schedules": schedules, "deliveries": deliveries, "metrics": metrics,
         "duplicate-window": window, "connection": connections, "api-destination": destinations, "functions": functions,
         "archives": archives, "replays": replays, "note": notes, "session-key": sessionKeys,
-        "remote-targets": remoteTargets, "pollers": mappings, "event-source-mapping": mappings,
+        "remote-targets": remoteTargets, "pipe": pipes, "pollers": mappings, "event-source-mapping": mappings,
         "webhook-source": webhookSources, "webhook-receipts": webhookSources,
         "service-event-grants": serviceEventGrants, "signed-webhooks": signingConnections,
     ]

@@ -12,6 +12,7 @@ import InspectionAPI
 import KMSAPI
 import Mappings
 import Partners
+import PipesAPI
 import Polling
 import QueuesAPI
 import Router
@@ -44,6 +45,7 @@ package enum ServiceRegistry {
             .init(install: { $0.installPartners() }),
             .init(install: { $0.installArchiving(archives: archives) }),
             SourceService.registration,
+            PipeService.registration,
             .init(install: { $0.installExplain() }),
             InspectionService.registration,
             .init(

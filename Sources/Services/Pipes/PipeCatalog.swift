@@ -145,7 +145,7 @@ extension EventRouter {
         let pipes = PipeCatalog(self)
         attach(pipes)
         durableServices.add(pipes.table)
-        context.serviceResolvers.append { [weak pipes] in ResourceKey(pipe: $0).flatMap { pipes?.resolve($0).resource }
+        registerResolver { [weak pipes] in ResourceKey(pipe: $0).flatMap { pipes?.resolve($0).resource }
         }
     }
 

@@ -3,6 +3,7 @@ import Delivery
 import EventModel
 import Queues
 import SansIO
+import StorePorts
 
 final class QueueTarget: TargetKind {
     /// What an attempt sends.
