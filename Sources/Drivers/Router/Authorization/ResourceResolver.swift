@@ -112,7 +112,6 @@ extension ResourceResolver {
             return context.keys.resource(key)
         }
         if let found = context.resolveServiceResource(arn, caller) { return found }
-        if let found = context.serviceResolvers.compactMap({ $0(arn) }).first { return found }
         if let address = TaggedResource(arn: arn.description) { return tagged(address, caller: caller).resource }
         let owner = AccountID(arn.account) ?? caller
         let parts = arn.resource.split(separator: "/").map(String.init)

@@ -87,8 +87,6 @@ package final class RouterContext {
     var onClockStep: () -> Void = {}
     /// Resolves the ARN of a service's resource for a caller; nil if no service knows it.
     var resolveServiceResource: (ARN, AccountID) -> PolicyResource? = { _, _ in nil }
-    /// The same for resources that are no targets.
-    package var serviceResolvers: [(ARN) -> PolicyResource?] = []
     /// Each lists the resource policies of one service.
     var servicePolicies: [() -> [StoredPolicy]] = []
     var statistics = RouterStatistics()
