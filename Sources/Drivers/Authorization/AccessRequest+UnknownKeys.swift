@@ -1,4 +1,5 @@
 import AccessPolicy
+import EventModel
 
 extension AccessRequest {
     /// The condition keys that only the other cell knows. Keys that the request would also lack within one cell are merely absent.
