@@ -254,6 +254,7 @@ let testTargets: [Target] = [
     tests("TransportTests", ["TestSupport", "Transport", nio("NIOEmbedded")]),
     tests("WebhookSourcesTests", ["NodeSettings", "RouterTestSupport", "SourcesAPI", "TestSupport"]),
     tests("XMLReaderTests", ["SansIO", "XMLReader"]),
+    tests("ZipFilesTests", ["SansIO", "ZipFiles"]),
 ]
 
 let package = Package(

@@ -3,6 +3,7 @@ import Authorization
 import Encryption
 import EventModel
 import Explain
+import Functions
 import HTTPTargets
 import MemoryPorts
 import Partners
@@ -55,6 +56,7 @@ final class DenyScene {
         router.encryption.cipher = MemoryCipher(seed: 1)
         router.operations = api.front
         router.partners.registry = PartnerRegistry(["aws.partner/example.com": api.accounts[0]])
+        router.functionCode.inspector = CodeInspector(side: InlineWork(), digest: WeakDigest()) { _ in nil }
         ServiceRegistry.all().serve(on: api.front, router: router, digest: WeakDigest())
         let endpoints = AccountID(Self.external).map {
             [
@@ -91,10 +93,12 @@ final class DenyScene {
         root("sqs:CreateQueue", "'QueueName':'source','Attributes':{'RedrivePolicy':'\(redrive)'}")
         root("scheduler:CreateScheduleGroup", "'Name':'g',\(tags)")
         root("lambda:ReceiveInvocation", Self.worker)
+        root("lambda:CreateFunction", "'FunctionName':'deployed','Role':'\(role)','Tags':{'env':'prod'},\(Self.code)")
     }
 
     static let pattern = #"'EventPattern':'{\'source\':[\'s\']}'"#
     static let event = "'Source':'s','DetailType':'t','Detail':'{}'"
+    static let code = "'Runtime':'provided','Handler':'h','Code':{'ZipFile':'AAAA'}"
     static let worker = "'FunctionName':'f','Worker':'w','TimeoutSeconds':60"
     static let endpoint = "'InvocationEndpoint':'https://hooks.example.com/in','HttpMethod':'POST'"
     static let apiKey =
@@ -124,7 +128,8 @@ final class DenyScene {
         var role = PrincipalDeclaration(kind: .role, name: "admin", path: "/team/")
         user.policies = [policy(statements)]
         role.policies = user.policies
-        let services = "{'Service':['events.amazonaws.com','scheduler.amazonaws.com','pipes.amazonaws.com'],'AWS':'\(Self.account)'}"
+        let services =
+            "{'Service':['events.amazonaws.com','scheduler.amazonaws.com','pipes.amazonaws.com','lambda.amazonaws.com'],'AWS':'\(Self.account)'}"
         role.trustPolicy = policy("{'Effect':'Allow','Action':'sts:*','Principal':\(services)}")
         var declaration = AccountDeclaration(account: api.accounts[0])
         declaration.principals = [user, role]

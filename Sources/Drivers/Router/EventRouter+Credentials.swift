@@ -15,7 +15,7 @@ extension EventRouter {
         (0..<count).map { _ in UInt8(truncatingIfNeeded: context.secretGenerator.next() as UInt64) }
     }
 
-    /// Visits the role ARNs in an account's rules and schedules, and in all targets for which deliveries may wait.
+    /// Visits the role ARNs in an account's rules, schedules and ``roleSources``, and in all targets for which deliveries may wait.
     package func visitRoles(
         of account: AccountID,
         waitingAtMost polls: Int = 100,
@@ -35,6 +35,7 @@ extension EventRouter {
         } completion: { [self] result in
             guard case .success = result else { return completion(result) }
             catalog.afterChanges(of: account) { [self] in
+                for role in roleSources.flatMap({ $0(account) }) { visit(role) }
                 clock.inPieces(Array(catalog.state.index.revisions(of: account))[...]) { [self] key in
                     guard let revision = catalog.state.revision(key) else { return }
                     revision.target.definition["RoleArn"]?.string.map(visit)

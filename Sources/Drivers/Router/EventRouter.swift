@@ -95,6 +95,8 @@ public final class EventRouter {
     package var inboxes: [String: any TargetInbox] = [:]
     /// The functions of this cell; nil until that service is installed.
     package var functionPort: (any FunctionPort)?
+    /// Each lists the role ARNs in the resources that a service has for an account.
+    package var roleSources: [(AccountID) -> [String]] = []
 
     /// Moves and purges accounts; nil if the node does neither. Set it before the start.
     package var migration: (any MigrationPort)?

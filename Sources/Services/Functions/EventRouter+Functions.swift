@@ -14,6 +14,7 @@ extension EventRouter {
         durableServices.add(functionCode.manifests)
         durableServices.add(functionCode)
         durableServices.add(FunctionData(self))
+        roleSources.append { [catalog] in catalog.state.functionRoles(of: $0) }
         registerPolicies { [unowned self] in functionPolicies }
         functionPort = LocalFunctions(context, workers: functions)
         inboxes["lambda"] = FunctionInbox(resources: resources, workers: functions)

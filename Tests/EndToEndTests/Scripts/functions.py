@@ -196,7 +196,7 @@ def lambdas():
 def mistakes():
     part("mistakes are named")
     for arguments, text in [
-        (["--name", "f", "--profile", "a"], "Name the program behind --"),
+        (["--name", "f", "--profile", "a"], "name a program behind --"),
         (["--name", "f", "--profile", "none", "--", "true"], "The config profile (none) could not be found"),
         (["--name", "f", "--profile", "a", "--", "./no-such-program"], "cannot start ./no-such-program"),
     ]:

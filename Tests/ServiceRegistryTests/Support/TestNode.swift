@@ -5,6 +5,7 @@ import EmbeddedStore
 import Encryption
 import EventModel
 import Foundation
+import Functions
 import MemoryPorts
 import NodeSettings
 import Partners
@@ -76,6 +77,7 @@ final class TestNode {
         front = APIFront(keys: AccessKeys(), clock: clock, digest: OpenSSLDigest(), seed: seed)
         services.install(in: router)
         for account in cluster.accounts { router.partners.registry.owners["aws.partner/\(account)"] = account }
+        router.functionCode.inspector = CodeInspector(side: InlineWork(), digest: OpenSSLDigest()) { _ in nil }
         services.serve(on: front, router: router, digest: OpenSSLDigest())
         router.resourceStorage.sealer = Sealer(key: cell)
         router.encryption.cipher = OpenSSLCipher()

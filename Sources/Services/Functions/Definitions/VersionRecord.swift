@@ -64,6 +64,16 @@ extension CatalogState {
         functions[reference.function] != nil && !lacksQualifier(of: reference)
     }
 
+    /// The roles of all versions of an account's functions.
+    func functionRoles(of account: AccountID) -> [String] {
+        var roles: Set<String> = []
+        for (address, function) in functions where address.account == account {
+            guard let latest = function.deployment?.latest else { continue }
+            roles.formUnion([latest.role] + versions(of: address).values.map(\.role))
+        }
+        return roles.sorted()
+    }
+
     /// The changes that delete a function with its versions.
     func removal(of address: FunctionAddress) -> [CatalogDelta] {
         versions(of: address).keys.sorted().map { .record(VersionRecord(address: address, number: $0, version: nil)) }
