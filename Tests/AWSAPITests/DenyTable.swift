@@ -39,6 +39,7 @@ struct DenyTable {
         addQueues()
         addSchedules()
         addFunctions()
+        addDeployedFunctions()
         addWebhookSources()
         addInspection()
         addMetrics()
@@ -258,6 +259,33 @@ struct DenyTable {
                 action: "busbar:\(name)"
             )
         }
+    }
+
+    private mutating func addDeployedFunctions() {
+        service = "lambda"
+        var function = byARN(scene.arn("lambda", "function:deployed"), isTagged: true)
+        add("ListTags TagResource UntagResource", function, "'Resource':'@','Tags':{'k':'v'},'TagKeys':['k']")
+        function.spellings.append("deployed")
+        let part = "'FunctionName':'@','Part':0,'CodeSha256':'x'"
+        for action in ["lambda:RunFunction", "lambda:GetFunction"] {
+            add("LaunchFunction GetCodePart", function, part, action: action)
+        }
+        add("LaunchFunction", Resource(arn: scene.role), "'FunctionName':'deployed'", action: "iam:PassRole")
+        let passing = "'FunctionName':'deployed','Role':'@',\(DenyScene.code)"
+        add("CreateFunction UpdateFunctionConfiguration", role, passing, action: "iam:PassRole")
+        function.spellings.append("deployed:$LATEST")
+        let creation = "'FunctionName':'@','Role':'\(scene.role)','Tags':{'k':'v'},\(DenyScene.code)"
+        for action in ["lambda:CreateFunction", "lambda:TagResource"] {
+            add("CreateFunction", function, creation, action: action)
+        }
+        add("CreateFunction", byARN(scene.arn("lambda", "function:f")), creation, action: "lambda:UpdateFunctionCode")
+        add(
+            "UpdateFunctionCode UpdateFunctionConfiguration GetFunctionConfiguration GetFunctionCodeSigningConfig PublishVersion "
+                + "ListVersionsByFunction CreateAlias UpdateAlias GetAlias ListAliases DeleteAlias PutFunctionConcurrency "
+                + "GetFunctionConcurrency DeleteFunctionConcurrency",
+            function,
+            "'FunctionName':'@','Name':'live','FunctionVersion':'1','ReservedConcurrentExecutions':1"
+        )
     }
 
     private mutating func addFunctions() {

@@ -9,6 +9,31 @@ extension LightNodeTests {
             expectSuccess(result)
         }
 
+        @Test(arguments: ["deployed_functions.py", "deployed_worker.py"])
+        func workersRunDeployedCode(script: String) async throws {
+            expectSuccess(try await runWithOwnNodes(script, within: 240))
+        }
+
+        @Test func largeZipsPassStandbysAndGateways() async throws {
+            expectSuccess(try await runWithOwnNodes("function_uploads.py", within: 900))
+        }
+
+        @Test(
+            .long,
+            .enabled(
+                if: Tools.onPath("terraform") != nil && Tools.terraformMirror != nil,
+                "terraform, or a local mirror of its AWS provider, is not on this machine"
+            ),
+            .disabled(
+                if: ProcessInfo.processInfo.environment["BUSBAR_CLOCK_AHEAD_DAYS"] != nil,
+                "terraform bypasses the C library's clock, and so BUSBAR_CLOCK_AHEAD_DAYS"
+            )
+        )
+        func terraformManagesAFunction() async throws {
+            let arguments = [try #require(Tools.onPath("terraform")), try #require(Tools.terraformMirror).path]
+            expectSuccess(try await runWithOwnNodes("function_terraform.py", arguments, within: 900))
+        }
+
         @Test func aURLRunsAFunction() async throws {
             let result = try await withNode { node in try node.run("function_url.py", [try Tools.busbar().path]) }
             expectSuccess(result)

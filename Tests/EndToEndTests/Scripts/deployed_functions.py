@@ -14,6 +14,7 @@ from deployed_scene import create, invoke, start_worker, zipped
 from harness import A, check, equal, fails, part, until
 from session_tools import WORK
 
+cluster._certificates("make-cluster-certs", "west/west-1=*")
 node = cluster.Node("west", "west-1", [A]).start()
 functions, iam = node.client("lambda", A), node.client("iam", A)
 variables = scene.environment(functions.meta.endpoint_url)
