@@ -15,7 +15,6 @@ package final class ByteBudget: Sendable {
 
     private struct Part: Sendable {
         weak var budget: ByteBudget?
-        let identity: ObjectIdentifier
     }
 
     /// Creates an unused budget. Bytes taken from it are taken from its parent, too.
@@ -38,9 +37,13 @@ package final class ByteBudget: Sendable {
 
     deinit {
         guard let number, let parent else { return }
-        // Another thread may have created the successor already.
-        let identity = ObjectIdentifier(self)
-        parent.parts.withLock { if $0[number]?.identity == identity { $0[number] = nil } }
+        // Another thread may have created a successor. It is released outside the lock, which its own `deinit` takes.
+        let successor: ByteBudget? = parent.parts.withLock { parts in
+            let successor = parts[number]?.budget
+            if successor == nil { parts[number] = nil }
+            return successor
+        }
+        withExtendedLifetime(successor) {}
     }
 
     /// The part with that number. It exists while somebody holds it; after that, a new one is as good.
@@ -48,7 +51,7 @@ package final class ByteBudget: Sendable {
         parts.withLock { parts in
             if let budget = parts[number]?.budget { return budget }
             let budget = ByteBudget(limit: limit, assured: assured, parent: self, number: number)
-            parts[number] = Part(budget: budget, identity: ObjectIdentifier(budget))
+            parts[number] = Part(budget: budget)
             return budget
         }
     }

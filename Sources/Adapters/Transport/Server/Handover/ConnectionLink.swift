@@ -15,9 +15,15 @@ final class ConnectionLink {
         let expiry: NIODeadline
     }
 
-    private struct Lookup {
+    /// A class, because Swift 6.3 misreads an optional struct that has a weak field among others.
+    private final class Lookup {
         let credential: [UInt8]
         weak var bytes: HeldBytes?
+
+        init(credential: [UInt8], bytes: HeldBytes) {
+            self.credential = credential
+            self.bytes = bytes
+        }
     }
 
     /// For this long after its deletion, the bodies that name a key may still count for its account.
