@@ -145,6 +145,7 @@ extension EventRouter {
         let pipes = PipeCatalog(self)
         attach(pipes)
         durableServices.add(pipes.table)
+        roleSources.append { [table = pipes.table] in table.keys(of: $0).compactMap { table[$0]?.role } }
         registerResolver { [weak pipes] in ResourceKey(pipe: $0).flatMap { pipes?.resolve($0).resource }
         }
     }

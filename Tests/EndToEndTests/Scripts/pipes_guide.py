@@ -8,19 +8,25 @@ import session_tools as tools
 from harness import A, B, check, equal, fails, part, queue_arn, receive, until
 from pipe_scene import FIFO, IN_ORDER, expect_in_order, make_role, send
 
-cluster._certificates("make-cluster-certs", "site/site-1=*", "cloud/cloud-1=*")
+cluster._certificates("make-cluster-certs", "home/home-1=*", "cloud/cloud-1=*")
 cloud = cluster.Node("cloud", "cloud-1", [B]).start()
 secret = tools.WORK / "cloud.secret"
 secret.write_text(f"a-secret-of-forty-characters-{B}")
 secret.chmod(0o600)
 service = {"account": B, "usedBy": [A], "services": ["sqs"], "endpoint": f"http://127.0.0.1:{cloud.ports['api']}"}
-node = cluster.Node("site", "site-1", [A], extra={"services": [{**service, "key": {"id": f"AKIATEST{B}", "secretFile": str(secret)}}]}).start()
+node = cluster.Node("home", "home-1", [A], extra={"services": [{**service, "key": {"id": f"AKIATEST{B}", "secretFile": str(secret)}}]}).start()
 pipes, sqs, far = node.client("pipes", A), node.client("sqs", A), cloud.client("sqs", B)
+
+# The recipe creates the account's first role, after which only placeholders that are in use stay valid.
+early = {"Name": "early", "RoleArn": f"arn:aws:iam::{A}:role/placeholder"}
+pipes.create_pipe(**early, Source=queue_arn(A, "a"), Target=queue_arn(A, "b"), DesiredState="STOPPED")
 
 part("the recipe")
 (tools.WORK / "config").write_text(f"[profile a]\naws_access_key_id = AKIATEST{A}\naws_secret_access_key = a-secret-of-forty-characters-{A}\n")
 printed = tools.run(["bash", "-ec", tools.recipe("pipes.md", "sh")], tools.environment(f"http://127.0.0.1:{node.ports['api']}"))
 check("Order 7 costs 250" in printed, printed)
+pipes.update_pipe(**early)
+pipes.delete_pipe(Name="early")
 
 part("tags and lists")
 role = make_role(node.client("iam", A))
