@@ -157,9 +157,9 @@ let modules: [Target] = [
     library(.apis, "InspectionAPI", ["Archiving", "Explain", "ServiceHosting"]),
     library(.apis, "KMSAPI", ["Archiving", "HTTPTargets", "ServiceHosting"]),
     library(.apis, "PipesAPI", ["Pipes", "ServiceHosting"]),
-    library(.apis, "QueuesAPI", ["AWSWire", "Checksums", "Polling"]),
+    library(.apis, "QueuesAPI", ["AWSWire", "Checksums", "KeyManagement"]),
     library(.apis, "SchedulerAPI", ["AWSWire", "Router"]),
-    library(.apis, "ServiceHosting", ["AWSWire", "Router"]),
+    library(.apis, "ServiceHosting", ["AWSWire", "Polling"]),
     library(
         .apis,
         "ServiceRegistry",

@@ -66,7 +66,7 @@ package enum ServiceRegistry {
         )
         api.isStrict = router.isStrict
         api.keys = router.keys
-        router.pollers.api = InternalQueueClient(front: environment.front)
+        router.pollers.api = InternalQueueClient(front: environment.front, readReceipt: QueueService.messageKey)
         api.onDoubtfulPolicy = { router.notice(.doubtfulPolicy(resource: $0, warning: $1)) }
         return api
     }

@@ -10,8 +10,12 @@ import StorePorts
 /// Runs the calls of pollers as the front serves them to clients.
 package final class InternalQueueClient: QueueAPIPort {
     private weak var front: APIFront?
+    private let readReceipt: (String, Queue) -> MessageKey?
 
-    package init(front: APIFront) { self.front = front }
+    package init(front: APIFront, readReceipt: @escaping (String, Queue) -> MessageKey?) {
+        self.front = front
+        self.readReceipt = readReceipt
+    }
 
     package func call(
         _ operation: SourceOperation,
@@ -41,7 +45,7 @@ package final class InternalQueueClient: QueueAPIPort {
         )
         // The source counts only for the trust policy. Other cells accept none but rules and schedule groups.
         call.caller.source = nil
-        call.input["QueueUrl"] = .string(QueueURL.text(queue, endpoint: ""))
+        call.input["QueueUrl"] = .string("/\(queue.account)/\(queue.name)")
         var endWait: (() -> Void)?
         var isOpen = true
         call.onClientEnd = { if isOpen { endWait = $0 } }
@@ -57,7 +61,7 @@ package final class InternalQueueClient: QueueAPIPort {
     }
 
     package func messageKey(ofReceipt handle: String, in queue: Queue) -> MessageKey? {
-        QueueReceiptHandle(handle).flatMap { $0.queue == queue.number ? $0.key : nil }
+        readReceipt(handle, queue)
     }
 
     private static func failure(_ error: AWSError, throttling: AWSErrorKind) -> DeliveryFailure {
