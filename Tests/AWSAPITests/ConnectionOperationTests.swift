@@ -169,6 +169,7 @@ import Testing
         router.credentialSealer.load(candidate: [1]) { _ in }
         scene.shard.run()
         #expect(scene.events("CreateConnection", basic).message?.contains("not encrypted") == true)
+        router.encryption.cipher = MemoryCipher(seed: 1)
         router.encryption.unlock(storeKey: Array(repeating: 7, count: 32))
         router.encryption.enable { _ in }
         scene.shard.advance(by: .seconds(5))

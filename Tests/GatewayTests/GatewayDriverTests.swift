@@ -110,7 +110,7 @@ import Testing
         scene.received[0].reply.send(HTTPResponse(status: 200, headers: fields))
         scene.received[1].reply.send(HTTPResponse(status: 200, body: [UInt8](repeating: 0, count: 9 << 20)))
         scene.run(2)
-        #expect(polls[0].response?.headers.map(\.name) == ["content-type"])
+        #expect(polls[0].response?.headers.map(\.name) == ["content-type", "content-security-policy"])
         #expect(polls[1].failure == .outcomeUnknown)
     }
 

@@ -113,28 +113,27 @@ import Testing
         #expect(verdict(on: sent, in: scene) == "duplicate")
     }
 
-    @Test(arguments: ["q", "q.fifo"]) func aStoredMessageIsADuplicateWheneverTheReceiverCrashed(name: String) {
-        var recoveries = 0
-        for step in 0..<40 {
-            let scene = twoCells()
-            let queue = openQueue(name, of: b, on: 1, in: scene)
-            let message = TargetMessage(payload: [49], groupID: "g", id: "00000000-0000-4000-8000-000000000001")
-            scene.cell(0).forwarder.forward(entry(message, to: queue), to: b) { _ in }
-            scene.run(.microseconds(500 * step))
-            // Between the crashes, the queue forgets the receipt.
-            for _ in 0..<2 {
-                scene.crash(1)
-                scene.run(.seconds(400))
-                scene.restart(1)
-                scene.run(.seconds(70))
-            }
-            let sources = scene.cell(1).router.context.duplicates.window.sources(of: "\(b)")
-            if sources.map(\.cell) == ["#receipts"] { recoveries += 1 }
-            let isStored = !scene.drain(b, on: 1, queue: name).isEmpty
-            #expect(verdict(on: entry(message, to: queue), in: scene) == (isStored ? "duplicate" : "accepted"))
-            #expect(verdict(on: entry(message, to: queue, event: 8), in: scene) == "accepted")
+    @Test(arguments: ["q", "q.fifo"]) func anIDThatMissedTheWindowIsRecoveredFromItsQueue(name: String) {
+        let scene = twoCells()
+        let (queue, store) = (openQueue(name, of: b, on: 1, in: scene), scene.machines[1].store)
+        let message = TargetMessage(payload: [49], groupID: "g", id: "00000000-0000-4000-8000-000000000001")
+        store.faults.largestAppend = 0
+        #expect(verdict(on: entry(message, to: queue), in: scene) == "accepted")
+        scene.run(.seconds(10))
+        // Between the crashes, the queue forgets the receipt.
+        for _ in 0..<2 {
+            scene.crash(1)
+            store.faults = MemoryStoreFaults()
+            scene.run(.seconds(3_600))
+            scene.restart(1)
+            scene.run(.seconds(70))
         }
-        #expect(recoveries > 0, "no crash fell between the message and its id")
+        var markers: Int?
+        store.configuration(prefix: "peer/inbox/") { markers = try? $0.get().count }
+        #expect(scene.cell(1).router.context.duplicates.window.sources(of: "\(b)").map(\.cell) == ["#receipts"])
+        #expect(verdict(on: entry(message, to: queue), in: scene) == "duplicate")
+        #expect(verdict(on: entry(message, to: queue, event: 8), in: scene) == "accepted")
+        #expect(scene.drain(b, on: 1, queue: name).count == 2 && markers == 0)
     }
 
     @Test func aMessageWaitsForItsPredecessor() {

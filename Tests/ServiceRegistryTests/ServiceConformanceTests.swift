@@ -71,7 +71,8 @@ import Testing
             // Periodic work must not bring anything back.
             try cluster.advance(by: .seconds(61))
             east = try east.restarted()
-            #expect(try east.rows(of: mover) + east.rows(of: purged) == [])
+            let remaining = try east.rows(of: mover) + east.rows(of: purged)
+            #expect(remaining == [])
             #expect(try !east.hasContents(namedIn: formerRows))
             try expectIntact(bystander, east, "restart after the purge")
             east.accounts.insert(purged)
