@@ -4,6 +4,7 @@ import EventModel
 package struct CallOutput {
     struct Deferred: Sendable {
         let estimatedBytes: Int
+        let hashedBytes: Int
         let build: @Sendable () -> JSONObject
     }
 
@@ -11,10 +12,10 @@ package struct CallOutput {
     var exchange: APIFront.Exchange?
 
     /// Returns what the operation must pass on as its output. The audit log does not see a deferred output, so it must contain no
-    /// refusals.
-    package func deferred(bytes: Int, _ build: @escaping @Sendable () -> JSONObject) -> JSONObject? {
+    /// refusals. `bytes` estimates its size, and `hashing` is what `build` digests besides.
+    package func deferred(bytes: Int, hashing: Int = 0, _ build: @escaping @Sendable () -> JSONObject) -> JSONObject? {
         guard let exchange else { return build() }
-        exchange.deferredOutput = Deferred(estimatedBytes: bytes, build: build)
+        exchange.deferredOutput = Deferred(estimatedBytes: bytes, hashedBytes: hashing, build: build)
         return nil
     }
 }

@@ -61,7 +61,7 @@ public enum WireProtocol: Sendable {
 
     /// The AWS JSON response for an output that is not built yet.
     static func response(_ output: CallOutput.Deferred, jsonVersion: String, requestID: String) -> DeferredResponse {
-        DeferredResponse(estimatedBytes: output.estimatedBytes) {
+        DeferredResponse(estimatedBytes: output.estimatedBytes + output.hashedBytes) {
             var body: [UInt8] = []
             body.reserveCapacity(output.estimatedBytes)
             JSONValue.object(output.build()).write(to: &body)

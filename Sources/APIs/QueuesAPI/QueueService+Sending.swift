@@ -13,9 +13,11 @@ extension QueueService {
         if let excess = driver.refusals(of: [message], to: queue.key)[0] {
             throw Self.error(.overQuota(excess), queue: queue.key.name)
         }
-        driver.send([message.traced(by: call)], to: queue.key) { result in
+        driver.send([message.traced(by: call)], to: queue.key) { [output = call.output] result in
             Self.answer(result, queue: queue.key.name, reply) { ids in
-                .success(Self.sent(message, ids.first))
+                .success(
+                    output.deferred(bytes: 128, hashing: message.body.count) { QueueService.sent(message, ids.first) }
+                )
             }
         }
     }
@@ -48,15 +50,18 @@ extension QueueService {
         }
         try limit(&messages, of: &batch, to: queue.key)
         guard !messages.isEmpty else { return reply(.success(batch.output)) }
-        let checked = batch
-        driver.send(messages.map { $0.message.traced(by: call) }, to: queue.key) { result in
+        let (checked, accepted, bytes) = (batch, messages, total)
+        driver.send(messages.map { $0.message.traced(by: call) }, to: queue.key) { [output = call.output] result in
             Self.answer(result, queue: queue.key.name, reply) { ids in
-                var batch = checked
-                let digests = MD5.hexDigests(of: messages.map(\.message.body))
-                for ((sent, id), digest) in zip(zip(messages, ids), digests) {
-                    batch.succeed(sent.index, Self.sent(sent.message, id, digest: digest))
+                let members = output.deferred(bytes: 160 * ids.count, hashing: bytes) {
+                    var batch = checked
+                    let digests = MD5.hexDigests(of: accepted.map(\.message.body))
+                    for ((sent, id), digest) in zip(zip(accepted, ids), digests) {
+                        batch.succeed(sent.index, QueueService.sent(sent.message, id, digest: digest))
+                    }
+                    return batch.output
                 }
-                return .success(batch.output)
+                return .success(members)
             }
         }
     }

@@ -31,13 +31,14 @@ extension QueueService {
         }
         guard !handles.isEmpty else { return reply(.success(batch.output)) }
         let checked = batch
-        driver.delete(handles.map { $0.handle.deletion(from: queue) }, from: queue.key) { [handles] result in
+        driver.delete(handles.map { $0.handle.deletion(from: queue) }, from: queue.key) {
+            [handles, output = call.output] result in
             Self.answer(result, queue: queue.key.name, reply) { outcomes in
                 var batch = checked
                 for (deleted, outcome) in zip(handles, outcomes) where outcome == .expired {
                     batch.note(deleted.index, deleted.handle.expired)
                 }
-                return .success(batch.output)
+                return .success(output.deferred(bytes: 64 * handles.count) { [batch] in batch.output })
             }
         }
     }
