@@ -22,10 +22,14 @@ package enum ClaimedKey {
 
     /// The id in `AWS4-HMAC-SHA256 Credential=ID/DATE/...` or in a ``BearerToken``.
     private static func id(inAuthorization value: String) -> String? {
-        guard let end = value.utf8.firstIndex(of: UInt8(ascii: "/")),
-            let sign = value.utf8[..<end].lastIndex(of: UInt8(ascii: "="))
-        else { return APIFront.bearer(value).flatMap(BearerToken.parse)?.accessKeyID }
-        return String(decoding: value.utf8[value.utf8.index(after: sign)..<end], as: UTF8.self)
+        var text = value
+        let id: String? = text.withUTF8 { bytes in
+            guard let end = bytes.firstIndex(of: UInt8(ascii: "/")),
+                let sign = bytes[..<end].lastIndex(of: UInt8(ascii: "="))
+            else { return nil }
+            return String(decoding: bytes[(sign + 1)..<end], as: UTF8.self)
+        }
+        return id ?? APIFront.bearer(value).flatMap(BearerToken.parse)?.accessKeyID
     }
 
     /// The text from which a holder of the secret computes a ``KeyProof``, and the proof to expect for each account. The text is empty

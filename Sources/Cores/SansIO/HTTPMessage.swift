@@ -35,8 +35,9 @@ public struct HTTPRequest: Sendable {
 
     /// The first value of the named header, or nil. `name` must be in lower case.
     public func header(_ name: String) -> String? {
-        for field in headers where field.name == name {
-            return field.value
+        let length = name.utf8.count
+        for index in headers.indices where headers[index].name.utf8.count == length && headers[index].name == name {
+            return headers[index].value
         }
         return nil
     }
@@ -120,7 +121,7 @@ public struct HTTPResponse: Sendable, Equatable {
 
 /// A response that is decided, and can be rendered on any thread.
 public struct DeferredResponse: Sendable {
-    /// The approximate size of the body, for turns and memory limits.
+    /// About how many bytes the rendering holds and processes, for turns and memory limits.
     public let estimatedBytes: Int
     /// Renders the response. It may not be called if the client has left.
     public let render: @Sendable () -> HTTPResponse

@@ -164,13 +164,16 @@ extension ServerConnection {
         // A body comes only after the protocol was chosen, and then the client is known.
         guard let own = client?.budget else { return ByteBudget(limit: 0) }
         guard let sender else { return own }
-        return shard.limits.budgets.withLock { budgets in
+        if let lastBudget, lastBudget.sender == sender { return lastBudget.budget }
+        let budget: ByteBudget = shard.limits.budgets.withLock { budgets in
             switch sender {
             case .known(let account): budgets.account(account)
             case .claimed(let account): budgets.claimed(account, at: own)
             case .unknown: budgets.claimed(nil, at: own)
             }
         }
+        lastBudget = (sender, budget)
+        return budget
     }
 
     /// Enters a phase.

@@ -44,6 +44,8 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
     var sniffed = ByteBuffer()
     /// The client and its budget for bodies; nil until the protocol is chosen.
     var client: (key: String, budget: ByteBudget)?
+    /// The budget of the latest body, which the next one probably needs too.
+    var lastBudget: (sender: HTTPSender, budget: ByteBudget)?
     /// Set while the connection's requests go to a handler on another loop.
     var link: ConnectionLink?
     /// Names the client's address.

@@ -15,7 +15,8 @@ final class HTTP1Exchange: HTTPReply {
     let isVersion10: Bool
     /// The connection closes after this answer.
     var closesAfter: Bool
-    private weak var handler: HTTP1Handler?
+    /// Nil after the response or the cancellation. A weak reference would slow down all reference counting of its target.
+    private var connection: ServerConnection?
     private var state = ReplyState()
     private var clientHasEnded = false
     private var endAction: (() -> Void)?
@@ -25,16 +26,15 @@ final class HTTP1Exchange: HTTPReply {
         isHead = HeaderRules.equals(request.method, "head")
         self.isVersion10 = isVersion10
         self.closesAfter = closesAfter
-        self.handler = handler
+        connection = handler.connection
     }
 
     /// Creates the transport's own answer to an invalid request. The connection closes after it.
-    init(refusal status: Int, handler: HTTP1Handler) {
+    init(refusal status: Int) {
         response = HTTPResponse(status: status)
         isHead = false
         isVersion10 = false
         closesAfter = true
-        self.handler = handler
         _ = state.answer()
     }
 
@@ -43,7 +43,7 @@ final class HTTP1Exchange: HTTPReply {
         self.response = response
         heldBytes = nil
         endAction = nil
-        if !state.isCancelled { handler?.answered() }
+        connection.take()?.http1?.answered()
     }
 
     var onCancel: (() -> Void)? {
@@ -51,7 +51,7 @@ final class HTTP1Exchange: HTTPReply {
         set { state.setOnCancel(newValue)?() }
     }
 
-    var carrier: (any HTTPConnection)? { handler?.connection }
+    var carrier: (any HTTPConnection)? { connection }
 
     var onClientEnd: (() -> Void)? {
         get { endAction }
@@ -72,6 +72,7 @@ final class HTTP1Exchange: HTTPReply {
     /// The client has left.
     func cancel() {
         endAction = nil
+        connection = nil
         state.cancel()?()
     }
 }

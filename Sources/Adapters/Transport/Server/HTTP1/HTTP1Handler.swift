@@ -166,7 +166,7 @@ final class HTTP1Handler: ChannelInboundHandler {
     private func refuse(_ status: Int) {
         stage = .ended
         partial = nil
-        queue.append(HTTP1Exchange(refusal: status, handler: self))
+        queue.append(HTTP1Exchange(refusal: status))
         advance()
     }
 

@@ -42,8 +42,9 @@ struct PartialRequest {
         declaredBytes = framing.contentLength ?? 0
         isChunked = framing.transferEncodings > 0
         expectsContinue = framing.expectsContinue && !isVersion10
+        let keepsAlive = framing.hasConnectionField || head.version != .http1_1 ? head.isKeepAlive : true
         // The decoder reads nothing after a request for another protocol, and this server supports none.
-        closesAfter = !head.isKeepAlive || framing.asksForUpgrade || head.method == .CONNECT
+        closesAfter = !keepsAlive || framing.asksForUpgrade || head.method == .CONNECT
         var target = head.uri
         if let parts = Authority.split(target, method: head.method.rawValue) {
             guard !parts.authority.isEmpty, Authority.isValid(parts.authority) else { return nil }
@@ -108,15 +109,13 @@ struct PartialRequest {
     }
 
     private static func lowercased(_ name: String) -> String {
-        let hasCapital = name.utf8.contains { $0 >= UInt8(ascii: "A") && $0 <= UInt8(ascii: "Z") }
-        guard hasCapital else { return name }
-        return String(unsafeUninitializedCapacity: name.utf8.count) { bytes in
-            var count = 0
-            for byte in name.utf8 {
-                bytes[count] = HeaderRules.lower(byte)
-                count += 1
+        var text = name
+        return text.withUTF8 { source in
+            guard source.contains(where: { HeaderRules.lower($0) != $0 }) else { return name }
+            return String(unsafeUninitializedCapacity: source.count) { bytes in
+                for index in source.indices { bytes[index] = HeaderRules.lower(source[index]) }
+                return source.count
             }
-            return count
         }
     }
 
@@ -138,27 +137,30 @@ private struct Framing {
     var hosts = 0
     var expectsContinue = false
     var asksForUpgrade = false
+    var hasConnectionField: Bool = false
 
     /// Takes one field.
     ///
     /// - Returns: false when the field makes the request invalid.
     mutating func note(_ field: HTTPField) -> Bool {
-        switch field.name {
-        case "content-length":
+        switch (field.name.utf8.count, field.name) {
+        case (10, "connection"):
+            hasConnectionField = true
+        case (14, "content-length"):
             let digits = field.value.utf8
             guard contentLength == nil, !digits.isEmpty, digits.allSatisfy({ $0 >= 0x30 && $0 <= 0x39 }),
                 let length = Int(field.value)
             else { return false }
             contentLength = length
-        case "transfer-encoding":
+        case (17, "transfer-encoding"):
             guard HeaderRules.equals(field.value, "chunked") else { return false }
             transferEncodings += 1
-        case "host":
+        case (4, "host"):
             hosts += 1
             return Authority.isValid(field.value)
-        case "expect":
+        case (6, "expect"):
             if HeaderRules.equals(field.value, "100-continue") { expectsContinue = true }
-        case "upgrade":
+        case (7, "upgrade"):
             asksForUpgrade = true
         default:
             break

@@ -11,7 +11,6 @@ final class ConnectionLink {
     private struct KnownKey {
         let credential: [UInt8]
         let account: UInt64
-        let budget: ByteBudget
         let expiry: NIODeadline
     }
 
@@ -55,7 +54,7 @@ final class ConnectionLink {
     func holdBody(_ fields: [HTTPField]) -> HeldBytes {
         guard let credential = Self.credential(in: fields) else { return HeldBytes(connection.budget(of: .unknown)) }
         if let known, known.credential.elementsEqual(credential), .now() < known.expiry {
-            return HeldBytes(known.budget)
+            return HeldBytes(connection.budget(of: .known(account: known.account)))
         }
         overdrawn.removeAll { $0.bytes == nil }
         guard overdrawn.isEmpty else { return HeldBytes(connection.budget(of: .unknown)) }
@@ -78,7 +77,7 @@ final class ConnectionLink {
         known = nil
         if case .known(let account) = sender {
             let expiry: NIODeadline = .now() + Self.keyLifetime
-            known = KnownKey(credential: lookup.credential, account: account, budget: budget, expiry: expiry)
+            known = KnownKey(credential: lookup.credential, account: account, expiry: expiry)
         }
         if lookup.bytes?.assign(to: budget) == false { overdrawn.append(lookup) }
         connection.resumeReading()
