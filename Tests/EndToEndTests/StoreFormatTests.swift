@@ -32,6 +32,10 @@ extension DurabilityTests {
             expectSuccess(try await runWithOwnNodes("letter_store.py"))
         }
 
+        @Test func aStoreWithConsumersOpensWhole() async throws {
+            expectSuccess(try await runWithOwnNodes("consumer_store.py"))
+        }
+
         @Test func aStoreOfFormat2OpensWhole() async throws {
             expectSuccess(try await runWithOwnNodes("identity_store.py"))
         }
