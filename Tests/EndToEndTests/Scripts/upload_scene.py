@@ -23,6 +23,7 @@ def start():
     cell.gossip_with(door)
     for member in cell.members:
         member.accounts = [A, B]
+        member.extra["gossip"]["seeds"] = [door.peer_address]
     cell.start()
     leader = cell.await_whole()
     return cell, {"leader": leader, "standby": cell.others(leader)[0], "gateway": door}
