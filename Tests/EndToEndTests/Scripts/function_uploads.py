@@ -17,10 +17,10 @@ equal(cell.await_whole(), leader)
 
 part("only the zip may be large")
 functions = scene.client(leader)
-fails("RequestEntityTooLargeException", "Apart from", create, functions=functions, name="f", code=b"", Description="x" * 300_000)
+fails("RequestEntityTooLargeException", "Apart from", lambda: create(functions, "f", b"", Description="x" * 300_000))
 if harness.LONG:
     for code, reason in ((scene.large_zip(size + 1, ""), "The limit is"), (zipped({"zeros": bytes(251 << 20)}), "unzipped size")):
-        fails("InvalidParameterValueException", reason, create, functions=functions, name="f", code=code)
+        fails("InvalidParameterValueException", reason, functions.update_function_code, FunctionName="leader", ZipFile=code)
 
 part("failover")
 leader.kill()
