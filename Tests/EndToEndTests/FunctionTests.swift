@@ -14,7 +14,7 @@ extension LightNodeTests {
             expectSuccess(try await runWithOwnNodes(script, within: 240))
         }
 
-        @Test func largeZipsPassStandbysAndGateways() async throws {
+        @Test(.long) func largeZipsPassStandbysAndGateways() async throws {
             expectSuccess(try await runWithOwnNodes("function_uploads.py", within: 900))
         }
 

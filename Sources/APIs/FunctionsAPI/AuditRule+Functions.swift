@@ -2,18 +2,21 @@ import AWSWire
 
 extension AuditRule {
     private static let deployment: AuditMembers = """
-        FunctionName FunctionArn Role Runtime Handler Description Timeout MemorySize Publish DryRun Version CodeSha256 CodeSize \
+        FunctionName Role Runtime Handler Description Timeout MemorySize Publish DryRun CodeSha256 \
         RevisionId Tags{} -Environment -Code -ZipFile
         """
     private static let alias: AuditMembers =
-        "FunctionName Name AliasArn FunctionVersion Description RoutingConfig RevisionId"
+        "FunctionName Name FunctionVersion Description RoutingConfig RevisionId"
 
     static let functions: [String: AuditRule] = [
         "Invoke": data,
         "ReceiveInvocation": data,
         "ReportInvocation": data,
         "LeaveFunction": data,
-        "LaunchFunction": AuditRule(.change, "FunctionName Version Role CodeSha256 Credentials.AccessKeyId"),
+        "LaunchFunction": AuditRule(
+            .change,
+            "FunctionName Version -Environment -Credentials.SecretAccessKey -Credentials.SessionToken"
+        ),
         "CreateFunction": AuditRule(.change, deployment, name: "CreateFunction20150331"),
         "UpdateFunctionCode": AuditRule(.change, deployment, name: "UpdateFunctionCode20150331v2"),
         "UpdateFunctionConfiguration": AuditRule(.change, deployment, name: "UpdateFunctionConfiguration20150331v2"),

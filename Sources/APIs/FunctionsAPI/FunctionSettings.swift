@@ -22,7 +22,7 @@ struct FunctionSettings {
         (["S3Bucket", "S3Key", "S3ObjectVersion", "ImageUri", "ImageConfig"], " Upload a zip as ZipFile."),
         (["Layers"], " Put the files into the zip, or install them on the workers' hosts."),
         (["DeadLetterConfig"], " Give the rule's target or the source queue a dead-letter queue."),
-        (["KMSKeyArn", "SourceKMSKeyArn"], " Code and variables are encrypted with the store."),
+        (["KMSKeyArn", "SourceKMSKeyArn"], " The store's encryption at rest covers code and variables."),
         (["VpcConfig", "FileSystemConfigs"], " A function has the network and the files of its worker's host."),
         (["CodeSigningConfigArn", "CapacityProviderConfig", "PublishTo", "DurableConfig", "TenancyConfig"], ""),
     ]

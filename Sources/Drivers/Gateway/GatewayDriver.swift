@@ -103,7 +103,9 @@ package final class GatewayDriver {
         let pending = PendingRequest(request, reply, owner: owner, payer: payer, now: now)
         counts.openRequests += 1
         uploadBytes += pending.uploadBytes
-        guard uploadBytes <= Upload.bufferBytes, reserve(PendingRequest.overheadBytes, for: pending) else { return fail(pending, .busy) }
+        guard uploadBytes <= Upload.bufferBytes, reserve(PendingRequest.overheadBytes, for: pending) else {
+            return fail(pending, .busy)
+        }
         // `finish` removes both actions.
         reply.onClientEnd = { [self] in
             pending.hurriedAt = now

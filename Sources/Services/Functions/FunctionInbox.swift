@@ -20,7 +20,9 @@ struct FunctionInbox: TargetInbox {
 
     /// Only senders that the policies allow learn which qualifiers exist.
     private func missingQualifier(_ arn: ARN) -> PeerVerdict? {
-        guard let reference = FunctionReference(arn), resources.catalog.lacksQualifier(of: reference) else { return nil }
+        guard let reference = FunctionReference(arn), resources.catalog.lacksQualifier(of: reference) else {
+            return nil
+        }
         return .target(.noResource, "Function not found: \(arn)")
     }
 

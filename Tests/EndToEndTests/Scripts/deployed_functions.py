@@ -101,6 +101,10 @@ for name, code, expected in (
 part("code and variables survive a crash, and no folder stays behind")
 worker.terminate()
 equal(worker.wait(30), 0)
+audit = WORK / "west-1/data/audit/audit.jsonl"
+until("the session is audited", lambda: seen["AWS_ACCESS_KEY_ID"] in audit.read_text())
+for secret in ("Hello", seen["AWS_SECRET_ACCESS_KEY"], seen["AWS_SESSION_TOKEN"]):
+    check(secret not in audit.read_text(), "the audit log has a secret")
 node.kill()
 functions = node.start().client("lambda", A)
 greeter = start_worker(functions, "greet")

@@ -2,15 +2,17 @@
 
 import json
 import time
+import zipfile
 
 import harness
 import webhook
+from deployed_scene import create, zipped
 from harness import A, bus_arn, check, entry, equal, make_queue, put, queue_arn, until
 from plaintext_search import mark
 
 NAMES = [
     "event", "large", "message", "attribute", "fifo", "deleted", "redriven", "retry", "letter", "archive", "excerpt", "input",
-    "schedule", "connection", "keyed",
+    "schedule", "connection", "keyed", "code", "variable",
 ]
 SETTINGS = {"endpoints": webhook.ENDPOINTS, "archives": {"gatherSeconds": 0}}
 
@@ -34,6 +36,8 @@ class Payloads:
         self.hook.status = 503
         self._fill_queues(node)
         self._define(node)
+        code = zipped({"app.py": mark("code")}, zipfile.ZIP_STORED)
+        create(client(node, "lambda"), "f", code, Publish=True, Environment={"Variables": {"SECRET": mark("variable")}})
         events = client(node, "events")
         # The long run fills more than one file of the journal.
         for _ in range(60 if harness.LONG else 1):

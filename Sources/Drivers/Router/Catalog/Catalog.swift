@@ -119,7 +119,9 @@ public final class Catalog {
 
     /// Reads all entries except bulk data and schedules, which stay in the store because there can be millions.
     private func read(completion: @escaping StoreCompletion<[ConfigurationEntry]>) {
-        let ranges: [(from: String, before: String?)] = [("", Self.bulkPrefix), ("bulk.", "schedule"), ("schedulf", nil)]
+        let ranges: [(from: String, before: String?)] = [
+            ("", Self.bulkPrefix), ("bulk.", "schedule"), ("schedulf", nil),
+        ]
         var entries: [ConfigurationEntry] = []
         ranges[...].forEachInTurn { [store] range, next in
             store.configuration(from: range.from, before: range.before, limit: .max) { next($0.map { entries += $0 }) }

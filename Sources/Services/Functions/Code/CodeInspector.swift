@@ -16,19 +16,31 @@ package final class CodeInspector {
     private let turns: SerialChanges = SerialChanges()
 
     /// `fault` tells why a zip cannot be unpacked safely.
-    package init(side: any SidePort, digest: any SigV4Digest & Sendable, fault: @escaping @Sendable ([UInt8]) -> String?) {
+    package init(
+        side: any SidePort,
+        digest: any SigV4Digest & Sendable,
+        fault: @escaping @Sendable ([UInt8]) -> String?
+    ) {
         (self.side, self.digest, self.fault) = (side, digest, fault)
     }
 
     /// Inspects the base64 text of a zip.
-    package func inspect(_ text: String, for account: UInt64, completion: @escaping (Result<Zip, DeploymentFault>) -> Void) {
+    package func inspect(
+        _ text: String,
+        for account: UInt64,
+        completion: @escaping (Result<Zip, DeploymentFault>) -> Void
+    ) {
         turns.run(for: account) { [side, digest, fault] end in
             side.run({ Self.read(text, digest, fault) }) { result in end { completion(result) } }
         }
     }
 
-    private static func read(_ text: String, _ digest: any SigV4Digest, _ fault: ([UInt8]) -> String?) -> Result<Zip, DeploymentFault> {
-        guard let bytes = Base64.decode(text.utf8.span) else { return .failure(.invalid("ZipFile is not valid base64.")) }
+    private static func read(_ text: String, _ digest: any SigV4Digest, _ fault: ([UInt8]) -> String?) -> Result<
+        Zip, DeploymentFault
+    > {
+        guard let bytes = Base64.decode(text.utf8.span) else {
+            return .failure(.invalid("ZipFile is not valid base64."))
+        }
         guard bytes.count <= CodeStore.maximumZipBytes else {
             return .failure(.invalid("The zip has \(bytes.count) bytes. The limit is \(CodeStore.maximumZipBytes)."))
         }

@@ -40,7 +40,9 @@ extension CodeStore: DurableService {
         guard stage == .contents else { return [] }
         return manifests.keys(of: move.account).map { key in
             .deferred { [self] completion in
-                completion(.success((manifests[key]?.parts ?? 0..<0).map { export(CodeManifest.key(ofPart: $0, of: key)) }))
+                completion(
+                    .success((manifests[key]?.parts ?? 0..<0).map { export(CodeManifest.key(ofPart: $0, of: key)) })
+                )
             }
         }
     }

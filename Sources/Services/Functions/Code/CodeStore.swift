@@ -57,7 +57,12 @@ package final class CodeStore {
     }
 
     /// Reads one part of a zip; nil if there is no such part.
-    package func read(part index: Int, of id: String, function: FunctionAddress, completion: @escaping StoreCompletion<[UInt8]?>) {
+    package func read(
+        part index: Int,
+        of id: String,
+        function: FunctionAddress,
+        completion: @escaping StoreCompletion<[UInt8]?>
+    ) {
         context.store.configuration(keys: [CodeManifest.key(ofPart: index, of: key(id, of: function))]) { result in
             completion(result.map { $0.first??.value })
         }
@@ -71,7 +76,8 @@ package final class CodeStore {
             .prefix { $0.utf8.starts(with: prefix) }
         let state = context.catalog.state
         // During a move the versions may not have arrived yet, and a record that cannot be decoded may name a zip.
-        guard !own.isEmpty, !isStopped, state.accounts.contains(function.account), !state.paused.contains(function.account),
+        guard !own.isEmpty, !isStopped, state.accounts.contains(function.account),
+            !state.paused.contains(function.account),
             context.catalog.undecodableRecord(of: function.account) == nil
         else { return }
         var used = Set(state.versions(of: function).values.map(\.code.id))
@@ -86,7 +92,11 @@ package final class CodeStore {
     }
 
     /// Each part takes a turn of its own among the changes of all accounts.
-    private func write(_ bytes: [UInt8], at key: ResourceKey, completion: @escaping (Result<Void, ResourceError>) -> Void) {
+    private func write(
+        _ bytes: [UInt8],
+        at key: ResourceKey,
+        completion: @escaping (Result<Void, ResourceError>) -> Void
+    ) {
         Array(CodeManifest(size: bytes.count).parts)[...].forEachInTurn(
             { [self] index, next in
                 let part = Array(bytes[(index * CodeManifest.partBytes)...].prefix(CodeManifest.partBytes))
@@ -97,9 +107,11 @@ package final class CodeStore {
     }
 
     private func delete(_ key: ResourceKey, of function: FunctionAddress) {
-        guard let manifest = manifests[key], let removal = try? manifests.prepare(nil, at: key), held.insert(key).inserted
+        guard let manifest = manifests[key], let removal = try? manifests.prepare(nil, at: key),
+            held.insert(key).inserted
         else { return }
-        commit(manifest.parts.map { Self.change(ofPart: $0, of: key, to: nil) } + [removal], of: key.account) { [self] result in
+        commit(manifest.parts.map { Self.change(ofPart: $0, of: key, to: nil) } + [removal], of: key.account) {
+            [self] result in
             held.remove(key)
             guard case .failure = result else { return }
             _ = context.clock.schedule(after: Self.retryInterval) { [weak self] in self?.collect(function) }
@@ -110,7 +122,11 @@ package final class CodeStore {
         PreparedWrite(change: ConfigurationChange(key: CodeManifest.key(ofPart: index, of: key), value: value)) {}
     }
 
-    private func commit(_ writes: [PreparedWrite], of account: AccountID, completion: @escaping (Result<Void, ResourceError>) -> Void) {
+    private func commit(
+        _ writes: [PreparedWrite],
+        of account: AccountID,
+        completion: @escaping (Result<Void, ResourceError>) -> Void
+    ) {
         let storage = context.resourceStorage
         storage.changes.run(for: account.number) { end in
             storage.commit(writes, of: account) { result in end { completion(result) } }

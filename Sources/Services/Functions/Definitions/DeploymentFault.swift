@@ -18,7 +18,8 @@ extension DeploymentFault: ResourceFailure {
         case .store(let error): self = .function(.store(error))
         case .tooLarge(let text): self = .storageExceeded(text)
         case .quotaExceeded: self = .storageExceeded("The account has too many zips. Delete some versions.")
-        case .notFound, .tooManyTags, .undecodable, .noSealingKey: self = .invalid("The code cannot be stored: \(error).")
+        case .notFound, .tooManyTags, .undecodable, .noSealingKey:
+            self = .invalid("The code cannot be stored: \(error).")
         }
     }
 }

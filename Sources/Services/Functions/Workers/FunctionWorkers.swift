@@ -159,7 +159,8 @@ extension FunctionWorkers {
         var index = 0
         if let (name, version) = version(of: waiting.invocation) {
             let id = launchID(name, version)
-            index = line.idle.firstIndex { $0.request.ready == id } ?? line.idle.firstIndex { $0.request.ready == nil } ?? 0
+            index =
+                line.idle.firstIndex { $0.request.ready == id } ?? line.idle.firstIndex { $0.request.ready == nil } ?? 0
         }
         let worker = line.idle.remove(at: index)
         start(waiting, by: worker.request, in: line)
