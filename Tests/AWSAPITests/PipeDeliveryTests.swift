@@ -27,6 +27,16 @@ import Testing
         #expect(scene.left == [0, 3])
     }
 
+    @Test func theBodyAloneArrivesByteForByte() {
+        let scene = PipeScene()
+        scene.create(PipeScene.template("<$.body>"))
+        for _ in 0..<2 {
+            scene.send(" {'a': [1, 2.0]} ")
+            #expect(scene.arrived() == [" {'a': [1, 2.0]} "])
+            scene.wait(200)
+        }
+    }
+
     @Test func aMissingBusLosesNothing() {
         let scene = PipeScene()
         scene.create("'Target':'\(scene.base.arn("events", "event-bus/none"))'")

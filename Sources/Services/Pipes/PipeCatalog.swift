@@ -66,19 +66,20 @@ package final class PipeCatalog {
     }
 
     private func review(_ key: ResourceKey) {
-        guard let pipe = table[key], let queue = QueueKey(pipe.source) else {
+        guard let row = table.row(key), case let pipe = row.record, let queue = QueueKey(pipe.source) else {
             active[key] = nil
             return router.pollers.remove(key.pipeARN)
         }
-        if active[key]?.isCurrent(for: pipe) != true { activate(pipe, at: key, reading: queue) }
+        if active[key]?.isCurrent(for: pipe) != true { activate(row, at: key, reading: queue) }
         guard pipe.state.failure != nil, let version = active[key], checking.insert(ObjectIdentifier(version)).inserted
         else { return }
         checkSource(of: version, at: key, after: .zero, remaining: Self.checks)
     }
 
-    private func activate(_ pipe: Pipe, at key: ResourceKey, reading queue: QueueKey) {
+    private func activate(_ row: ResourceRow<Pipe>, at key: ResourceKey, reading queue: QueueKey) {
+        let pipe = row.record
         let version = ActivePipe(
-            pipe,
+            row,
             at: key,
             source: PipeSource(queue, of: pipe, at: key, router: router),
             router: router

@@ -49,6 +49,8 @@ def refuse_iam(leader):
     fails(*refusal, lambda: tools.make_role(iam, "job", harness.A))
     fails(*refusal, iam.create_policy, PolicyName="all", PolicyDocument=tools.allow())
     fails(*refusal, iam.create_open_id_connect_provider, Url="https://issuer.invalid")
+    pipe = {"Source": harness.queue_arn(harness.A, "a"), "Target": harness.queue_arn(harness.A, "b"), "RoleArn": f"arn:aws:iam::{harness.A}:role/r"}
+    fails("InternalException", refusal[1], leader.service("pipes").create_pipe, Name="p", **pipe)
     equal(iam.list_users()["Users"] + iam.list_roles()["Roles"] + iam.list_policies(Scope="Local")["Policies"], [])
     equal(leader.get(f"/iam/{harness.A}")["placeholderRoles"], "any")
 

@@ -45,6 +45,7 @@ def use_everything(account, key):
     queue = harness.make_queue(sqs, account, "in")
     equal(queue, f"{scene.url(door)}/{account}/in")
     cluster.route(events, account, "default", "in", queue_arn(account, "in"))
+    fails("NotFoundException", "none", client(door, "pipes", key).start_pipe, Name="none")
     tail = call(key, "events", "AWSEvents.TailEvents", {})[1]["Tail"]
     poll = pool.submit(harness.receive, sqs, queue, 20)
     watch = pool.submit(call, key, "events", "AWSEvents.TailEvents", {"Tail": tail, "WaitSeconds": 20})

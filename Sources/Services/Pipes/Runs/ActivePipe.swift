@@ -9,17 +9,23 @@ import ServiceKit
 
 /// One version of a pipe, as the handler of its poller.
 final class ActivePipe: BatchHandler {
+    private typealias Stages = (enrichment: PipeStage?, target: PipeStage)
+
+    private static let idleTime: Duration = .seconds(60)
+
     let source: PipeSource
     /// Why the stored parameters cannot be used.
     var defect: DeliveryFailure?
-    private let pipe: Pipe
+    private let row: ResourceRow<Pipe>
+    private var pipe: Pipe { row.record }
     private let key: ResourceKey
     private weak var router: EventRouter?
-    /// Nil until the pipe polls.
-    private var stages: (enrichment: PipeStage?, target: PipeStage)?
+    /// Nil while the pipe is idle, because stages take several kilobytes.
+    private var stages: Stages?
+    private var uses: Int = 0
 
-    init(_ pipe: Pipe, at key: ResourceKey, source: PipeSource, router: EventRouter) {
-        self.pipe = pipe
+    init(_ row: ResourceRow<Pipe>, at key: ResourceKey, source: PipeSource, router: EventRouter) {
+        self.row = row
         self.key = key
         self.source = source
         self.router = router
@@ -46,16 +52,27 @@ final class ActivePipe: BatchHandler {
         PipeRun(batch, enrichment: enrichment, target: target, router: router, completion: completion).proceed()
     }
 
-    private func preparedStages(_ router: EventRouter) -> (enrichment: PipeStage?, target: PipeStage)? {
-        if stages == nil, let parameters = pipe.openParameters(at: key, keys: router.keys) {
-            stages = (
-                pipe.enrichment.map {
-                    PipeStage(pipe, at: key, enrichment: $0, parameters: parameters, router: router)
-                },
-                PipeStage(pipe, at: key, parameters: parameters, router: router)
-            )
+    private func preparedStages(_ router: EventRouter) -> Stages? {
+        uses += 1
+        if let stages { return stages }
+        guard let parameters = pipe.openParameters(at: key, keys: router.keys) else { return nil }
+        let enrichment = pipe.enrichment.map {
+            PipeStage(pipe, at: key, enrichment: $0, parameters: parameters, router: router)
         }
-        return stages
+        let prepared: Stages = (enrichment, PipeStage(pipe, at: key, parameters: parameters, router: router))
+        // The first use is the look into the queue at the start, which all pipes take at once.
+        if uses > 1 {
+            stages = prepared
+            releaseStagesWhenIdle()
+        }
+        return prepared
+    }
+
+    private func releaseStagesWhenIdle() {
+        _ = router?.clock.schedule(after: Self.idleTime) { [weak self, former = uses] in
+            guard let self else { return }
+            if uses == former { stages = nil } else { releaseStagesWhenIdle() }
+        }
     }
 
     /// Why the role cannot decrypt the parameters now.

@@ -17,6 +17,8 @@ struct PipeItem {
     let group: String?
     let traceHeader: String
     let input: [UInt8]
+    /// The body of the message; nil after an enrichment.
+    let body: String?
     /// The input with its body parsed, for paths.
     let document: () -> [UInt8]
     /// How many pipes the message has passed before.
@@ -28,7 +30,8 @@ struct PipeItem {
         group = message.groupID
         traceHeader = message.traceHeader ?? ""
         input = message.encoded
-        document = { JSONValue.object(message.parsedRecord).bytes }
+        body = message.body
+        document = { Self.embeddingBody(message.record) ?? message.encoded }
         pipes = message.traceHeader.flatMap(TraceContext.init(header:))?.pipes ?? 0
     }
 
@@ -39,14 +42,22 @@ struct PipeItem {
         group = (owner ?? batch).group
         traceHeader = (owner ?? batch).traceHeader
         pipes = (owner ?? batch).pipes
-        document = {
-            guard var object = (try? JSONValue(parsing: input))?.object, let text = object["body"]?.string,
-                let body = try? JSONValue(parsing: text, maximumDepth: Quotas.maximumJSONDepth - 1),
-                body.object != nil || body.array != nil
-            else { return input }
-            object["body"] = body
-            return JSONValue.object(object).bytes
-        }
+        body = nil
+        document = { (try? JSONValue(parsing: input))?.object.flatMap(Self.embeddingBody) ?? input }
+    }
+
+    /// A record with its body as JSON, byte for byte; nil unless the body is an object or an array.
+    private static func embeddingBody(_ record: JSONObject) -> [UInt8]? {
+        let body = Array((record["body"]?.string ?? "").utf8)
+        guard let kind = JSONToken.Kind(ofText: body), kind == .objectStart || kind == .arrayStart else { return nil }
+        var others = record
+        others["body"] = nil
+        var bytes = JSONValue.object(others).bytes
+        bytes.removeLast()
+        bytes += (others.members.isEmpty ? #""body":"# : #","body":"#).utf8
+        bytes += body
+        bytes.append(UInt8(ascii: "}"))
+        return bytes
     }
 
     /// The items that replace `sent` after an enrichment (spec: pipes §7).
@@ -95,5 +106,15 @@ struct PipeItem {
         }
         if isArray { _ = try reader.next() }
         return elements
+    }
+}
+
+extension JSONToken.Kind {
+    /// The kind of the first token; nil if the text is not valid JSON.
+    init?(ofText text: [UInt8]) {
+        var reader = JSONReader(text, maximumDepth: Quotas.maximumDetailDepth)
+        guard let first = try? reader.next(), (try? reader.skip(first)) != nil, (try? reader.next())?.kind == .end
+        else { return nil }
+        self = first.kind
     }
 }

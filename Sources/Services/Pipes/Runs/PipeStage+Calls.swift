@@ -19,7 +19,8 @@ extension PipeStage {
         guard let reason = functions.whyUnserved(function.resource.arn) else {
             return .success(max(1, functions.workerCount(function.resource.arn)))
         }
-        return .failure(DeliveryFailure(code: "CONNECTION_FAILURE", message: reason, isRetryable: true, isOwn: true))
+        let code = function.exists ? "NO_WORKER" : "NO_RESOURCE"
+        return .failure(DeliveryFailure(code: code, message: reason, isRetryable: true, isOwn: true))
     }
 
     /// Makes one call. Completes with the failure of each record, and with the response if it is wanted and the call succeeded.

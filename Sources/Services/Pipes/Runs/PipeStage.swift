@@ -18,7 +18,9 @@ final class PipeStage {
     private let block: JSONObject
     private let template: PipeTemplate?
     private let parameters: RecordParameters
-    private let needsDocument: Bool
+    /// Whether the template asks for the body alone, which then stays as it is, because it may be signed.
+    private let passesBody: Bool
+    private let hasPaths: Bool
     private let defaultSource: String
     private let seed: UInt64
 
@@ -47,7 +49,8 @@ final class PipeStage {
         sender = PipeSender(pipe: key, role: pipe.role, to: arn, definition: definition, dispatcher: router.targets)
         isEnrichment = enrichment != nil
         wantsResponse = enrichment != nil || (destination.takesArray && block["InvocationType"] != "FIRE_AND_FORGET")
-        needsDocument = template != nil || parameters.hasPaths || given?["HttpParameters"] != nil
+        passesBody = given?["InputTemplate"] == "<$.body>" && !router.isStrict
+        hasPaths = parameters.hasPaths || given?["HttpParameters"] != nil
         defaultSource = "Pipe \(key.name)"
         seed = Fingerprint.of("\(key.pipeARN) \(arn)".utf8)
     }
@@ -87,15 +90,18 @@ final class PipeStage {
         guard item.pipes < Self.maximumPipes else {
             throw .permanent("LOOP_DETECTED", "The message has passed \(item.pipes) pipes, the most that are allowed.")
         }
-        let document = needsDocument ? item.document() : []
-        var payload = item.input
-        if let template {
+        let body = passesBody ? item.body : nil
+        let document = hasPaths || (template != nil && body == nil) ? item.document() : []
+        var payload = body.map { Array($0.utf8) } ?? item.input
+        if let template, body == nil {
             let limit = max(maximumCallBytes, Quotas.maximumEventBytes)
             guard let text = template.render(payload, document: document, time: CivilTime(time), maximumBytes: limit)
             else { throw .permanent("INVALID_PARAMETER", "The result of the InputTemplate exceeds \(limit) bytes.") }
             payload = text
         }
-        if template != nil || item.messageID == nil, let rule = rule(brokenBy: payload) {
+        // Every target takes a record, and a queue takes what another one has taken.
+        let isValid = (template == nil && item.messageID != nil) || (body != nil && destination == .queue)
+        if !isValid, let rule = rule(brokenBy: payload) {
             throw .permanent("INVALID_PARAMETER", "The input for \(arn) must be \(rule).")
         }
         var generator = SeededGenerator(seed: Fingerprint.of(item.identity.utf8, after: seed))
@@ -117,8 +123,8 @@ final class PipeStage {
 
     private func rule(brokenBy payload: [UInt8]) -> String? {
         switch destination {
-        case .bus: return Self.jsonKind(of: payload) == .objectStart ? nil : "a JSON object"
-        case .function, .stateMachine: return Self.jsonKind(of: payload) == nil ? "JSON" : nil
+        case .bus: return JSONToken.Kind(ofText: payload) == .objectStart ? nil : "a JSON object"
+        case .function, .stateMachine: return JSONToken.Kind(ofText: payload) == nil ? "JSON" : nil
         case .queue, .topic, .logGroup:
             let isText =
                 String(validating: payload, as: UTF8.self) != nil
@@ -126,13 +132,5 @@ final class PipeStage {
             return isText && !payload.isEmpty ? nil : "a non-empty UTF-8 text without control characters"
         case .stream, .firehose, .endpoint: return nil
         }
-    }
-
-    /// The first token of a valid JSON text.
-    private static func jsonKind(of text: [UInt8]) -> JSONToken.Kind? {
-        var reader = JSONReader(text, maximumDepth: Quotas.maximumDetailDepth)
-        guard let first = try? reader.next(), (try? reader.skip(first)) != nil, (try? reader.next())?.kind == .end
-        else { return nil }
-        return first.kind
     }
 }
