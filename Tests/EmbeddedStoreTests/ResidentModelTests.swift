@@ -50,6 +50,9 @@ private final class ResidentRun {
         try open(TestDirectory())
     }
 
+    /// The store's threads must end before the log does.
+    deinit { test.abandon() }
+
     private func open(_ directory: TestDirectory) throws {
         test = try StoreUnderTest(
             directory: directory,

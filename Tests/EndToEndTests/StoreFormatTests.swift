@@ -44,6 +44,10 @@ extension DurabilityTests {
             expectSuccess(try await runWithOwnNodes("encrypted_store.py"))
         }
 
+        @Test func aStoreWithResidentMessagesOpensWhole() async throws {
+            expectSuccess(try await runWithOwnNodes("resident_store.py"))
+        }
+
         @Test func theLogOfACellOfAnEarlierReleaseOpensWhole() async throws {
             expectSuccess(
                 try await runWithCluster("cell_store.py", (1...3).map { "west/west-\($0)=111122223333" })
