@@ -8,14 +8,14 @@ import SansIO
 struct ArchiveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "archive",
-        abstract: "Write the events of an archive to a file, or read them from one.",
+        abstract: "Export and import archived events.",
         subcommands: [Export.self, Import.self]
     )
 
     struct Export: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "export",
-            abstract: "Print the events of an archive as JSON Lines, in the order of their minutes.",
+            abstract: "Print the events of an archive as JSON Lines, ordered by minute.",
             discussion: CommandScope.cell.help(
                 "Times are in UTC, written 2030-12-31, 2030-12-31T23:59 or 2030-12-31T23:59:00."
             )
@@ -23,9 +23,9 @@ struct ArchiveCommand: AsyncParsableCommand {
 
         @Argument(help: "The archive's name, or its ARN.")
         var archive: String
-        @Option(help: "The time of the first events.", transform: PeriodText.time)
+        @Option(help: "The start time.", transform: PeriodText.time)
         var from: Timestamp?
-        @Option(help: "The time behind the last events.", transform: PeriodText.time)
+        @Option(help: "The end time, exclusive.", transform: PeriodText.time)
         var to: Timestamp?
         @OptionGroup var node: AdminOptions
 
@@ -57,9 +57,7 @@ struct ArchiveCommand: AsyncParsableCommand {
             commandName: "import",
             abstract: "Add events to an archive from JSON Lines.",
             discussion: CommandScope.cell.help(
-                """
-                The events come into the archive only, and to no bus. Events that are imported twice are in the archive twice.
-                """
+                "No bus receives them. Importing twice creates duplicates."
             )
         )
 

@@ -7,29 +7,29 @@ import SansIO
 struct ReplayCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "replay",
-        abstract: "Let the events of an archive come to a bus again.",
+        abstract: "Replay archived events to a bus.",
         discussion: CommandScope.cell.help(
             """
-            The node goes on with the replay when this command is interrupted, and also after a restart. `aws \
-            --endpoint-url "$AWS_ENDPOINT_URL" events cancel-replay` cancels it. Times are in UTC, written 2030-12-31, \
-            2030-12-31T23:59 or 2030-12-31T23:59:00. The exit status is 0 when the replay is complete.
+            The replay survives an interrupted command and a restart. `aws --endpoint-url "$AWS_ENDPOINT_URL" events \
+            cancel-replay` cancels it. Times are in UTC, written 2030-12-31, 2030-12-31T23:59 or 2030-12-31T23:59:00. \
+            The exit status is 0 when the replay is complete.
             """
         )
     )
 
     @Argument(help: "The archive's name, or its ARN.")
     var archive: String
-    @Option(help: "The time of the first events.", transform: PeriodText.time)
+    @Option(help: "The start time.", transform: PeriodText.time)
     var from: Timestamp
-    @Option(help: "The time behind the last events. The default is now.", transform: PeriodText.time)
+    @Option(help: "The end time, exclusive. The default is now.", transform: PeriodText.time)
     var to: Timestamp?
-    @Option(help: "Another bus than that of the archive, by name or ARN. Its policy must allow the archive's account.")
+    @Option(help: "A different bus, by name or ARN. Its policy must allow the archive's account.")
     var bus: String?
     @Option(help: "A rule that gets the events, by name or ARN. Repeat it for further rules; the default is all.")
     var rule: [String] = []
     @Option(help: "An event pattern that chooses events of the archive.")
     var pattern: String?
-    @Option(help: "The most events per second.")
+    @Option(help: "Maximum events per second.")
     var rate: Int?
     @Option(help: "The name of the replay, which the events have as replay-name.")
     var name: String?

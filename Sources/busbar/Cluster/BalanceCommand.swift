@@ -31,7 +31,7 @@ struct BalanceCommand: AsyncParsableCommand {
     @Option(help: "Operations per second below which a cell keeps its accounts.")
     var minLoad: Int = BalancePlan.Limits().minimumRate
 
-    @Option(help: "The most accounts to move.")
+    @Option(help: "The maximum number of moves.")
     var maxMoves: Int = BalancePlan.Limits().maximumMoves
 
     @Option(parsing: .singleValue, help: "An account that must not move; repeat it for several.")

@@ -6,16 +6,16 @@ import Replication
 struct CellCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cell",
-        abstract: "See how the members of a cell of several nodes are, change them, and make another one active.",
+        abstract: "Inspect and change a cell's members and leader.",
         subcommands: [Status.self, InviteCommand.self, Add.self, Remove.self, HandOver.self, GoAloneCommand.self]
     )
 
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "status",
-            abstract: "List the members, and tell whether the cell stands the loss of a node now.",
+            abstract: "List the members, and check that the cell can survive a failure.",
             discussion: CommandScope.cell.help(
-                "Any member can be asked. The exit status is 0 when a node may fail and no member has a fault that makes it unfit to lead."
+                "The exit status is 0 if it can, and no member has a fault that makes it unfit to lead."
             )
         )
 

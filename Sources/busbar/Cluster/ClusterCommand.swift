@@ -5,8 +5,7 @@ import NodeSettings
 struct ClusterCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cluster",
-        abstract:
-            "See how a node sees the other nodes, make it leave, replace the keys of gossip, and balance the load.",
+        abstract: "Inspect gossip membership, rotate its keys, and balance the load.",
         subcommands: [Members.self, Watch.self, Leave.self, Keys.self, BalanceCommand.self]
     )
 
@@ -19,7 +18,7 @@ struct ClusterCommand: AsyncParsableCommand {
 
         @OptionGroup var node: AdminOptions
 
-        @Flag(help: "Print everything of the node's view as JSON.")
+        @Flag(help: "Print everything as JSON.")
         var json = false
 
         func run() async throws {
@@ -124,13 +123,13 @@ struct ClusterCommand: AsyncParsableCommand {
     struct Watch: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "watch",
-            abstract: "Print what happens to the members, as it happens, until Ctrl-C.",
+            abstract: "Follow membership changes until Ctrl-C.",
             discussion: CommandScope.cell.help()
         )
 
         @OptionGroup var node: AdminOptions
 
-        @Flag(help: "Print what the node remembers and end.")
+        @Flag(help: "Print recent changes and exit.")
         var once = false
 
         func run() async throws {
@@ -152,11 +151,9 @@ struct ClusterCommand: AsyncParsableCommand {
     struct Leave: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "leave",
-            abstract: "Make a node tell the others that it goes, and stop taking part in gossip.",
+            abstract: "Make a node leave gossip.",
             discussion: CommandScope.cell.help(
-                """
-                The node goes on serving its API; it takes part again when it is started again. Stopping a node leaves too.
-                """
+                "It keeps serving its API, and rejoins at its next start. A stopping node also leaves."
             )
         )
 

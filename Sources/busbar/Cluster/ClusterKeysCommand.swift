@@ -6,7 +6,7 @@ extension ClusterCommand {
     struct Keys: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "keys",
-            abstract: "Work with the keys that seal gossip.",
+            abstract: "Manage the gossip encryption keys.",
             subcommands: [ClusterCommand.List.self, ClusterCommand.Rotate.self]
         )
     }
@@ -14,7 +14,7 @@ extension ClusterCommand {
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "list",
-            abstract: "List the numbers of a node's keys, the one in use first; the keys themselves are not shown.",
+            abstract: "List the IDs of a node's keys, the current one first.",
             discussion: CommandScope.cell.help()
         )
 
@@ -28,16 +28,13 @@ extension ClusterCommand {
     struct Rotate: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rotate",
-            abstract: "Give all nodes a fresh key, let all use it, and take the former keys away.",
+            abstract: "Replace the gossip key on all nodes.",
             discussion: CommandScope.cell.help(
                 """
-                Name the admin address of one member of every cell, and of every single node: the key ring belongs to the cell. \
-                All of them are asked first, and nothing is changed unless each \
-                answers and no known node is missing or down. Then each step is done on all nodes before the next begins, \
-                so that gossip never pauses; a step that fails on one node ends the command, and it can be run again, \
-                which also takes away what the attempt left. The key crosses to http addresses unencrypted: run the command \
-                where these are local, or through a tunnel. A cell that is away during a rotation needs the new key ring \
-                file before it starts again. If the nodes have different tokens, give --token-file once for each --admin.
+                Name one member of every cell, and every single node. Nothing changes if a known node is omitted or \
+                down. Gossip does not pause. If a step fails, repeat the command. The key travels unencrypted to http \
+                addresses, so use loopback or a tunnel. A skipped cell needs the new key ring before it starts. If the \
+                nodes have different tokens, give --token-file once for each --admin.
                 """
             )
         )
@@ -49,7 +46,7 @@ extension ClusterCommand {
 
         @Flag(
             name: [.customLong("incomplete"), .customLong("force")],
-            help: "Go on though nodes are missing or down; they are held dead until their files are changed."
+            help: "Skip missing nodes. They count as dead until they get the new key ring."
         )
         var incomplete = false
 

@@ -7,7 +7,7 @@ import SansIO
 struct DeadLetterCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "dlq",
-        abstract: "Show dead letters, send them to their targets again, or remove them.",
+        abstract: "Show, redrive and purge dead letters.",
         discussion: """
             A dead letter is an event that could not be delivered. It waits in the dead-letter queue of its target until somebody \
             fixes the cause and redrives it:
@@ -91,7 +91,7 @@ struct DeadLetterCommand: AsyncParsableCommand {
         @Argument(help: "The dead-letter queue: its name, or its ARN.")
         var queue: String
         @OptionGroup var choice: LetterOptions
-        @Option(help: "The most letters.")
+        @Option(help: "The maximum number of letters.")
         var limit = 10
         @Flag(help: "Print one JSON object for each letter.")
         var json = false
@@ -138,9 +138,9 @@ struct DeadLetterCommand: AsyncParsableCommand {
 
     struct Purge: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Remove letters for ever.",
+            abstract: "Delete letters permanently.",
             discussion: CommandScope.cell.help(
-                "Messages that are no dead letters of events stay, and so do letters that a consumer has received."
+                "Other messages stay, and so do letters that a consumer has received."
             )
         )
 

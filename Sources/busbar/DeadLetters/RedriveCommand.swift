@@ -9,10 +9,9 @@ extension DeadLetterCommand {
             abstract: "Send letters to their targets again.",
             discussion: CommandScope.cell.help(
                 """
-                Each event goes to the target that could not get it, as the rule has it today: with its present ARN, input, role \
-                and retry policy. Other targets do not get it again. A letter leaves the queue when its delivery is on disk, and \
-                comes back as a new letter if the delivery fails again. When this command is interrupted, the rest stays in the \
-                queue. The exit status is 1 if letters stay that were chosen.
+                Each event goes only to the target that failed, with its current ARN, input, role and retry policy. A \
+                letter leaves the queue once its delivery is durable, and returns if that fails. The exit status is 1 \
+                if selected letters remain.
                 """
             )
         )
@@ -20,7 +19,7 @@ extension DeadLetterCommand {
         @Argument(help: "The dead-letter queue: its name, or its ARN.")
         var queue: String
         @OptionGroup var choice: LetterOptions
-        @Option(help: "The most letters per second.")
+        @Option(help: "Maximum letters per second.")
         var rate: Int?
         @Flag(help: "Only tell what would happen.")
         var dryRun = false

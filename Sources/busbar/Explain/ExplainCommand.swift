@@ -6,12 +6,11 @@ import NodeSettings
 struct ExplainCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "explain",
-        abstract:
-            "Say what became of an event: the rules that it matched or not, its deliveries, and why nothing arrived.",
+        abstract: "Show an event's rule matches and deliveries, and why it did not arrive.",
         discussion: CommandScope.cell.help(
             """
-            The first line has the most probable cause. A running node answers from its history, which has every event for an hour \
-            or longer, and what went wrong for 14 days.
+            The first line has the most probable cause. Ask the cell where the event was put. Its history has every \
+            event for an hour or longer, and what went wrong for 14 days.
             """
         )
     )

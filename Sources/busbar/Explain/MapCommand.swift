@@ -9,9 +9,8 @@ struct MapCommand: AsyncParsableCommand {
         abstract: "Draw who can reach which bus, by which statement of its policy, over which link.",
         discussion: CommandScope.cell.help(
             """
-            A running node answers for the buses of its cell: the accounts that a policy lets in, under which conditions, \
-            and the rules that lead to other buses. A large map is shown as a table with a line for each bus; --account, --bus \
-            and --cell show a part of it in full.
+            Shows the cell's buses, the accounts and conditions in their policies, and the rules that lead to other \
+            buses. A large map becomes a table, unless you filter it.
             """
         )
     )

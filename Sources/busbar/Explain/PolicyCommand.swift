@@ -47,7 +47,7 @@ struct PolicyCommand: AsyncParsableCommand {
     struct Check: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "check",
-            abstract: "Check a policy; exits with 1 when it is valid but doubtful, with 64 when it is not valid."
+            abstract: "Check a policy; exits with 1 for warnings, and 64 if it is invalid."
         )
 
         @Argument(help: "The file that holds the policy.")

@@ -14,9 +14,8 @@ extension PolicyCommand {
             abstract: "Say whether a principal may do something, and why; exits with 1 when it may not.",
             discussion: CommandScope.cell.help(
                 """
-                With --policy or --identity-policy the files decide. Without them a running node is asked, and its \
-                accounts, buses and queues decide; about a bus of another cell it asks that cell, and the exit status is 2 \
-                when that one did not respond.
+                With --policy or --identity-policy, the files decide; otherwise a running node does. For a remote bus, \
+                it asks that cell, and the exit status is 2 without a response.
                 """
             )
         )

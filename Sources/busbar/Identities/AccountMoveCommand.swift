@@ -6,16 +6,16 @@ extension AccountCommand {
     struct Move: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "move",
-            abstract: "Move an account with everything that it has from a node to another cell.",
+            abstract: "Move an account and all its data to another cell.",
             discussion: CommandScope.cell.help(
                 """
-                Callers of the account get errors that make them try again until the other cell hosts it. The same command \
-                goes on with a move after an interruption. The exit status is 0 when the other cell has everything.
+                Callers get retryable errors until the other cell hosts it. Repeat the command to resume an \
+                interrupted move. The exit status is 0 when the other cell has everything.
                 """
             )
         )
 
-        @Argument(help: "The account's twelve digits.")
+        @Argument(help: "The account ID.")
         var account: String
         @Option(help: "The cell, as `busbar cluster members` shows it.")
         var to: String?

@@ -14,7 +14,7 @@ struct IAMCommand: AsyncParsableCommand {
             discussion: CommandScope.cell.help()
         )
 
-        @Argument(help: "The account's twelve digits.")
+        @Argument(help: "The account ID.")
         var account: String
         @OptionGroup var node: AdminOptions
 

@@ -30,15 +30,15 @@ struct AccountCommand: AsyncParsableCommand {
     struct Put: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "put",
-            abstract: "Make an account, or replace its place in an organization and the named quotas."
+            abstract: "Create an account, or replace its organization and the named quotas."
         )
 
-        @Argument(help: "The account's twelve digits.")
+        @Argument(help: "The account ID.")
         var account: String
         @OptionGroup var file: IdentityOptions
         @Option(help: "The organization that the account is in, for aws:PrincipalOrgID.")
         var organization: String?
-        @Option(parsing: .upToNextOption, help: "Its places there, for aws:PrincipalOrgPaths.")
+        @Option(parsing: .upToNextOption, help: "Its paths, for aws:PrincipalOrgPaths.")
         var organizationPath: [String] = []
         @Option(parsing: .upToNextOption, help: "Quotas: NAME=NUMBER, or NAME= for the general one.")
         var quota: [String] = []
@@ -71,7 +71,7 @@ struct AccountCommand: AsyncParsableCommand {
             abstract: "Remove an account with its principals and keys; its buses and queues stay in the store."
         )
 
-        @Argument(help: "The account's twelve digits.")
+        @Argument(help: "The account ID.")
         var account: String
         @OptionGroup var file: IdentityOptions
 

@@ -8,8 +8,8 @@ struct KeyCommand: AsyncParsableCommand {
         commandName: "key",
         abstract: "Edit the access keys of an identity file.",
         discussion: """
-            Every principal may have two keys. To replace one without a pause: create the second, give it to the clients, \
-            deactivate the first, and delete it when nothing misses it.
+            A principal can have two keys. To rotate without downtime, create the second, switch the clients, then \
+            deactivate and delete the first.
             """,
         subcommands: [Create.self, Activate.self, Deactivate.self, Delete.self, List.self, Token.self]
     )
@@ -23,7 +23,7 @@ struct KeyCommand: AsyncParsableCommand {
         @Option(help: "Whose key: the ARN of a user, or an account's twelve digits for a key that acts as its root.")
         var principal: String
         @OptionGroup var file: IdentityOptions
-        @Option(help: "The file of the key that secrets are encrypted with, 64 hexadecimal digits; made when missing.")
+        @Option(help: "The sealing key's file, 64 hexadecimal digits; created if missing.")
         var sealingKeyFile: String?
         @Option(help: "The environment variable that holds it instead.")
         var sealingKeyEnvironment: String?
@@ -47,7 +47,7 @@ struct KeyCommand: AsyncParsableCommand {
     struct Activate: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "activate",
-            abstract: "Let a key sign again."
+            abstract: "Reactivate a key."
         )
 
         @Argument(help: "The key's id.")
@@ -62,7 +62,7 @@ struct KeyCommand: AsyncParsableCommand {
     struct Deactivate: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "deactivate",
-            abstract: "Keep a key from signing until it is activated again."
+            abstract: "Disable a key until it is reactivated."
         )
 
         @Argument(help: "The key's id.")
@@ -77,7 +77,7 @@ struct KeyCommand: AsyncParsableCommand {
     struct Delete: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "delete",
-            abstract: "Delete a key for good."
+            abstract: "Delete a key permanently."
         )
 
         @Argument(help: "The key's id.")

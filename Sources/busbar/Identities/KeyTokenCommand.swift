@@ -9,8 +9,8 @@ extension KeyCommand {
             commandName: "token",
             abstract: "Print the bearer token of an access key, for webhooks that send CloudEvents and cannot sign.",
             discussion: """
-                Reads the access key from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. The token ends with the key. It brings \
-                events to /cloudevents/BUS and can do nothing else, but give it to one sender only, with a user of its own.
+                Reads the access key from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. The token is valid as long as \
+                the key, and only for /cloudevents/BUS. Give each sender its own user.
                 """
         )
 

@@ -14,7 +14,7 @@ struct PrincipalCommand: AsyncParsableCommand {
     struct Put: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "put",
-            abstract: "Make a user or a role, or replace everything of it but its keys."
+            abstract: "Create or replace a user or role, keeping its keys."
         )
 
         @Argument(help: "The ARN: arn:aws:iam::ACCOUNT:user/PATH/NAME, or role/ for a role.")

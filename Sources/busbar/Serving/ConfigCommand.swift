@@ -5,14 +5,14 @@ import Replication
 struct ConfigCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "config",
-        abstract: "Check a configuration file, and make a running node read its files again.",
+        abstract: "Check and reload the configuration.",
         subcommands: [Check.self, Reload.self]
     )
 
     struct Check: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "check",
-            abstract: "Check a configuration file and list every problem in it, and what is seldom meant as warnings."
+            abstract: "List the errors and likely mistakes in a configuration file."
         )
 
         @Argument(help: "The YAML file.")

@@ -6,13 +6,13 @@ extension ConfigCommand {
     struct Reload: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "reload",
-            abstract: "Make a running node read its files again, and say what came of it.",
+            abstract: "Reload a running node's files, and print the result.",
             discussion: """
-                It does the same as SIGHUP. What has a mistake is refused by name, and the rest is applied. The exit status is 1 \
-                when something was refused.
+                Like SIGHUP, it applies valid changes and reports invalid ones. The exit status is 1 when something \
+                was refused.
 
-                Scope: node and cell. On any member, it reloads that member and the leader. Edits of accounts, keys, revocation \
-                lists and delivery settings act on the cell; all other settings act on their node.
+                Scope: node and cell. On any member, it reloads that member and the leader. Edits of accounts, keys, \
+                revocation lists and delivery settings act on the cell; all other settings act on their node.
                 """
         )
 

@@ -29,10 +29,7 @@ struct DevCommand: AsyncParsableCommand {
     var log = "info"
 
     @Option(
-        help: """
-            The most megabytes of the history that 'busbar explain' reads; 0 for none. 1024 have every event of two days at 100 \
-            events a second.
-            """
+        help: "Megabytes of history for 'busbar explain'; 0 disables it. 1024 last two days at 100 events a second."
     )
     var history = 1_024
 

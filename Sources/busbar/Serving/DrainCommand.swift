@@ -5,14 +5,14 @@ import NodeSettings
 struct DrainCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "drain",
-        abstract: "Make a node take nothing new, and wait until it has delivered what it has.",
+        abstract: "Refuse new events, and wait until the backlog is delivered.",
         discussion: """
-            Callers and other nodes get responses that make them try again later. Consumers can still receive and delete \
-            messages. The exit status is 0 when nothing waits for delivery any more. A restart ends the draining, \
-            except that of --cell.
+            Callers and other nodes get retryable errors. Consumers can still receive and delete messages. The exit \
+            status is 0 when the backlog is empty. A restart ends the drain, except with --cell.
 
-            Scope: node with --node, cell with --cell. Without either, a standby drains only itself, but a leader makes the \
-            whole cell refuse events until it restarts or another member leads. For a single node, all three are the same.
+            Scope: node with --node, cell with --cell. Without either, a standby drains only itself, but a leader \
+            makes the whole cell refuse events until it restarts or another member leads. For a single node, all three \
+            are the same.
             """
     )
 
@@ -27,7 +27,7 @@ struct DrainCommand: AsyncParsableCommand {
     @Option(help: "Seconds to wait for deliveries. With 0, the command returns at once; the node still drains.")
     var wait = 60
 
-    @Flag(help: "Let the node take new events and messages again.")
+    @Flag(help: "End the drain.")
     var cancel = false
 
     /// How often waiting deliveries are attempted again, whatever delays they have.

@@ -6,11 +6,8 @@ import NodeSettings
 struct ServeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "serve",
-        abstract: "Run a node as a configuration file describes it.",
-        discussion: """
-            SIGHUP makes the node read its files again, as `busbar config reload` does. The log says what was applied, what \
-            was refused, and which changes need a restart.
-            """
+        abstract: "Run a node from a configuration file.",
+        discussion: "SIGHUP reloads the files like `busbar config reload`, and logs the result."
     )
 
     @Option(name: .long, help: "The YAML file that describes the node.")

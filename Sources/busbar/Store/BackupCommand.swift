@@ -25,9 +25,9 @@ struct BackupCommand: AsyncParsableCommand {
             abstract: "Copy the data of a running node to a new directory.",
             discussion: CommandScope.cell.help(
                 """
-                The node goes on working. It writes the directory itself, so it must be on the same host and may need the \
-                permission to write there. The directory gets its name when the backup is complete. In a cell, the \
-                leader writes it, on its own machine. The backup of an encrypted store is useless without its root key.
+                The node keeps serving. It writes the directory on its own host, and renames it into place when \
+                complete. In a cell, the leader writes it, on its own machine. The backup of an encrypted store is \
+                useless without its root key.
                 """
             )
         )

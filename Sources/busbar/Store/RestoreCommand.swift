@@ -11,14 +11,13 @@ import Yams
 struct RestoreCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore",
-        abstract: "Copy a backup to the data directory of a node that does not run.",
+        abstract: "Restore a backup into a stopped node's data directory.",
         discussion: CommandScope.node.help(
             """
-            Run it as the user of the node. Every file is compared with the manifest. Never run the restored node beside the \
-            node of which the backup was made.
+            Run it as the user of the node. Every file is compared with the manifest. Never run the restored node \
+            beside the original.
 
-            With --log, a cell of several nodes comes back as it was later than the backup: the changes in its log are \
-            repeated, all of them or those until a time.
+            For point-in-time recovery, --log replays a cell's log on top of the backup.
             """
         )
     )
@@ -35,7 +34,7 @@ struct RestoreCommand: AsyncParsableCommand {
     @Option(help: "The data directory of a stopped node of the cell, or the log in it (cell/log). It is only read.")
     var log: String?
 
-    @Option(help: "Repeat the changes in the log until this time, such as 2026-12-22T10:04:00Z.")
+    @Option(help: "Replay the log until this time, such as 2026-12-22T10:04:00Z.")
     var until: String?
 
     func validate() throws {

@@ -10,8 +10,8 @@ struct VersionCommand: ParsableCommand {
         commandName: "version",
         abstract: "Show the version of the program, and whether it can open a store.",
         discussion: """
-            With --store, the command tells before an upgrade what the program would do with the store of another version. It \
-            changes nothing, and a node may use the store meanwhile. The exit status is 1 if this version cannot open the store.
+            Use --store before an upgrade. It changes nothing, and works while the node runs. The exit status is 1 if \
+            this version cannot open the store.
             """
     )
 

@@ -25,17 +25,17 @@ struct TenantCommand: AsyncParsableCommand {
     struct Add: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "add",
-            abstract: "Make an account with its first access key, and print what to hand over to the tenant.",
+            abstract: "Create an account, and print its first access key and AWS profile.",
             discussion: CommandScope.cell.help()
         )
 
-        @Argument(help: "The account's twelve digits.")
+        @Argument(help: "The account ID.")
         var account: String
         @Option(help: "A name for lists and for the AWS profile: letters, digits, '-' and '_'.")
         var name: String?
         @Option(help: "The organization that the account is in, for aws:PrincipalOrgID.")
         var organization: String?
-        @Option(parsing: .upToNextOption, help: "Its places there, for aws:PrincipalOrgPaths.")
+        @Option(parsing: .upToNextOption, help: "Its paths, for aws:PrincipalOrgPaths.")
         var organizationPath: [String] = []
         @Option(help: "The URL that the tenant calls; by default the first API listener.")
         var endpoint: String?
@@ -111,10 +111,10 @@ struct TenantCommand: AsyncParsableCommand {
             discussion: CommandScope.cell.help()
         )
 
-        @Argument(help: "The account's twelve digits.")
+        @Argument(help: "The account ID.")
         var account: String
         @OptionGroup var node: TenantNodeOptions
-        @Flag(help: "Remove it without a question.")
+        @Flag(help: "Do not ask.")
         var yes = false
         @Flag(help: "Also delete all its data for good. The account may have been removed earlier.")
         var purge: Bool = false

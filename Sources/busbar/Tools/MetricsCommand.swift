@@ -4,7 +4,7 @@ import Monitoring
 struct MetricsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "metrics",
-        abstract: "Print alerts for Prometheus, or a dashboard for Grafana, that suit the metrics of this version."
+        abstract: "Print this version's Prometheus alerts or Grafana dashboard."
     )
 
     enum File: String, EnumerableFlag {
@@ -14,7 +14,7 @@ struct MetricsCommand: ParsableCommand {
         static func help(for value: Self) -> ArgumentHelp? {
             switch value {
             case .alerts: "Rules for alerts: a file for 'rule_files' of Prometheus."
-            case .dashboard: "A dashboard, for the import of Grafana."
+            case .dashboard: "A dashboard to import into Grafana."
             }
         }
     }

@@ -24,7 +24,7 @@ struct PatternCommand: AsyncParsableCommand {
         @Flag(help: "Tell for every field of the pattern whether the event satisfies it.")
         var explain = false
 
-        @Flag(help: "Refuse an event that lacks a member which AWS demands, as `strictCompatibility` does.")
+        @Flag(help: "Refuse an event that lacks a field that AWS requires, as `strictCompatibility` does.")
         var strict = false
 
         func run() async throws {

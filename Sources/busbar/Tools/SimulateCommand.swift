@@ -6,15 +6,15 @@ import Simulation
 struct SimulateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "simulate",
-        abstract: "Run many nodes in a simulated world with faults, all of which follow from one seed.",
+        abstract: "Run a deterministic simulation of many nodes with faults.",
         discussion: """
-            The nodes' own code runs on simulated machines, clocks, disks and a simulated network. Storms of faults take \
-            turns with calms, after each of which every node must have the right view again. The same options end with \
-            the same unseed, whenever and wherever they are run. Exits with 1 when something was wrong.
+            The nodes' own code runs on simulated machines, clocks, disks and a simulated network. After each period \
+            of faults, all nodes must converge. The same options always give the same unseed, a fingerprint of the \
+            run. Exits with 1 if a check fails.
             """
     )
 
-    @Option(help: "What everything follows from; by default a new one.")
+    @Option(help: "The random seed; by default a new one.")
     var seed: UInt64?
 
     enum WorkloadName: String, ExpressibleByArgument, CaseIterable {
@@ -47,10 +47,10 @@ struct SimulateCommand: AsyncParsableCommand {
     @Option(help: "How many nodes take part, 1 to 1000.")
     var nodes = 10
 
-    @Option(help: "How many more only dial out, 0 to 1000; gossip tells of them by way of the first three nodes.")
+    @Option(help: "Additional edges, 0 to 1000, which the first three nodes announce.")
     var leaves = 0
 
-    @Option(help: "How much time passes in the world.")
+    @Option(help: "The simulated duration.")
     var hours = 1.0
 
     @Option(

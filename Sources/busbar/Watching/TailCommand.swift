@@ -11,9 +11,9 @@ struct TailCommand: AsyncParsableCommand {
         abstract: "Show the events of a bus as they are accepted.",
         discussion: CommandScope.cell.help(
             """
-            Operators ask the admin address. Anybody else uses an access key, with --profile or --endpoint: the policies must allow \
-            the action busbar:TailEvents on the bus, and can leave out members. Watching never slows a bus: if this terminal is \
-            too slow, it misses events, and says how many. Ctrl-C ends the command.
+            Operators ask the admin address. Anybody else uses an access key, with --profile or --endpoint: the \
+            policies must allow the action busbar:TailEvents on the bus, and can hide fields. Watching never slows a \
+            bus: if this terminal is too slow, it misses events, and says how many. Ctrl-C ends the command.
             """
         )
     )

@@ -7,10 +7,10 @@ import NodeSettings
 struct TopCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "top",
-        abstract: "Show what a node does now: rates, waiting deliveries, and targets that fail, worst first.",
+        abstract: "Show live rates, backlogs and failing targets, worst first.",
         discussion: CommandScope.cell.help(
             """
-            Rates are those since the last picture. A target fails if its last attempt failed. `busbar dlq list` shows what was \
+            Rates cover the last interval. A target fails if its last attempt failed. `busbar dlq list` shows what was \
             given up. The key q ends the command.
             """
         )
@@ -18,9 +18,9 @@ struct TopCommand: AsyncParsableCommand {
 
     @Option(help: "Only this account.")
     var account: String?
-    @Option(help: "The seconds between two pictures.")
+    @Option(help: "Seconds between updates.")
     var interval = 2
-    @Flag(help: "Show one picture, of one second, and end.")
+    @Flag(help: "Measure for one second, print, and exit.")
     var once = false
     @Option(name: [.customShort("o"), .customLong("output")], help: "text, or json for one object in each line.")
     var format = TailCommand.Format.text
