@@ -10,9 +10,10 @@ import sys
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
+import console_scene
 import harness
 from harness import A, B, check, entry, equal, fails, part, plain, put, queue_arn, until
-from mapping_scene import CONSUME, Consumer, lines
+from mapping_scene import CONSUME, Consumer, allow, lines
 from source_scene import start_node
 
 HANDLER = """
@@ -44,6 +45,7 @@ commands = commands.replace("export AWS_PROFILE=a", f'aws() {{ {sys.executable} 
 subprocess.run(["bash", "-ec", commands], env=tenant.environment, cwd=work, check=True, stdout=subprocess.DEVNULL)
 worker = tenant.worker("consume")
 until("the handler prints", lambda: "got hello" in (work / "consume.log").read_text())
+until("the message is deleted", lambda: tenant.is_empty("jobs"))
 worker.terminate()
 
 part("refusals")
@@ -118,6 +120,18 @@ points = node.client("cloudwatch", A).get_metric_statistics(
     StartTime=now - hour, EndTime=now + hour, Period=60, Statistics=["Sum"],
 )
 equal(sum(point["Sum"] for point in points["Datapoints"]), 4)
+
+part("a tenant sees the mappings that it may list")
+root = console_scene.Tenant(node, A)
+first = root("ListPollers", limit=1)
+both = first["pollers"] + root("ListPollers", after=first["next"])["pollers"]
+equal(sorted(one["succeeded"] for one in both), [1, 12])
+equal(root("GetMap")["pollers"][0]["lastFiltered"]["reason"], 'body.source must be "shop"')
+tenant.iam.create_user(UserName="viewer")
+tenant.iam.put_user_policy(UserName="viewer", PolicyName="p", PolicyDocument=allow(Action="busbar:*", Resource="*"))
+key = tenant.iam.create_access_key(UserName="viewer")["AccessKey"]
+viewer = console_scene.Tenant(node, A, (key["AccessKeyId"], key["SecretAccessKey"]))
+equal(viewer("ListPollers")["pollers"] + viewer("GetMap")["pollers"], [])
 
 part("a mapping without its queue can be disabled and deleted")
 tenant.sqs.delete_queue(QueueUrl=queue)
