@@ -103,6 +103,8 @@ import Testing
         scene.base.deny("'Action':'sqs:\(action)','Resource':'*'")
         scene.send("a")
         scene.end()
+        scene.wait(100)
+        #expect(scene.running == [] && scene.poller?.state == .blocked)
         #expect(scene.stored == 1 && scene.poller?.problem?.code == "NO_PERMISSIONS")
         scene.base.deny(nil)
         scene.wait(31)

@@ -70,7 +70,12 @@ extension QueuePoller {
                 _ = clock.schedule(after: Self.reviewInterval) { [self] in
                     if mode == .suspended { endDelete(nil) } else { delete(entries, attempt: attempt + 1) }
                 }
-            case .failure(let failure): endDelete(failure)
+            case .failure(let failure):
+                if failure.isDenial {
+                    receives.deniedDeletion = ["Entries": .array(entries)]
+                    mayHaveMessages = true
+                }
+                endDelete(failure)
             case .success(let output):
                 let refused = output["Failed"]?.array ?? []
                 recordDeleted(entries.count - refused.count)

@@ -13,6 +13,9 @@ extension QueuePoller {
         /// Whether the last receive got all that it asked for.
         var hasBacklog: Bool = false
         var awaitsShare: Bool = false
+        var isFirst: Bool = true
+        /// The input of a deletion that a policy refused.
+        var deniedDeletion: JSONObject?
         /// The queue's own visibility timeout, for a poller with a window.
         var visibility: (timeout: Duration, validUntil: Timestamp)?
     }
@@ -68,8 +71,32 @@ extension QueuePoller {
             if isLongPoll, received == 0 { resumeAt = max(resumeAt, began + Self.reviewInterval) }
             advance()
         }
-        callReceive(input) { [self] result in
+        receiveIfUseful(input, isWatched: isWatched) { [self] result in
             clock.yield { [self] in take(result, then: end) }
+        }
+    }
+
+    private func receiveIfUseful(_ input: JSONObject, isWatched: Bool, completion: @escaping QueueSource.Completion) {
+        let isFirst = receives.isFirst
+        receives.isFirst = false
+        let proceed = { [self] (isEmpty: Bool) -> Void in
+            if isEmpty || mode != .running { return completion(.success([:])) }
+            callReceive(input, completion: completion)
+        }
+        if let deletion = receives.deniedDeletion {
+            // A role that may receive but not delete would repeat every message for ever.
+            source.call(.delete, deletion) { [self] result in
+                if case .failure(let failure) = result, failure.isDenial || failure.isRetryable {
+                    return completion(result)
+                }
+                (receives.deniedDeletion, health.batchFailure) = (nil, nil)
+                proceed(false)
+            }
+        } else if isFirst, isWatched {
+            // An empty receive would give every idle queue a CloudWatch series at each start.
+            source.checkEmpty(completion: proceed)
+        } else {
+            proceed(false)
         }
     }
 

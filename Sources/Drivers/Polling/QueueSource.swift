@@ -45,6 +45,8 @@ extension QueueSource {
 }
 
 extension DeliveryFailure {
+    var isDenial: Bool { code == "NO_PERMISSIONS" }
+
     static let malformedResponse: DeliveryFailure = DeliveryFailure(
         code: "MALFORMED_RESPONSE",
         message: "The response of the queue cannot be read.",

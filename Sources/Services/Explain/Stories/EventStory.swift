@@ -1,6 +1,7 @@
 import Authorization
 import EventModel
 import EventPattern
+import Queues
 import Router
 import SansIO
 
@@ -258,7 +259,10 @@ extension EventStory.TargetPart {
         for time in received.suffix(Self.shownAttempts) {
             lines.append("    \(EventStory.text(time)) a consumer received the message")
         }
-        if let deleted { lines.append("    \(EventStory.text(deleted)) a consumer deleted the message") }
+        // The notes tell of a mapping or a pipe that has deleted it.
+        if let deleted, placed?.polled == nil || placed?.polled?.result == .failed {
+            lines.append("    \(EventStory.text(deleted)) a consumer deleted the message")
+        }
         return lines + (notes + (report?.lines(under: "the other cell says:") ?? [])).map { "    \($0)" }
     }
 
