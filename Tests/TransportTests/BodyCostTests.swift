@@ -42,7 +42,7 @@ private final class LengthHandler: HTTPRequestHandler {
         var place: UnsafeRawPointer?
         for _ in 0..<49_999 {
             channel.pipeline.fireChannelRead(part)
-            let present = connection.http1?.partial?.request.body.withUnsafeBytes { $0.baseAddress }
+            let present = connection.http1?.partial?.body.withUnsafeBytes { $0.baseAddress }
             if present != place { moves += 1 }
             place = present
         }

@@ -58,7 +58,7 @@ final class HTTP1Handler: ChannelInboundHandler {
         case .body:
             // The decoder has the earlier bytes already, so what is no content now was overhead.
             if let partial, partial.isChunked,
-                wireBytes > partial.request.body.count * 2 + configuration.maximumChunkOverheadBytes
+                wireBytes > partial.body.count * 2 + configuration.maximumChunkOverheadBytes
             {
                 shard.counters.hit(.chunkOverhead)
                 refuse(400)
@@ -175,7 +175,7 @@ final class HTTP1Handler: ChannelInboundHandler {
         shard.counters.hit(.body)
         var partial = partial
         partial.closesAfter = true
-        partial.request.body = []
+        partial.body = []
         partial.request.fault = .bodyTooLarge(
             limit: configuration.bodyLimit(partial.request.method, partial.request.target)
         )
@@ -183,8 +183,10 @@ final class HTTP1Handler: ChannelInboundHandler {
     }
 
     private func enqueue(_ partial: PartialRequest) {
+        var request = partial.request
+        request.body = partial.body
         let exchange = HTTP1Exchange(
-            request: partial.request,
+            request: request,
             isVersion10: partial.isVersion10,
             closesAfter: partial.closesAfter,
             handler: self

@@ -5,7 +5,10 @@ import SansIO
 
 /// An HTTP/1.1 request with a complete header, whose body may be incomplete.
 struct PartialRequest {
+    /// Without its body.
     var request: HTTPRequest
+    /// Kept apart, because `HTTPRequest.body` has an observer, and each change from another module would copy it.
+    var body: [UInt8] = []
     let isVersion10: Bool
     /// The connection closes after the answer.
     var closesAfter: Bool
@@ -63,7 +66,7 @@ struct PartialRequest {
             body: [],
             connection: info
         )
-        if let length = framing.contentLength { request.body.reserveCapacity(min(length, 64 << 10)) }
+        if let length = framing.contentLength { body.reserveCapacity(min(length, 64 << 10)) }
     }
 
     /// The result of adding a part of the body.
@@ -84,18 +87,18 @@ struct PartialRequest {
         budget: ([HTTPField]) -> HeldBytes,
         uploadBudget: ([HTTPField]) -> ByteBudget
     ) -> AppendResult {
-        let size = request.body.count + bytes.readableBytes
+        let size = body.count + bytes.readableBytes
         if uploadLimit == nil, max(size, declaredBytes) > limits.maximumBodyBytes {
             let limit = limits.bodyLimit(request.method, request.target)
             guard size <= limit else { return .tooLong }
             let held = HeldBytes(uploadBudget(request.headers))
-            guard held.add(request.body.count) else { return .noRoom }
+            guard held.add(body.count) else { return .noRoom }
             (heldBytes, uploadLimit) = (held, limit)
         }
         if let uploadLimit {
             guard size <= uploadLimit else { return .tooLong }
             // Growing by steps would copy tens of megabytes on the event loop.
-            if size > Upload.largeBytes { request.body.reserveCapacity(isChunked ? uploadLimit : declaredBytes) }
+            if size > Upload.largeBytes { body.reserveCapacity(isChunked ? uploadLimit : declaredBytes) }
         }
         if isChunked, bytes.readableBytes < Self.smallChunkBytes {
             smallChunks += 1
@@ -104,7 +107,7 @@ struct PartialRequest {
         let held = heldBytes ?? budget(request.headers)
         heldBytes = held
         guard held.add(bytes.readableBytes) else { return .noRoom }
-        bytes.withUnsafeReadableBytes { request.body.append(contentsOf: $0) }
+        bytes.withUnsafeReadableBytes { body.append(contentsOf: $0) }
         return .taken
     }
 
