@@ -89,8 +89,25 @@ browser.click("large")
 browser.see("The selected event does not match")
 browser.type(pattern=json.dumps({"detail": {"n": [large]}}))
 browser.see("The selected event matches")
-for label in ("Review and save", "Save rule", "Send the event again", "Send event"):
-    browser.click(label)
+browser.click("Review and save")
+browser.see("Would now match")
+# The response arrives after the page was left.
+browser.evaluate("""void (window.fetch = (send => async (url, options) => {
+    const response = await send(url, options);
+    if (options.headers?.["x-amz-target"] === "AWSEvents.PutRule") {
+        window.fetch = send;
+        await new Promise(resolve => window.respond = resolve);
+    }
+    return response;
+})(window.fetch.bind(window)))""")
+browser.click("Save rule")
+browser.wait("!!window.respond")
+browser.click("Send the event again")
+browser.type(type="typed")
+browser.evaluate("document.querySelector('.toast')?.remove(); respond()")
+browser.see("The rule is saved")
+equal(browser.evaluate("document.querySelector('[name=type]')?.value"), "typed")
+browser.click("Send event")
 a.await_depth("large", 1)
 
 part("an edited copy of a recent event is tested as pasted")

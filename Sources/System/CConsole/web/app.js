@@ -27,7 +27,11 @@ async function render() {
   const route = findRoute(session.kind, path);
   const main = shell(session, sections[session.kind], route?.section);
   fill(main, skeleton());
-  const view = { params: route?.params ?? [], query: new URLSearchParams(query), signal, reload: render };
+  // A call may finish after its page was left, and must not discard what is typed on the next one.
+  const reload = async () => {
+    if (!signal.aborted) await render();
+  };
+  const view = { params: route?.params ?? [], query: new URLSearchParams(query), signal, reload };
   const content = route
     ? await route.page(view).catch((error) => failure(error, render))
     : empty("There is no such page", "The link may be incomplete.", link("#/", "Go to the start page"));
