@@ -295,7 +295,12 @@ struct DenyTable {
         function.spellings += ["f", "function:f", "\(DenyScene.account):function:f"]
         add("DeleteFunction", function, "'FunctionName':'@'")
         let worker = "'FunctionName':'@','Worker':'w','TimeoutSeconds':1,'RequestId':'r'"
-        add("ReceiveInvocation ReportInvocation LeaveFunction", function, worker, action: "lambda:RunFunction")
+        add(
+            "ReceiveInvocation BeginInvocation ReportInvocation LeaveFunction",
+            function,
+            worker,
+            action: "lambda:RunFunction"
+        )
         function.spellings += function.spellings.map { $0 + ":madeup" } + ["f:$LATEST", "f','Qualifier':'1"]
         add("Invoke", function, "'FunctionName':'@','InvocationType':'DryRun'", action: "lambda:InvokeFunction")
         let permission = "'StatementId':'s','Action':'lambda:InvokeFunction','Principal':'events.amazonaws.com'"

@@ -92,6 +92,9 @@ import Testing
         #expect(warm()?["Version"] == "1" && cold()?["Version"] == "$LATEST")
         scene.api.shard.advance(by: .seconds(10))
         #expect(lost == ["warm"])
+        call("BeginInvocation", "'Worker':'cold','RequestId':'id','TimeoutSeconds':3")
+        scene.api.shard.advance(by: .seconds(10))
+        #expect(lost == ["warm", "cold"])
         #expect(error("Invoke", "'Qualifier':'other'").contains("Function not found"))
     }
 

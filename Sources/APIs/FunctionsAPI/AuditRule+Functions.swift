@@ -11,6 +11,7 @@ extension AuditRule {
     static let functions: [String: AuditRule] = [
         "Invoke": data,
         "ReceiveInvocation": data,
+        "BeginInvocation": data,
         "ReportInvocation": data,
         "LeaveFunction": data,
         "LaunchFunction": AuditRule(

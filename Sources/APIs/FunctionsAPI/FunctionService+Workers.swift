@@ -13,6 +13,19 @@ extension FunctionService {
         addChange("ReceiveInvocation", RESTBinding("POST", Self.place + "/next")) {
             [unowned self] call, answer throws(AWSError) in try receiveInvocation(call, answer)
         }
+        add("BeginInvocation", RESTBinding("POST", Self.place + "/begin")) { [unowned self] call throws(AWSError) in
+            var checker = ConstraintChecker(call.input)
+            let worker = Self.worker(&checker)
+            let id = checker.string("RequestId", required: true) ?? ""
+            let timeout = checker.integer("TimeoutSeconds", required: true, range: 1...900) ?? 1
+            router.functions.begin(
+                id,
+                by: worker,
+                function: try ownFunction(call, &checker),
+                timeout: .seconds(timeout)
+            )
+            return [:]
+        }
         add("ReportInvocation", RESTBinding("POST", Self.place + "/outcome")) { [unowned self] call throws(AWSError) in
             try reportInvocation(call)
         }

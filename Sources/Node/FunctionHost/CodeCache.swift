@@ -1,5 +1,4 @@
 import EventModel
-import Foundation
 import NIOCore
 import NIOPosix
 import NodeSettings
@@ -10,18 +9,19 @@ import ZipFiles
 final class CodeFolder: Sendable {
     let path: String
     let sha256: String
+    private let workspace: Workspace
 
     /// Verifies and unpacks a zip. It blocks.
-    init(_ zip: [UInt8], sha256: String, at path: String) throws {
-        (self.path, self.sha256) = (path, sha256)
+    init(_ zip: [UInt8], sha256: String, at path: String, in workspace: Workspace) throws {
+        (self.path, self.sha256, self.workspace) = (path, sha256, workspace)
         guard Base64.encode(OpenSSLDigest.sha256(zip)) == sha256 else {
             throw Program.Failure(description: "it does not have the SHA-256 \(sha256)")
         }
-        try ZipReader.unpack(zip, into: path)
+        try workspace.change { try ZipReader.unpack(zip, into: path) }
     }
 
     deinit {
-        NIOThreadPool.singleton.submit { [path] _ in try? FileManager.default.removeItem(atPath: path) }
+        NIOThreadPool.singleton.submit { [path, workspace] _ in workspace.remove(path) }
     }
 }
 
@@ -93,14 +93,16 @@ final class CodeCache {
     private func unpack(_ download: Download) {
         lastNumber += 1
         let (zip, hash, path) = (download.bytes, download.sha256, "\(workspace.path)/code-\(lastNumber)")
-        NIOThreadPool.singleton.runIfActive(eventLoop: eventLoop) { try CodeFolder(zip, sha256: hash, at: path) }
-            .assumeIsolated().whenComplete { [self] result in
-                if case .success(let folder) = result { folders = (folders + [folder]).suffix(Self.capacity) }
-                finish(
-                    download,
-                    result.mapError { .permanent("the code cannot be unpacked in \(workspace.path): \($0)") }
-                )
-            }
+        NIOThreadPool.singleton.runIfActive(eventLoop: eventLoop) { [workspace] in
+            try CodeFolder(zip, sha256: hash, at: path, in: workspace)
+        }
+        .assumeIsolated().whenComplete { [self] result in
+            if case .success(let folder) = result { folders = (folders + [folder]).suffix(Self.capacity) }
+            finish(
+                download,
+                result.mapError { .permanent("the code cannot be unpacked in \(workspace.path): \($0)") }
+            )
+        }
     }
 
     private func finish(_ download: Download, _ result: Result<CodeFolder, FunctionNode.Failure>) {

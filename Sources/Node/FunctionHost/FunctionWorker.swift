@@ -409,6 +409,10 @@ extension FunctionWorker {
         if let invocation = task?.pending {
             task?.timer.map(clock.cancel)
             (asking, hasAsked) = (reply, true)
+            // If this call is lost, the node only takes longer to notice that the worker has vanished.
+            var request = identified(["TimeoutSeconds": .integer(timeout.components.seconds)])
+            request["RequestId"] = invocation["RequestId"]
+            node.call("begin", request) { _ in }
             return begin(invocation)
         }
         guard task == nil || task?.isReported == true else {

@@ -46,7 +46,11 @@ package final class Program: Sendable {
         let (user, group) = (launch.workspace.user, launch.workspace.group)
         let identifier = busbar_spawn_confined(arguments + [nil], variables + [nil], launch.folder.path, user, group)
         guard identifier > 0 else {
-            throw Failure(description: "cannot start \(launch.command[0]): \(String(cString: strerror(-identifier)))")
+            var reason = String(cString: strerror(-identifier))
+            if identifier == -ENOENT, access(launch.command[0], F_OK) == 0 {
+                reason = "its interpreter is missing, or its first line ends with CRLF"
+            }
+            throw Failure(description: "cannot start \(launch.command[0]): \(reason)")
         }
         self.init(identifier, onEnd: onEnd)
     }

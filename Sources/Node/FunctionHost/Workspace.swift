@@ -1,6 +1,7 @@
 import CProcess
 import Foundation
 import Glibc
+import Synchronization
 
 /// The private folder in which a worker keeps deployed code and its runtimes, and the user who runs them.
 package final class Workspace: Sendable {
@@ -12,6 +13,7 @@ package final class Workspace: Sendable {
     let group: gid_t
     /// Locked while this process lives. That keeps other workers and systemd-tmpfiles from removing the folder.
     private let lock: Int32
+    private let changes: Mutex<Void> = Mutex(())
 
     var pythonRuntime: String { path + Self.pythonName }
     var nodeRuntime: String { path + "/busbar_runtime.cjs" }
@@ -34,7 +36,12 @@ package final class Workspace: Sendable {
 
     deinit { close(lock) }
 
-    package func remove() { try? FileManager.default.removeItem(atPath: path) }
+    package func remove() { remove(path) }
+
+    func remove(_ folder: String) { try? change { try FileManager.default.removeItem(atPath: folder) } }
+
+    /// Runs one change of the files at a time, because a removal gives up if they change meanwhile.
+    func change(_ body: () throws -> Void) throws { try changes.withLock { _ in try body() } }
 
     private func fill() throws {
         try Self.require(flock(lock, LOCK_EX) == 0, "lock \(path)")

@@ -246,6 +246,13 @@ extension FunctionWorkers {
         lines[token.function].flatMap { remove(from: $0) { $0.number == token.number } }?.answer(nil)
     }
 
+    /// Notes that a worker has started the program for an invocation, so that only the function's timeout is left.
+    package func begin(_ requestID: String, by worker: String, function: FunctionAddress, timeout: Duration) {
+        guard let line = lines[function], let running = line.running[worker], running.invocation.requestID == requestID
+        else { return }
+        line.running[worker]?.limit = min(running.limit, clock.now + timeout + settings.grace)
+    }
+
     /// Takes the outcome of an invocation; false when the worker does not run it any more, because its time limit has passed or
     /// the node was restarted. A success counts even then.
     public func report(
