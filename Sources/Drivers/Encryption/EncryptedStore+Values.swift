@@ -62,7 +62,13 @@ extension EncryptedStore {
     {
         if acceptsPlaintext, !value.withUnsafeBytes(StoredPayload.isEncrypted) { return value }
         do throws(CipherFailure) {
-            guard let (bytes, key) = try values?.decrypt(value, at: location, knowing: recentEvent(at: location)) else {
+            guard
+                let (bytes, key) = try values?.decrypt(
+                    value,
+                    at: location,
+                    knowing: recentEvent(in: value, at: location)
+                )
+            else {
                 throw CipherFailure.noKey
             }
             guard key == .node || isExpected(key) else { throw CipherFailure.notAuthentic }
@@ -83,8 +89,12 @@ extension EncryptedStore {
         }
     }
 
-    private func recentEvent(at location: ValueLocation) -> RecentAppends.Event? {
-        if case .message(_, let key) = location { recent[key.major] } else { nil }
+    /// Only a compressed event is worth the lookup: decrypting a small one is faster than reading it from cold memory.
+    private func recentEvent(in value: [UInt8], at location: ValueLocation) -> RecentAppends.Event? {
+        guard value.plaintextCount >= ValueCipher.minimumCompressed, case .message(_, let key) = location else {
+            return nil
+        }
+        return recent[key.major]
     }
 
     /// All keys of an archive, for the thread that compresses its blocks.

@@ -35,13 +35,13 @@ struct RecentAppends {
     }
 
     subscript(sequence: UInt64) -> Event? {
-        let place = appends.orderedIndex { $0.first <= sequence } - 1
+        // Searching the indices copies no arrays.
+        let place = appends.indices.orderedIndex { appends[$0].first <= sequence } - 1
         guard place >= 0, sequence &- appends[place].first < UInt64(appends[place].plain.count) else { return nil }
         let index = Int(sequence - appends[place].first)
-        let record = appends[place].plain[index]
         return Event(
-            acceptedAt: record.acceptedAt,
-            plaintext: record.event,
+            acceptedAt: appends[place].plain[index].acceptedAt,
+            plaintext: appends[place].plain[index].event,
             ciphertext: appends[place].encrypted[index].event
         )
     }

@@ -26,8 +26,9 @@ extension ValueCipher {
         head.reserveCapacity(12 + CipherSize.tag + plaintext.count - shared)
         head.appendInteger(event.acceptedAt.milliseconds)
         head.appendInteger(UInt32(event.plaintext.count - shared))
-        head += event.ciphertext.suffix(CipherSize.tag)
-        head += plaintext.dropLast(shared)
+        // With `+=`, `suffix` and `dropLast` would resolve to those of Sequence, which visit every byte.
+        head += event.ciphertext[(event.ciphertext.count - CipherSize.tag)...]
+        head += plaintext[..<(plaintext.count - shared)]
         var value: [UInt8] = []
         value.reserveCapacity(StoredPayload.prefixBytes + head.count + StoredPayload.overhead + event.ciphertext.count)
         value.appendInteger(StoredPayload.Marker.composite.rawValue)
@@ -43,7 +44,7 @@ extension ValueCipher {
             bytes: [UInt8], key: DataKeyID
         )
     {
-        let parts = value.dropFirst(StoredPayload.prefixBytes)
+        let parts: ArraySlice<UInt8> = value.dropFirst(StoredPayload.prefixBytes)
         guard let header = parts.withUnsafeBytes({ CiphertextHeader($0) }) else { throw .notAuthentic }
         let size = header.count + StoredPayload.overhead
         let head = try decrypt(single: parts.prefix(size), at: location, isHead: true).bytes
@@ -59,7 +60,7 @@ extension ValueCipher {
         var plaintext: [UInt8] = []
         plaintext.reserveCapacity(value.plaintextCount)
         plaintext += head[reader.position...]
-        plaintext += event.dropFirst(Int(skipped))
+        plaintext += event[min(event.count, Int(skipped))...]
         guard plaintext.count == value.plaintextCount else { throw .notAuthentic }
         return (plaintext, header.key)
     }

@@ -34,7 +34,7 @@ final class ValueCipher {
     /// A subkey takes about 2 KB. At this limit the cache starts again.
     private static let maximumCached: Int = 8_192
     /// On its own, a smaller payload shrinks too little to pay for the CPU time.
-    private static let minimumCompressed: Int = 4_096
+    static let minimumCompressed: Int = 4_096
 
     init(_ cipher: any CipherPort, storeKey: [UInt8], compressor: (any CompressionPort)? = nil) {
         self.compressor = compressor
