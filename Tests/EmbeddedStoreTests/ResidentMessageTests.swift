@@ -74,10 +74,10 @@ struct ResidentMessageTests {
             $0.residentBytes = 100_000
         }
         for _ in 0..<20 {
-            try deliver(2, in: test, to: [1, 2, 3, 4, 5])
+            try deliver(2, in: test, to: Array(1...9))
             #expect(try test.inspect { $0.residents.memoryBytes } <= 100_000)
         }
-        for queue: UInt64 in 1...5 { #expect(try test.messages(queue).count == 40) }
+        for queue: UInt64 in 1...9 { #expect(try test.messages(queue).count == 40) }
     }
 
     @Test func messagesSpillAfterTheirTimeAndAtTheClose() throws {

@@ -13,7 +13,7 @@ struct ResidentModelTests {
 
         func apply(to configuration: inout EmbeddedStoreConfiguration) {
             configuration.residentMilliseconds = self == .shortStay ? 3 : 3_600_000
-            if self == .littleMemory { configuration.residentBytes = 40_000 }
+            if self == .littleMemory { configuration.residentBytes = 64_000 }
             if self == .tinyJournal { configuration.journalSegmentBytes = 1 << 16 }
             configuration.journalLimitBytes = configuration.journalSegmentBytes * (self == .tinyJournal ? 8 : 64)
         }

@@ -66,7 +66,7 @@ import Testing
             #expect(try bench.receive(url).count == 1)
             #expect(state.pace.keepsUp(at: bench.driver.now) == expected)
         }
-        #expect(!state.pace.keepsUp(at: bench.driver.now + .seconds(1)))
+        #expect(!state.pace.keepsUp(at: bench.driver.now + .seconds(2)))
     }
 
     @Test func endsEmptyAtTheDeadline() throws {

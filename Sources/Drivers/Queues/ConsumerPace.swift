@@ -3,7 +3,7 @@ import StorePorts
 
 /// Estimates how the consumers of a standard queue keep up. A wrong estimate only costs time.
 struct ConsumerPace {
-    private static let maximumLag: Duration = .seconds(1)
+    private static let maximumLag: Duration = .seconds(2)
 
     /// New visible messages for which no receive has started.
     private(set) var unclaimed: Int = 0

@@ -17,7 +17,9 @@ final class ResidentMessages {
     var discarded: Set<QueuedKey> = []
     /// Only resident messages need the journal's segments before this one.
     private(set) var releasedBefore: UInt64 = 0
-    private(set) var isReleasePending: Bool = false
+    /// Nothing needs the segments before this one.
+    private var freeBefore: UInt64 = 0
+    var isReleasePending: Bool { freeBefore < releasedBefore }
     /// When spilling is tried again after a failure.
     var nextSpill: UInt64 = 0
     /// The queues whose sizes the unwritten batch changes; may have duplicates.
@@ -96,15 +98,14 @@ final class ResidentMessages {
 
     func requestRelease(before segment: UInt64) {
         releasedBefore = max(releasedBefore, segment)
-        isReleasePending = true
     }
 
-    /// Returns the requested release once no message needs its segments. Call it only while the database has every change.
+    /// Returns the oldest segment that is still needed, if it has changed. Call it only while the database has every change.
     func takeRelease() -> UInt64? {
-        guard isReleasePending, !log.live.contains(where: { $0.liveCount > 0 && $0.segment < releasedBefore }) else {
+        guard isReleasePending, !log.live.contains(where: { $0.liveCount > 0 && $0.segment <= freeBefore }) else {
             return nil
         }
-        isReleasePending = false
-        return releasedBefore
+        freeBefore = log.live.reduce(releasedBefore) { $1.liveCount > 0 ? min($0, $1.segment) : $0 }
+        return freeBefore
     }
 }

@@ -30,7 +30,7 @@ extension RocksEngine {
             bytes += message.content.count + ResidentMessages.overheadBytes
         }
         guard residents.memoryBytes + bytes <= configuration.residentBytes,
-            Int(state.bytes + (queue?.size.bytes ?? 0)) + bytes <= configuration.residentBytes / 3,
+            Int(state.bytes + (queue?.size.bytes ?? 0)) + bytes <= configuration.residentBytes / 5,
             let tails = residents.tails.find(send.messages, at: ends, headBytes: Self.residentHeadBytes)
         else { return false }
         residents.add(send.messages, endingWith: tails, to: send.queue, batch)
