@@ -78,12 +78,7 @@ package final class PipeCatalog {
 
     private func activate(_ row: ResourceRow<Pipe>, at key: ResourceKey, reading queue: QueueKey) {
         let pipe = row.record
-        let version = ActivePipe(
-            row,
-            at: key,
-            source: PipeSource(queue, of: pipe, at: key, router: router),
-            router: router
-        )
+        let version = ActivePipe(PipeSource(queue, of: row, at: key, router: router), router: router)
         var definition = PollerDefinition(
             .pipe,
             arn: key.pipeARN,

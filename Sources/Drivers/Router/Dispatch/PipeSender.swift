@@ -41,7 +41,12 @@ package final class PipeSender {
         )
     }
 
-    package var isExternal: Bool { dispatcher.kinds.entry(for: arn)?.kind.isExternal ?? false }
+    package var isExternal: Bool { Self.isExternal(arn, dispatcher: dispatcher) }
+
+    /// Whether an ARN leads out of the cluster, which a reload can change.
+    package static func isExternal(_ arn: ARN, dispatcher: TargetDispatcher) -> Bool {
+        dispatcher.kinds.entry(for: arn)?.kind.isExternal ?? false
+    }
 
     /// What the node's configuration lacks for the account to use the ARN.
     package var missingConfiguration: String? {

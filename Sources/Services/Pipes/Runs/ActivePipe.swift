@@ -12,21 +12,20 @@ final class ActivePipe: BatchHandler {
     private typealias Stages = (enrichment: PipeStage?, target: PipeStage)
 
     private static let idleTime: Duration = .seconds(60)
+    /// A poller asks for the capacity when it starts, even if its queue is empty, and all pollers start at once.
+    private static let usesAtStart: Int = 3
 
     let source: PipeSource
     /// Why the stored parameters cannot be used.
     var defect: DeliveryFailure?
-    private let row: ResourceRow<Pipe>
-    private var pipe: Pipe { row.record }
-    private let key: ResourceKey
+    private var pipe: Pipe { source.row.record }
+    private var key: ResourceKey { source.key }
     private weak var router: EventRouter?
     /// Nil while the pipe is idle, because stages take several kilobytes.
     private var stages: Stages?
     private var uses: Int = 0
 
-    init(_ row: ResourceRow<Pipe>, at key: ResourceKey, source: PipeSource, router: EventRouter) {
-        self.row = row
-        self.key = key
+    init(_ source: PipeSource, router: EventRouter) {
         self.source = source
         self.router = router
     }
@@ -60,8 +59,7 @@ final class ActivePipe: BatchHandler {
             PipeStage(pipe, at: key, enrichment: $0, parameters: parameters, router: router)
         }
         let prepared: Stages = (enrichment, PipeStage(pipe, at: key, parameters: parameters, router: router))
-        // The first use is the look into the queue at the start, which all pipes take at once.
-        if uses > 1 {
+        if uses > Self.usesAtStart {
             stages = prepared
             releaseStagesWhenIdle()
         }

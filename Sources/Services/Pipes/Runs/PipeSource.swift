@@ -8,15 +8,18 @@ import ServiceKit
 /// The queue of a pipe: at the external service that the configuration names for its ARN, or else in the cluster.
 final class PipeSource: QueueSource {
     private let hosted: HostedQueue
-    /// Finds the target kind of the queue's ARN, which a reload can change.
-    private let address: PipeSender
+    let row: ResourceRow<Pipe>
+    let key: ResourceKey
+    private weak var router: EventRouter?
     private var external: (any QueueSource)?
 
-    init(_ queue: QueueKey, of pipe: Pipe, at key: ResourceKey, router: EventRouter) {
-        address = PipeSender(pipe: key, role: pipe.role, to: pipe.source, dispatcher: router.targets)
-        hosted = HostedQueue(queue, router: router) { [role = pipe.role] in
+    init(_ queue: QueueKey, of row: ResourceRow<Pipe>, at key: ResourceKey, router: EventRouter) {
+        self.row = row
+        self.key = key
+        self.router = router
+        hosted = HostedQueue(queue, router: router) {
             QueueReader(
-                role: role,
+                role: row.record.role,
                 session: key.name,
                 account: key.account,
                 service: ServicePrincipal.pipes,
@@ -26,8 +29,13 @@ final class PipeSource: QueueSource {
     }
 
     private var current: any QueueSource {
-        guard address.isExternal else { return hosted }
-        if external == nil { external = (address.kind as? any ReadableTarget)?.makeSource() }
+        guard let targets = router?.targets, PipeSender.isExternal(row.record.source, dispatcher: targets) else {
+            return hosted
+        }
+        if external == nil {
+            let sender = PipeSender(pipe: key, role: row.record.role, to: row.record.source, dispatcher: targets)
+            external = (sender.kind as? any ReadableTarget)?.makeSource()
+        }
         return external ?? hosted
     }
 
@@ -36,7 +44,7 @@ final class PipeSource: QueueSource {
         func finish<Value>(_ result: Result<Value, DeliveryFailure>) {
             if case .failure(let failure) = result { completion(failure) } else { completion(nil) }
         }
-        guard address.isExternal else { return hosted.verify { finish($0) } }
+        guard current !== hosted else { return hosted.verify { finish($0) } }
         call(.attributes, ["AttributeNames": .array(["VisibilityTimeout"])]) { finish($0) }
     }
 
