@@ -51,7 +51,8 @@ extension QueueDriver {
         let due = due.drop { $0.isRemoved }
         guard !isShutDown, let state = due.first else { return then() }
         store.counts(queue: state.queue.number, now: clock.now) { [self] result in
-            if case .success(let counts) = result { note(counts, of: state) }
+            // The metrics of a removed queue may have been purged with its account meanwhile.
+            if case .success(let counts) = result, !state.isRemoved { note(counts, of: state) }
             measure(due.dropFirst(), then: then)
         }
     }
