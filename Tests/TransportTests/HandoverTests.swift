@@ -150,6 +150,15 @@ private final class Marker: Sendable {
         await mailbox.close()
     }
 
+    @Test func aLoopThatIsBehindGetsNothingMoreToRender() {
+        let backlog = RenderBacklog()
+        let response = DeferredResponse(estimatedBytes: 10 << 20) { HTTPResponse(status: 200) }
+        var waiting = (0..<5).compactMap { _ in backlog.admit(response) }
+        #expect(waiting.count == 2)
+        waiting.removeLast()
+        #expect(backlog.admit(response)?.render().status == 200)
+    }
+
     @Test func aQuietAccountPassesAFlood() {
         let turns = LoopTurns()
         #expect((0..<100).count { turns.admit($0, bytes: 30 << 10, account: 1) } == 4)

@@ -293,7 +293,7 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
     /// Reports the memory of responses that the socket has not taken. A body is in memory until its last byte is sent.
     func countUnsent() {
         let bodies = http1?.heldResponseBytes ?? session?.heldOutgoingBytes ?? 0
-        let bytes = phase == .closed ? 0 : bodies + (writer?.queuedBytes ?? 0) + (link?.unrenderedBytes ?? 0)
+        let bytes = phase == .closed ? 0 : bodies + (writer?.queuedBytes ?? 0)
         guard bytes > 0 || hasUnsent else { return }
         hasUnsent = bytes > 0
         shard.limits.unsent?.update(self, bytes: bytes, writtenBytes: writer?.writtenBytes ?? 0)

@@ -31,8 +31,6 @@ final class ConnectionLink {
     let id: Int
     /// Whether the loop prepares the connection's requests.
     var isPrepared: Bool = false
-    /// The estimated size of the responses that wait for their turn.
-    var unrenderedBytes: Int = 0
     /// The account that signed last.
     private(set) var account: UInt64?
     private unowned let connection: ServerConnection

@@ -12,8 +12,6 @@ final class LoopEnd: HTTPRequestHandler {
         var request: HTTPRequest?
         /// Set while the response waits for its rendering.
         var response: DeferredResponse?
-        /// The part of ``ConnectionLink/unrenderedBytes`` that is due to this response.
-        var countedBytes: Int = 0
         var isCancelled: Bool = false
 
         init(_ reply: any HTTPReply, _ connection: ServerConnection) {
@@ -21,9 +19,6 @@ final class LoopEnd: HTTPRequestHandler {
             self.connection = connection
         }
     }
-
-    /// Responses that wait beyond this count as ``UnsentResponses``, which takes a lock.
-    private static let uncountedBytes: Int = 1 << 20
 
     private let eventLoop: any EventLoop
     private let toShard: Mailbox<Handover.ToShard>
@@ -34,7 +29,6 @@ final class LoopEnd: HTTPRequestHandler {
     private var connections: [Int: ServerConnection] = [:]
     private var exchanges: [Int: Exchange] = [:]
     private var lastID: Int = 0
-    private var unrenderedBytes: Int = 0
     private var isRoundEndScheduled: Bool = false
 
     init(
@@ -118,14 +112,9 @@ final class LoopEnd: HTTPRequestHandler {
         }
         if turns.admit(id, bytes: response.estimatedBytes, account: link.account) {
             finish(id)?.reply.send(response.render())
-            return
+        } else {
+            exchange.response = response
         }
-        exchange.response = response
-        unrenderedBytes += response.estimatedBytes
-        guard unrenderedBytes > Self.uncountedBytes else { return }
-        exchange.countedBytes = response.estimatedBytes
-        link.unrenderedBytes += response.estimatedBytes
-        exchange.connection.countUnsent()
     }
 
     private func cancel(_ id: Int) {
@@ -138,12 +127,7 @@ final class LoopEnd: HTTPRequestHandler {
     /// Drops a reply. Its connection may have stopped reading because of it.
     private func release(_ id: Int) { finish(id)?.connection.scheduleDrain() }
 
-    private func finish(_ id: Int) -> Exchange? {
-        guard let exchange = exchanges.removeValue(forKey: id) else { return nil }
-        unrenderedBytes -= exchange.response?.estimatedBytes ?? 0
-        exchange.connection.link?.unrenderedBytes -= exchange.countedBytes
-        return exchange
-    }
+    private func finish(_ id: Int) -> Exchange? { exchanges.removeValue(forKey: id) }
 
     private func scheduleRoundEnd() {
         guard !isRoundEndScheduled else { return }

@@ -7,6 +7,7 @@ final class ShardEnd {
     private let senders: (any HTTPSenderDirectory)?
     private let shard: any EventLoop
     fileprivate let mailbox: Mailbox<Handover.ToLoop>
+    fileprivate let backlog: RenderBacklog = RenderBacklog()
     private var batch: [Handover.ToLoop] = []
     private var connections: [Int: ConnectionProxy] = [:]
     /// The replies that are neither sent nor cancelled.
@@ -97,7 +98,11 @@ private final class ReplyProxy: HTTPReply {
 
     func send(_ response: HTTPResponse) { finish(.response(id, response)) }
 
-    func send(deferred response: DeferredResponse) { finish(.deferred(id, response)) }
+    func send(deferred response: DeferredResponse) {
+        guard !state.isCancelled else { return finish(.released(id)) }
+        guard let admitted = end.backlog.admit(response) else { return send(response.render()) }
+        finish(.deferred(id, admitted))
+    }
 
     private func finish(_ message: Handover.ToLoop) {
         guard state.answer() else { return }
