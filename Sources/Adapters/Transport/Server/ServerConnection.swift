@@ -179,6 +179,9 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
+        // SwiftNIO also calls this at the end of the input, where it does not expect a failed write to close the channel.
+        // `inputClosed()` follows, and sends the output.
+        guard isReading else { return }
         isReading = false
         if phase == .http1 { context.fireChannelReadComplete() }
         drain()
