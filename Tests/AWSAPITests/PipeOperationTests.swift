@@ -58,6 +58,8 @@ import Testing
             ("'Target':'\(arn("sns", "t"))'", "no entry in `services`"),
             ("'Enrichment':'\(arn("sqs", "K"))'", "a function or an API destination"),
             ("'EnrichmentParameters':{'InputTemplate':'a'}", "without an enrichment"),
+            (PipeScene.template("<aws.pipes.nope>"), "<aws.pipes.nope> is no"),
+            (PipeScene.template("<$.a b>"), "no valid path"),
             ("'SourceParameters':{'SqsQueueParameters':{'BatchSize':11}}", "at most 10"),
             ("'SourceParameters':{'FilterCriteria':{'Filters':[{'Pattern':'{'}]}}", "pattern"),
             ("'TargetParameters':{'KinesisStreamParameters':{'PartitionKey':'k'}}", "does not apply"),

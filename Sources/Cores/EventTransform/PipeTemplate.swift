@@ -22,6 +22,8 @@ package struct PipeTemplate: Sendable {
     }
 
     private var parts: [(content: Content, isQuoted: Bool)] = []
+    /// The first text that begins like a path or a variable, but is none.
+    package private(set) var mistake: String?
     private let tree: PathTree
     private let isJSON: Bool
     /// Whether a selected object or array keeps its quotes in plain text.
@@ -50,6 +52,11 @@ package struct PipeTemplate: Sendable {
                 outline += literal + (isQuoted ? " " : "\"\"").utf8
                 (literal, position, isEscaped) = ([], end + 1, false)
                 continue
+            }
+            if byte == UInt8(ascii: "<"), mistake == nil, case let rest = bytes[position...],
+                rest.starts(with: "aws.pipes.".utf8) || rest.starts(with: "$.".utf8)
+            {
+                mistake = String(decoding: rest.prefix(100).prefix { $0 != UInt8(ascii: ">") }, as: UTF8.self)
             }
             literal.append(byte)
             if byte == UInt8(ascii: "\""), !isEscaped { isQuoted.toggle() }

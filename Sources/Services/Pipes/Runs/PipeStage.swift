@@ -76,6 +76,7 @@ final class PipeStage {
             )
         default: break
         }
+        if let name = template?.mistake { throw .invalid("InputTemplate: <\(name)> is no valid path or variable.") }
         try parameters.check()
         try sender.check()
     }
