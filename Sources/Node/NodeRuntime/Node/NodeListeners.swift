@@ -71,16 +71,8 @@ package struct NodeListeners: Sendable {
         }
         if let webhooks = configuration.webhooks.listener {
             let tls = try shown.context(for: webhooks.tls)
-            opened.webhooks = try await bind(
-                webhooks,
-                kept,
-                tls,
-                configuration.http,
-                group,
-                loops,
-                for: " for webhooks"
-            ) {
-                _ in
+            let limits = configuration.http
+            opened.webhooks = try await bind(webhooks, kept, tls, limits, group, loops, for: " for webhooks") { _ in
                 WebhooksOnly(handler(.api))
             }
         }
