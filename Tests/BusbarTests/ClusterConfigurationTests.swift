@@ -97,7 +97,7 @@ import Transport
             of: "  - id: \"444455556666\"\n    keys: [{id: AKIAEXAMPLE, secret: 0123456789abcdef0123}]",
             with: accounts
         )
-        let problem = "accounts has 10001 entries: other nodes are told of at most 10000 accounts"
+        let problem = "accounts has 10001 entries: a node can announce at most 10000 accounts"
         #expect(Self.problems(text + Self.cluster).contains { $0.contains(problem) })
         #expect(!Self.problems(text).contains { $0.contains("other nodes are told") })
         let files = #"peers: {certificate: "\#(Self.pem)", key: "\#(Self.key)", roots: "\#(Self.roots)"}"#

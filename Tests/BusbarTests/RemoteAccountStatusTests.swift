@@ -34,7 +34,7 @@ import Testing
         #expect(
             lines == [
                 "account 111122223333 is hosted by cell west: w1 10.0.0.1:7443 alive, w2 10.0.0.2:7443 alive",
-                "nothing has been sent there lately",
+                "nothing has been sent there recently",
                 "its policies and rules decide there: run the same command on w1 or w2, with its own admin address",
             ]
         )

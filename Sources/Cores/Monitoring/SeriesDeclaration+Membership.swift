@@ -41,7 +41,7 @@ extension SeriesDeclaration {
         .init(
             "busbar_membership_nodes_ahead_of_clock",
             .gauge,
-            "Nodes refused lately, for their words lie over 12 hours ahead of this node's clock."
+            "Nodes refused recently because their timestamps are over 12 hours ahead of this node's clock."
         ),
         .init("busbar_membership_local_health", .gauge, "How slow this node itself seems; 0 is well."),
         .init("busbar_membership_accounts", .gauge, "Accounts that some cell hosts."),

@@ -110,7 +110,7 @@ enum ClusterReader {
         }
         let (count, most) = (configuration.accounts.count, MembershipLimits.accountsPerNode)
         if count > most, cluster.gossip != nil || cluster.uplink != nil {
-            reader.note("has \(count) entries: other nodes are told of at most \(most) accounts", key: "accounts")
+            reader.note("has \(count) entries: a node can announce at most \(most) accounts", key: "accounts")
         }
     }
 

@@ -73,7 +73,9 @@ enum EnrollmentReader {
         let members = node.cellMembers?.members.map(\.name) ?? [node.node]
         return reader.texts("addresses").reduce(into: [:]) { addresses, entry in
             addresses[entry.key] = reader.nested("addresses")?.endpoint(entry.key)
-            if !members.contains(entry.key) { reader.warn("names \(entry.key), which is no member", key: "addresses") }
+            if !members.contains(entry.key) {
+                reader.warn("names \(entry.key), which is not a member", key: "addresses")
+            }
         }
     }
 

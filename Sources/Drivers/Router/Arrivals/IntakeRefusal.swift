@@ -28,7 +28,7 @@ package enum IntakeRefusal: Error {
 extension IntakeRefusal {
     /// What ``pending`` means for the sender. Whether the bus exists is told to nobody who may not put events to it.
     static func pendingText(_ bus: String) -> String {
-        "The account of \(bus) has come to its cell only lately, and the bus is not ready there yet: it takes events as soon as it "
+        "The account of \(bus) is new in its cell, and the bus is not ready there yet: it takes events as soon as it "
             + "has a policy and a rule with a target."
     }
 }

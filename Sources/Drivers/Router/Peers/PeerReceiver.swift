@@ -144,7 +144,7 @@ public final class PeerReceiver: PeerFrameHandler {
         }
         guard let node = NodeIdentity(identity, trustDomain: settings.trustDomain) else {
             let name = identity.uris.first ?? "a certificate without a URI"
-            let text = "\(name) is no node of \(settings.trustDomain)."
+            let text = "\(name) is not a node of \(settings.trustDomain)."
             return refuse(VerdictFrame(status: .notANode, message: text), peer: name, isQuestion, completion)
         }
         guard router.isServing, router.context.duplicates.isReady else {

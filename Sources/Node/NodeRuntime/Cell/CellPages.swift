@@ -117,7 +117,7 @@ final class CellPages {
         if let reason = status.needFor(name) { return MaintenanceEndpoints.refuse(reason, status: 409, reply) }
         control.remove(
             name,
-            completion: completion("\(name) is no member any more.", "\(name) is being removed.", reply)
+            completion: completion("\(name) is no longer a member.", "\(name) is being removed.", reply)
         )
     }
 

@@ -75,7 +75,7 @@ final class CellPeerHandler: HTTPStreamHandler {
         let path = request.target.prefix { $0 != "?" }
         // A node that was removed still has its certificate. One that waits to be added only asks who is there.
         guard path == CellGreeting.path || setup.board.hasMember(name) else {
-            return reply.send(HTTPResponse(status: 403, body: Array("\(name) is no member of this cell\n".utf8)))
+            return reply.send(HTTPResponse(status: 403, body: Array("\(name) is not a member of this cell\n".utf8)))
         }
         switch path {
         case RelayedRequests.path: requests.answer(request, reply)

@@ -34,7 +34,7 @@ struct RemoteAccountStatus {
             if status.isCompressing { lines.append("what is sent there is compressed, where its nodes take that") }
             if let trouble = status.trouble { lines.append("the way there is in trouble: \(trouble)") }
         } else {
-            lines.append("nothing has been sent there lately")
+            lines.append("nothing has been sent there recently")
         }
         // Nodes do not announce their admin addresses, only their names and peer listeners.
         let names = nodes.map { String($0.prefix { $0 != " " && $0 != "," }) }

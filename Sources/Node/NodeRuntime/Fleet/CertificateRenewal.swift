@@ -74,7 +74,8 @@ final class CertificateRenewal {
             let failure: String
             switch result {
             case .failure(let error): failure = error.message
-            case .success(let reply) where !isRegistrar(reply.identity): failure = "it is no node of \(registrar.cell)"
+            case .success(let reply) where !isRegistrar(reply.identity):
+                failure = "it is not a node of \(registrar.cell)"
             case .success(let reply):
                 if reply.status == 200, let credentials = EdgeCredentials(json: reply.body) {
                     return install(credentials)

@@ -209,7 +209,7 @@ package final class RunningNode: Sendable {
     /// Ends as ``stop()`` does, for a new image of this process. Returns the sockets of the listeners, where clients wait for it.
     func end(for change: CellChange) async -> KeptSockets {
         ServiceManager.own.beginningAnew()
-        log.notice("finishing what is under way, to begin anew", metadata: ["reason": "\(change)"])
+        log.notice("finishing work in flight before the restart", metadata: ["reason": "\(change)"])
         let sockets = await listeners.keepSockets(configuration)
         await end()
         return sockets
