@@ -242,7 +242,7 @@ import Testing
 
     @Test(arguments: [
         ("sqs:receiveMessage", "only reads"), ("sqs:listen", "createQueue"), ("ec2:stopInstances", "events, lambda"),
-        ("lambda:leaveFunction", "addPermission, deleteFunction, invoke and removePermission"),
+        ("lambda:leaveFunction", "deleteFunctionConcurrency, invoke, publishVersion"),
     ])
     func otherOperationsAreRefused(operation: String, text: String) {
         scene.front.serve(FunctionService(router: scene.router))
