@@ -68,6 +68,20 @@ func tests(_ name: String, _ dependencies: [Target.Dependency], exclude: [String
     .testTarget(name: name, dependencies: dependencies, exclude: exclude, swiftSettings: strict)
 }
 
+func dependencyNames(of target: Target) -> [String] {
+    target.dependencies.compactMap { if case .byNameItem(let name, _) = $0 { name } else { nil } }
+}
+
+/// These targets and all that they depend on.
+func reachable(from names: [String], in targets: [Target]) -> Set<String> {
+    var (found, pending): (Set<String>, [String]) = ([], names)
+    while let name = pending.popLast() {
+        guard found.insert(name).inserted, let target = targets.first(where: { $0.name == name }) else { continue }
+        pending += dependencyNames(of: target)
+    }
+    return found
+}
+
 func nio(_ name: String) -> Target.Dependency { .product(name: name, package: "swift-nio") }
 func collections(_ name: String) -> Target.Dependency { .product(name: name, package: "swift-collections") }
 func lifecycle(_ name: String) -> Target.Dependency { .product(name: name, package: "swift-service-lifecycle") }
@@ -275,16 +289,16 @@ let package = Package(
     swiftLanguageModes: [.v6]
 )
 
+// SwiftPM recompiles a module only when a direct dependency has changed. Code that uses the types of an indirect one would keep their
+// former layout and crash, so all dependencies become direct ones.
+for (target, names) in package.targets.map({ ($0, reachable(from: [$0.name], in: package.targets)) }) {
+    let indirect = names.subtracting(dependencyNames(of: target) + [target.name])
+    target.dependencies += indirect.sorted().map { .byName(name: $0) }
+}
+
 // SwiftPM links all test targets into one program. `BUSBAR_TESTS=ATests,BTests` leaves only these and what they depend on.
 if let selection = Context.environment["BUSBAR_TESTS"], !selection.isEmpty {
-    var needed: Set<String> = []
-    var pending: [String] = selection.components(separatedBy: ",")
-    while let name = pending.popLast() {
-        guard needed.insert(name).inserted, let target = package.targets.first(where: { $0.name == name }) else {
-            continue
-        }
-        for case .byNameItem(let dependency, _) in target.dependencies { pending.append(dependency) }
-    }
+    let needed = reachable(from: selection.components(separatedBy: ","), in: package.targets)
     package.targets.removeAll { !needed.contains($0.name) }
     package.products.removeAll { !needed.contains($0.name) }
 }
