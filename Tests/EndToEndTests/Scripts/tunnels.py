@@ -106,16 +106,18 @@ arrive(mill, to_mill)
 arrive(shop, to_shop)
 
 part("a renewed certificate replaces the tunnel, and no call fails")
-opened = shop.metrics()["busbar_tunnels_opened_total"]
+opened = {node: node.metrics()["busbar_tunnels_opened_total"] for node in (shop, mill)}
 cluster.renew([mill])
 
 
 def is_replaced():
     equal(attempt(shop, mill), "")
-    return shop.metrics()["busbar_tunnels_opened_total"] > opened
+    equal(attempt(mill, shop), "")
+    return all(node.metrics()["busbar_tunnels_opened_total"] > count for node, count in opened.items())
 
 
-until("the tunnel is replaced", is_replaced)
+# Only the new certificate is revoked below, so neither direction may still use the former one.
+until("both tunnels are replaced", is_replaced)
 
 part("a revoked certificate ends it")
 cluster.revoke(mill)
