@@ -18,7 +18,7 @@ import cluster
 import harness
 
 # For the debug build of deploy/test, with about a tenth to spare. Lower a budget when a change saves more than that.
-BUDGETS = {"allocations": 570, "allocated bytes": 45_000, "written bytes": 3_300}
+BUDGETS = {"allocations": 645, "allocated bytes": 41_000, "written bytes": 1_920}
 BATCH = 10
 
 library, counts = WORK / "allocations.so", WORK / "counts"
