@@ -74,12 +74,12 @@ libraries() {
     sed -n -e 's/.* => \(\/[^ ]*\) (.*/\1/p' -e 's/^[[:space:]]*\(\/[^ ]*\) (.*/\1/p' <<<"$found"
 }
 
-# The libraries that go into the package: RocksDB, whose name differs between the releases of Debian, and those that are no
+# The libraries that go into the package: RocksDB and libzip, whose names differ between the releases of Debian, and those that are no
 # part of the system: Swift's, for a program that was built without them inside.
 private_libraries() {
     local library
     for library in $(libraries "$1"); do
-        if [[ $library == */librocksdb.so.* ]] || ! [[ $library =~ ^(/usr)?/lib(64)?/([a-z0-9_]+-linux-gnu[a-z]*/)?[^/]+$ ]]; then
+        if [[ $library =~ /lib(rocksdb|zip)\.so\. ]] || ! [[ $library =~ ^(/usr)?/lib(64)?/([a-z0-9_]+-linux-gnu[a-z]*/)?[^/]+$ ]]; then
             echo "$library"
         fi
     done
@@ -111,6 +111,7 @@ stage_licences() {
         install -m 644 "$file" "$place/licences/$name-$(basename "$file")"
     done
     install -m 644 "$(swift_of "$program")/share/swift/LICENSE.txt" "$place/licences/swift-LICENSE.txt"
+    install -m 644 /usr/share/doc/libzip-dev/copyright "$place/licences/libzip-copyright"
 }
 
 # swift_of PROGRAM: the folder `usr` of the Swift whose shared libraries a program uses, or else of the Swift on the path.
@@ -139,6 +140,7 @@ write_versions() {
     echo "busbar $1"
     echo "swift $("$(swift_of "$2")/bin/swiftc" --version 2>/dev/null | sed -n 's/.*Swift version \([^ ]*\).*/\1/p' | head -n 1)"
     echo "librocksdb $(readlink -f "$(libraries "$2" | grep '/librocksdb\.so')" | sed 's/.*\.so\.//')"
+    echo "libzip $(pkg-config --modversion libzip)"
     echo "libraft $(pkg-config --modversion raft 2>/dev/null || echo "$raft_version")"
 }
 
