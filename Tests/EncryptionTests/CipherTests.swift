@@ -95,7 +95,7 @@ import Testing
     func aCompositeValueIsBoundToItsEvent(head: Int, size: Int) throws {
         let (own, other) = (try event(of: 65, size: size), try event(of: 66, size: size))
         let message = [UInt8](repeating: 1, count: head) + own.plaintext.dropFirst(9)
-        let value = try #require(try values.encrypt(message, at: place, under: key, sharing: own))
+        let value = try #require(try values.encrypt(message, at: place, under: key, sharing: own)).bytes
         #expect(Array(value.suffix(own.ciphertext.count)) == own.ciphertext)
         #expect(try Self.start().decrypt(value, at: place).bytes == message)
         expectDetectionOfChanges(in: value)
@@ -103,18 +103,6 @@ import Testing
         let headOnly = Array(value.dropLast(own.ciphertext.count).dropFirst(StoredPayload.prefixBytes))
         for bytes in [spliced, headOnly] {
             #expect(throws: CipherFailure.notAuthentic) { try values.decrypt(bytes, at: place) }
-        }
-    }
-
-    @Test func aKnownEventHidesNoChangeOfACompositeValue() throws {
-        let (own, other) = (try event(of: 65, size: 300), try event(of: 66, size: 300))
-        let message = [1, 2] + own.plaintext
-        let value = try #require(try values.encrypt(message, at: place, under: key, sharing: own))
-        for known in [own, other] { #expect(try values.decrypt(value, at: place, knowing: known).bytes == message) }
-        for index in value.indices {
-            var changed = value
-            changed[index] ^= 1
-            #expect(throws: CipherFailure.self) { try values.decrypt(changed, at: place, knowing: own) }
         }
     }
 

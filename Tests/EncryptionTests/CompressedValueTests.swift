@@ -41,7 +41,7 @@ import Testing
         let stored = try values.encrypt(event, at: .intake(target: 2, acceptedAt: time), under: .node)
         let recent = RecentAppends.Event(acceptedAt: time, plaintext: event, ciphertext: stored)
         let row = text(5_000) + event
-        let value = try #require(try values.encrypt(row, at: location, under: .node, sharing: recent))
+        let value = try #require(try values.encrypt(row, at: location, under: .node, sharing: recent)).bytes
         #expect(value.plaintextCount == row.count)
         #expect(try values.decrypt(value, at: location).bytes == row)
     }

@@ -11,7 +11,7 @@ extension EmbeddedStore {
             send.durable ? .whenSynchronised : .inSendOrder,
             isUrgent: send.durable || send.isShortLived,
             at: .queue(send.queue),
-            bytes: send.messages.reduce(0) { $0 + $1.content.count + Self.rowBytes },
+            bytes: send.messages.reduce(0) { $0 + $1.stored.count + Self.rowBytes },
             { engine throws(StoreError) in try engine.send(send, eventEnds: ends) },
             completion: { [unowned self] result in
                 if case .success = result { settle(send.settling) }

@@ -47,7 +47,11 @@ public struct QueueMessage: Sendable, Equatable {
     /// What the queue remembers of the message, so that it takes the message only once.
     public var deduplication: Deduplication?
     /// Body and attributes as the queue driver encodes them. Opaque to the store.
-    public var content: [UInt8]
+    public var content: [UInt8] {
+        get { stored.bytes }
+        set { stored = .whole(newValue) }
+    }
+    package var stored: StoredContent
 
     /// Whether it has no group, no deduplication, no delay and no receives.
     package var isPlain: Bool {
@@ -74,7 +78,7 @@ public struct QueueMessage: Sendable, Equatable {
         self.firstReceivedAt = firstReceivedAt
         self.group = group
         self.deduplication = deduplication
-        self.content = content
+        stored = .whole(content)
     }
 }
 
@@ -126,6 +130,8 @@ public struct ReceivedMessage: Sendable, Equatable {
     public var firstReceivedAt: Timestamp
     /// Body and attributes as they were sent.
     public var content: [UInt8]
+    /// Whether `content` is the ``StoredContent/plaintext`` that the store had in memory.
+    package var isDecrypted: Bool = false
 
     /// Creates a receipt.
     public init(

@@ -109,9 +109,11 @@ extension EncryptedStore {
     }
 
     private func decrypt(_ receipt: QueueReceipt, of queue: UInt64, now: Timestamp) throws(StoreError) -> QueueReceipt {
+        if receipt.messages.allSatisfy({ $0.isDecrypted }) { return receipt }
         let owner = currentKey(of: .queue(queue))
         var (plain, erased) = (receipt, [MessageKey]())
         plain.messages = try readable(receipt.messages) { message throws(StoreError) in
+            if message.isDecrypted { return message }
             guard let content = try decrypt(message.content, at: .message(queue: queue, message.key), of: owner) else {
                 erased.append(message.key)
                 return nil

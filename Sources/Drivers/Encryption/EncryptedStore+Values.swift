@@ -20,8 +20,20 @@ extension EncryptedStore {
         return id
     }
 
-    /// Encrypts a value. `event` is the sequence of an event with whose bytes it may end.
-    func encrypt(_ bytes: [UInt8], at location: ValueLocation, under known: DataKeyID? = nil, event: UInt64? = nil)
+    /// Encrypts the value of a delivery. `event` is the sequence of an event with whose bytes it may end.
+    func encrypt(_ bytes: [UInt8], at location: ValueLocation, under id: DataKeyID, sharing event: UInt64?)
+        throws(StoreError) -> StoredContent
+    {
+        // Without its key, the whole value fails in the same way, and that error is reported.
+        if let event, let shared = recent.take(event),
+            let composite = try? values?.encrypt(bytes, at: location, under: id, sharing: shared)
+        {
+            return composite
+        }
+        return .whole(try encrypt(bytes, at: location, under: id))
+    }
+
+    func encrypt(_ bytes: [UInt8], at location: ValueLocation, under known: DataKeyID? = nil)
         throws(StoreError) -> [UInt8]
     {
         guard let values else { throw StoreError(.failed, "the node has no store key") }
@@ -30,11 +42,6 @@ extension EncryptedStore {
                 known ?? currentKey(of: location.place)
             }
         do throws(CipherFailure) {
-            if let event, let shared = recent[event],
-                let value = try values.encrypt(bytes, at: location, under: id, sharing: shared)
-            {
-                return value
-            }
             return try values.encrypt(bytes, at: location, under: id)
         } catch {
             guard error == .erased else {
@@ -62,15 +69,7 @@ extension EncryptedStore {
     {
         if acceptsPlaintext, !value.withUnsafeBytes(StoredPayload.isEncrypted) { return value }
         do throws(CipherFailure) {
-            guard
-                let (bytes, key) = try values?.decrypt(
-                    value,
-                    at: location,
-                    knowing: recentEvent(in: value, at: location)
-                )
-            else {
-                throw CipherFailure.noKey
-            }
+            guard let (bytes, key) = try values?.decrypt(value, at: location) else { throw CipherFailure.noKey }
             guard key == .node || isExpected(key) else { throw CipherFailure.notAuthentic }
             return bytes
         } catch {
@@ -87,14 +86,6 @@ extension EncryptedStore {
             onCorruption(failure)
             throw failure
         }
-    }
-
-    /// Only a compressed event is worth the lookup: decrypting a small one is faster than reading it from cold memory.
-    private func recentEvent(in value: [UInt8], at location: ValueLocation) -> RecentAppends.Event? {
-        guard value.plaintextCount >= ValueCipher.minimumCompressed, case .message(_, let key) = location else {
-            return nil
-        }
-        return recent[key.major]
     }
 
     /// All keys of an archive, for the thread that compresses its blocks.

@@ -39,8 +39,9 @@ extension EncryptedStore {
                 encrypted[index].event = try encrypt(
                     delivery.event,
                     at: .parked(delivery.ref),
-                    event: sharesCiphertext ? delivery.ref.event : nil
-                )
+                    under: currentKey(of: .target(delivery.ref.target)),
+                    sharing: sharesCiphertext ? delivery.ref.event : nil
+                ).bytes
                 if !delivery.state.isEmpty {
                     encrypted[index].state = try encrypt(delivery.state, at: .retryState(delivery.ref))
                 }
@@ -68,11 +69,11 @@ extension EncryptedStore {
             let id = currentKey(of: .queue(send.queue))
             for index in send.messages.indices {
                 let (key, content) = (send.messages[index].key, send.messages[index].content)
-                encrypted.messages[index].content = try encrypt(
+                encrypted.messages[index].stored = try encrypt(
                     content,
                     at: .message(queue: send.queue, key),
                     under: id,
-                    event: sharesCiphertext || send.isShortLived ? key.major : nil
+                    sharing: sharesCiphertext || send.isShortLived ? key.major : nil
                 )
             }
             base.send(encrypted, completion: completion)

@@ -16,7 +16,7 @@ extension ValueCipher {
         at location: ValueLocation,
         under id: DataKeyID,
         sharing event: RecentAppends.Event
-    ) throws(CipherFailure) -> [UInt8]? {
+    ) throws(CipherFailure) -> StoredContent? {
         guard let other = event.ciphertext.withUnsafeBytes({ CiphertextHeader($0) })?.key,
             !id.isStored, !other.isStored, id.account == other.account
         else { return nil }
@@ -29,21 +29,13 @@ extension ValueCipher {
         // With `+=`, `suffix` and `dropLast` would resolve to those of Sequence, which visit every byte.
         head += event.ciphertext[(event.ciphertext.count - CipherSize.tag)...]
         head += plaintext[..<(plaintext.count - shared)]
-        var value: [UInt8] = []
-        value.reserveCapacity(StoredPayload.prefixBytes + head.count + StoredPayload.overhead + event.ciphertext.count)
-        value.appendInteger(StoredPayload.Marker.composite.rawValue)
-        value.appendInteger(UInt32(plaintext.count))
-        value += try encrypt(head, at: location, under: id, isHead: true)
-        value += event.ciphertext
-        return value
+        let encrypted = try encrypt(head, at: location, under: id, compositeCount: plaintext.count)
+        return .composite(head: encrypted, event: event.ciphertext, plaintext: plaintext)
     }
 
-    /// If the value ends with exactly the ciphertext of `known`, that is not decrypted and expanded again.
-    func decrypt(composite value: [UInt8], at location: ValueLocation, knowing known: RecentAppends.Event?)
-        throws(CipherFailure) -> (
-            bytes: [UInt8], key: DataKeyID
-        )
-    {
+    func decrypt(composite value: [UInt8], at location: ValueLocation) throws(CipherFailure) -> (
+        bytes: [UInt8], key: DataKeyID
+    ) {
         let parts: ArraySlice<UInt8> = value.dropFirst(StoredPayload.prefixBytes)
         guard let header = parts.withUnsafeBytes({ CiphertextHeader($0) }) else { throw .notAuthentic }
         let size = header.count + StoredPayload.overhead
@@ -53,10 +45,7 @@ extension ValueCipher {
             let tag = reader.range(CipherSize.tag), head[tag] == value.suffix(CipherSize.tag)
         else { throw .notAuthentic }
         let origin = ValueLocation.intake(target: 0, acceptedAt: Timestamp(milliseconds: time))
-        let event =
-            if let known, known.ciphertext.count == parts.count - size,
-                Self.commonSuffix(value, known.ciphertext) == known.ciphertext.count
-            { known.plaintext } else { try decrypt(single: parts.dropFirst(size), at: origin).bytes }
+        let event = try decrypt(single: parts.dropFirst(size), at: origin).bytes
         var plaintext: [UInt8] = []
         plaintext.reserveCapacity(value.plaintextCount)
         plaintext += head[reader.position...]

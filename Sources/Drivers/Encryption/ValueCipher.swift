@@ -34,7 +34,7 @@ final class ValueCipher {
     /// A subkey takes about 2 KB. At this limit the cache starts again.
     private static let maximumCached: Int = 8_192
     /// On its own, a smaller payload shrinks too little to pay for the CPU time.
-    static let minimumCompressed: Int = 4_096
+    private static let minimumCompressed: Int = 4_096
 
     init(_ cipher: any CipherPort, storeKey: [UInt8], compressor: (any CompressionPort)? = nil) {
         self.compressor = compressor
@@ -52,19 +52,26 @@ final class ValueCipher {
         return try derive(try derive(storeKey, "busbar account key", [id.account]), "busbar data key", [id.number])
     }
 
-    func encrypt(_ plaintext: [UInt8], at location: ValueLocation, under id: DataKeyID, isHead: Bool = false)
+    /// With `compositeCount`, the result is the prefix and the head of a composite value with so many bytes of plaintext.
+    func encrypt(_ plaintext: [UInt8], at location: ValueLocation, under id: DataKeyID, compositeCount: Int? = nil)
         throws(CipherFailure) -> [UInt8]
     {
         let subkey = try writer(id)
         let header = CiphertextHeader(count: plaintext.count, key: id, salt: subkey.salt, counter: subkey.counter)
         subkey.counter += 1
+        let isHead = compositeCount != nil
         let body = isHead ? plaintext : compressed(plaintext, at: location)
         subkey.bytes += body.count
-        let size = body.count + StoredPayload.overhead
+        let start = isHead ? StoredPayload.prefixBytes : 0
+        let size = start + body.count + StoredPayload.overhead
         let value = [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
             let bytes = UnsafeMutableRawBufferPointer(buffer)
-            header.write(to: bytes)
-            let output = UnsafeMutableRawBufferPointer(rebasing: bytes[CiphertextHeader.byteCount..<size])
+            if let compositeCount {
+                bytes.put(StoredPayload.Marker.composite.rawValue, at: 0)
+                bytes.put(UInt32(compositeCount), at: 4)
+            }
+            header.write(to: UnsafeMutableRawBufferPointer(rebasing: bytes[start...]))
+            let output = UnsafeMutableRawBufferPointer(rebasing: bytes[(start + CiphertextHeader.byteCount)..<size])
             let succeeded = header.authenticate(at: location, isHead: isHead) { nonce, associated in
                 body.withUnsafeBytes { subkey.key.encrypt($0, nonce: nonce, associated: associated, into: output) }
             }
@@ -75,11 +82,11 @@ final class ValueCipher {
     }
 
     /// Returns the plaintext, and the data key so that the caller can check its owner.
-    func decrypt(_ value: [UInt8], at location: ValueLocation, knowing event: RecentAppends.Event? = nil)
+    func decrypt(_ value: [UInt8], at location: ValueLocation)
         throws(CipherFailure) -> (bytes: [UInt8], key: DataKeyID)
     {
         if value.withUnsafeBytes(StoredPayload.marker) == .composite {
-            return try decrypt(composite: value, at: location, knowing: event)
+            return try decrypt(composite: value, at: location)
         }
         return try decrypt(single: value[...], at: location)
     }

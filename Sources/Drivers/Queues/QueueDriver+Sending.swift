@@ -222,7 +222,7 @@ extension QueueDriver {
             durable: isDurable
         )
         send.isShortLived = state.expectsConsumer(of: send, at: now)
-        // The completion does not keep the messages, so an encrypted store frees their plaintext at once.
+        // The completion does not keep the messages, so an encrypted store can free their plaintext at once.
         store.send(send) { [self, age, available = state.countAvailable(stored)] result in
             usage.store(-added)
             if case .success = result { state.pace.add(available) }

@@ -139,11 +139,11 @@ struct QueueStates {
                     let message = messages[index]
                     if state.count == 0 { state.begin(at: message.key) }
                     state.count += 1
-                    state.bytes += UInt64(message.content.plaintextCount)
+                    state.bytes += UInt64(message.stored.plaintextCount)
                     state.newest = message.key
                     state.line.firstSent = min(state.line.firstSent, message.sentAt.ordered)
                     state.line.newestSent = message.sentAt.ordered
-                    state.line.unwritten.append((message.key, message.sentAt, message.content.plaintextCount))
+                    state.line.unwritten.append((message.key, message.sentAt, message.stored.plaintextCount))
                     index += 1
                 } while index < messages.count && Self.isInLine(messages[index], state)
             }

@@ -32,15 +32,15 @@ final class ResidentMessages {
     func add(_ messages: [QueueMessage], endingWith tails: [EventReference], to number: UInt64, _ batch: RocksBatch) {
         let queue = resize(number)
         for (message, tail) in zip(messages, tails) {
-            message.content.withUnsafeBytes { content in
-                let head = UnsafeRawBufferPointer(rebasing: content[..<(content.count - Int(tail.count))])
+            message.stored.head.withUnsafeBytes { content in
+                let head = UnsafeRawBufferPointer(rebasing: content[..<(message.stored.count - Int(tail.count))])
                 let key = QueuedKey(queue: number, key: message.key)
                 log.append(.added(sentAt: message.sentAt, tail: tail, head: head), for: key, to: batch)
             }
             let resident = ResidentMessage(
                 key: message.key,
                 sentAt: message.sentAt,
-                content: message.content,
+                content: message.stored,
                 origin: log.current
             )
             insert(resident, segment: tail.segment, into: queue)
@@ -54,7 +54,7 @@ final class ResidentMessages {
             key: message.key,
             sentAt: entry.sentAt,
             receipt: entry.receipt,
-            content: entry.head + tail,
+            content: .whole(entry.head + tail),
             origin: entry.origin
         )
         insert(resident, segment: entry.tail.segment, into: resize(message.queue))
@@ -64,7 +64,7 @@ final class ResidentMessages {
     private func insert(_ message: ResidentMessage, segment: UInt64, into queue: ResidentQueue) {
         message.origin.liveCount += 1
         message.origin.segment = min(message.origin.segment, segment)
-        memoryBytes += message.content.count + Self.overheadBytes
+        memoryBytes += message.content.memoryBytes + Self.overheadBytes
         queue.insert(message)
     }
 
@@ -80,7 +80,7 @@ final class ResidentMessages {
         guard let message = queue.remove(key.key) else { return }
         if resized.last != key.queue { resized.append(key.queue) }
         message.origin.liveCount -= 1
-        memoryBytes -= message.content.count + Self.overheadBytes
+        memoryBytes -= message.content.memoryBytes + Self.overheadBytes
         log.append(.removed, for: key, to: batch)
     }
 

@@ -8,7 +8,7 @@ struct ResidentMessage {
     var sentAt: Timestamp
     /// Its only receive. A message spills to rows before a second one.
     var receipt: ResidentRecord.Receipt?
-    var content: [UInt8]
+    var content: StoredContent
     /// The row of the log that added it.
     let origin: ResidentLog.Row
 
@@ -20,8 +20,22 @@ struct ResidentMessage {
             visibleAt: receipt?.hiddenUntil ?? sentAt,
             receiveCount: receipt == nil ? 0 : 1,
             firstReceivedAt: receipt?.time,
-            content: content
+            content: content.bytes
         )
+    }
+
+    /// The message as its first receive returns it.
+    func received(at time: Timestamp) -> ReceivedMessage {
+        let plaintext = content.plaintext
+        var message = ReceivedMessage(
+            key: key,
+            sentAt: sentAt,
+            receiveCount: 1,
+            firstReceivedAt: time,
+            content: plaintext ?? content.bytes
+        )
+        message.isDecrypted = plaintext != nil
+        return message
     }
 }
 
@@ -104,7 +118,7 @@ extension Deque<ResidentMessage> {
     /// Nearly all searches end at the front or the back.
     private func position(of key: MessageKey) -> Int {
         if isEmpty || key <= self[0].key { return 0 }
-        return self[count - 1].key < key ? count : orderedIndex { $0.key < key }
+        return self[count - 1].key < key ? count : indices.orderedIndex { self[$0].key < key }
     }
 
     fileprivate func index(of key: MessageKey) -> Int? {

@@ -1,4 +1,5 @@
 import Checksums
+import SansIO
 import StorePorts
 
 /// Where an event ends in the journal.
@@ -23,7 +24,7 @@ final class JournalTails {
 
     /// Returns what each message shares with the end of its event; nil if one has more than `headBytes` of its own, or a read fails.
     func find(_ messages: [QueueMessage], at ends: [EventEnd], headBytes: Int) -> [EventReference]? {
-        func start(_ index: Int) -> Int { max(0, ends[index].offset - messages[index].content.count) }
+        func start(_ index: Int) -> Int { max(0, ends[index].offset - messages[index].stored.count) }
         var tails: [EventReference] = []
         tails.reserveCapacity(messages.count)
         while tails.count < messages.count {
@@ -38,8 +39,9 @@ final class JournalTails {
             guard let bytes = try? read(base..<ends[last].offset, of: segment) else { return nil }
             for index in first...last {
                 let stored = UnsafeRawBufferPointer(rebasing: bytes[..<(ends[index].offset - base)])
-                let count = messages[index].content.withUnsafeBytes { $0.commonSuffixCount(with: stored) }
-                guard messages[index].content.count - count <= headBytes else { return nil }
+                guard let count = Self.sharedCount(of: messages[index].stored, with: stored),
+                    messages[index].stored.count - count <= headBytes
+                else { return nil }
                 tails.append(
                     EventReference(
                         segment: segment,
@@ -51,6 +53,17 @@ final class JournalTails {
             }
         }
         return tails
+    }
+
+    private static func sharedCount(of content: StoredContent, with stored: UnsafeRawBufferPointer) -> Int? {
+        switch content {
+        case .whole(let bytes): return bytes.withUnsafeBytes { $0.commonSuffixCount(with: stored) }
+        case .composite(_, let event, _):
+            // A ciphertext ends with its tag, which identifies it.
+            guard event.count <= stored.count else { return nil }
+            let tag = UnsafeRawBufferPointer(rebasing: stored[max(0, stored.count - CipherSize.tag)...])
+            return event.withUnsafeBytes { $0.commonSuffixCount(with: tag) } == CipherSize.tag ? event.count : nil
+        }
     }
 
     /// Returns the bytes of a reference; nil if they are missing or corrupt.

@@ -20,16 +20,17 @@ extension RocksEngine {
         let state = queues[send.queue]
         guard var previous = state.newest else { return false }
         let queue = residents[send.queue]
-        var bytes = 0
+        var (bytes, memoryBytes) = (0, 0)
         for (message, end) in zip(send.messages, ends) {
             // The journal may have given up the delivery while the send waited for its turn.
             guard message.key.major > spilled.latest, end.segment >= residents.releasedBefore,
                 message.isPlain, message.key > previous, queue?[message.key] == nil
             else { return false }
             previous = message.key
-            bytes += message.content.count + ResidentMessages.overheadBytes
+            bytes += message.stored.count + ResidentMessages.overheadBytes
+            memoryBytes += message.stored.memoryBytes + ResidentMessages.overheadBytes
         }
-        guard residents.memoryBytes + bytes <= configuration.residentBytes,
+        guard residents.memoryBytes + memoryBytes <= configuration.residentBytes,
             Int(state.bytes + (queue?.size.bytes ?? 0)) + bytes <= configuration.residentBytes / 5,
             let tails = residents.tails.find(send.messages, at: ends, headBytes: Self.residentHeadBytes)
         else { return false }
@@ -48,15 +49,7 @@ extension RocksEngine {
                 for: QueuedKey(queue: receiving.queue, key: message.key),
                 to: batch
             )
-            receiving.receipt.messages.append(
-                ReceivedMessage(
-                    key: message.key,
-                    sentAt: message.sentAt,
-                    receiveCount: 1,
-                    firstReceivedAt: receipt.time,
-                    content: message.content
-                )
-            )
+            receiving.receipt.messages.append(message.received(at: receipt.time))
         }
         if !receiving.isOpen {
             receiving.receipt.nextVisibleAt = nil
