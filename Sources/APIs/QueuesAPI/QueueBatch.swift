@@ -77,7 +77,7 @@ struct QueueBatch {
             switch outcome {
             case .success(let members)?:
                 let id = JSONObject.Member(key: "Id", value: .string(entry.id))
-                successful.append(.object(JSONObject([id] + members.members)))
+                successful.append(.object(JSONObject(members.members.isEmpty ? [id] : [id] + members.members)))
             case .failure(let error)?:
                 failed.append(
                     .object([

@@ -1,18 +1,25 @@
 import CScan
 
-/// Writes compact JSON with one allocation. The same code runs twice: without a buffer to measure the text, then to fill it.
+/// Writes compact JSON into a buffer of fixed size. What does not fit is only measured, so a second run has the exact size.
 struct JSONWriter {
-    private let buffer: UnsafeMutablePointer<UInt8>?
+    /// A control character takes six bytes.
+    private static let maximumExpansion: Int = 6
+    /// Strings are escaped in pieces, of which only those near the end of the buffer must be measured first.
+    private static let pieceBytes: Int = 2_048
+
+    private let buffer: UnsafeMutableBufferPointer<UInt8>
     private var count: Int = 0
 
-    static func bytes(of value: JSONValue) -> [UInt8] {
-        var measure = JSONWriter(buffer: nil)
-        measure.write(value)
-        return Array(unsafeUninitializedCapacity: measure.count) { buffer, count in
-            var writer = JSONWriter(buffer: buffer.baseAddress)
+    /// Takes one run if the text has at most `capacity` bytes, and otherwise two.
+    static func bytes(of value: JSONValue, capacity: Int) -> [UInt8] {
+        var needed = 0
+        let text = [UInt8](unsafeUninitializedCapacity: capacity) { buffer, count in
+            var writer = JSONWriter(buffer: UnsafeMutableBufferPointer(start: buffer.baseAddress, count: capacity))
             writer.write(value)
-            count = writer.count
+            needed = writer.count
+            count = needed <= capacity ? needed : 0
         }
+        return needed <= capacity ? text : bytes(of: value, capacity: needed)
     }
 
     /// Recursion is bounded by the nesting, which parsing bounded.
@@ -41,25 +48,33 @@ struct JSONWriter {
         }
     }
 
-    private mutating func write(mark: Unicode.Scalar) {
-        buffer?[count] = UInt8(ascii: mark)
-        count += 1
-    }
+    private mutating func write(mark: Unicode.Scalar) { write(byte: UInt8(ascii: mark)) }
 
     private mutating func write(lexeme: String) {
-        for byte in lexeme.utf8 {
-            buffer?[count] = byte
-            count += 1
-        }
+        for byte in lexeme.utf8 { write(byte: byte) }
+    }
+
+    private mutating func write(byte: UInt8) {
+        if count < buffer.count { buffer[count] = byte }
+        count += 1
     }
 
     private mutating func write(string: String) {
         write(mark: "\"")
-        let output = buffer?.advanced(by: count)
-        count += string.utf8.span.withUnsafeBufferPointer { text in
-            guard let output else { return cscan_escaped_length(text.baseAddress, text.count) }
-            return cscan_escape(text.baseAddress, text.count, output)
+        string.utf8.span.withUnsafeBufferPointer { text in
+            for start in stride(from: 0, to: text.count, by: Self.pieceBytes) {
+                escape(text.baseAddress?.advanced(by: start), length: min(Self.pieceBytes, text.count - start))
+            }
         }
         write(mark: "\"")
+    }
+
+    private mutating func escape(_ text: UnsafePointer<UInt8>?, length: Int) {
+        let room = buffer.count - count
+        if room < length * Self.maximumExpansion, case let needed = cscan_escaped_length(text, length), room < needed {
+            count += needed
+        } else {
+            count += cscan_escape(text, length, buffer.baseAddress?.advanced(by: count))
+        }
     }
 }
