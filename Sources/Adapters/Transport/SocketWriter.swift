@@ -36,8 +36,10 @@ final class SocketWriter {
         guard taken < buffer.readableBytes else { return }
         var rest = buffer
         rest.moveReaderIndex(forwardBy: taken)
+        // A few bytes must not keep a large buffer.
+        if rest.readableBytes < rest.capacity / 4 { rest = ByteBuffer(buffer: rest) }
         queuedWrites += 1
-        let capacity = buffer.capacity
+        let capacity = rest.capacity
         queuedBytes += capacity
         context.writeAndFlush(NIOAny(rest)).assumeIsolated().whenComplete { [self] _ in
             queuedWrites -= 1

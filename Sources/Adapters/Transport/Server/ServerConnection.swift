@@ -38,7 +38,7 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
     var http1: HTTP1Handler?
     /// Output of a connection without TLS.
     var plainOutput = ByteBuffer()
-    /// The buffer for the next write. It is empty between writes and keeps its memory.
+    /// The buffer for the next write. It is empty between writes, and keeps its memory with TLS.
     private var outgoing = ByteBuffer()
     /// The first bytes without TLS, while they are too few to choose the protocol.
     var sniffed = ByteBuffer()
@@ -305,7 +305,6 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
     /// Frees empty buffers that a large response has grown.
     func releaseOutputBuffers() {
         if outgoing.readableBytes == 0, outgoing.capacity >= Self.flushBytes { outgoing = ByteBuffer() }
-        if plainOutput.readableBytes == 0, plainOutput.capacity >= Self.flushBytes { plainOutput = ByteBuffer() }
     }
 
     private func drainIfWanted() {
@@ -337,6 +336,7 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
             }
             if tls.outputBytes >= Self.flushBytes { flushOutput() }
         } else {
+            if plainOutput.capacity == 0 { swap(&plainOutput, &shard.spareOutput) }
             plainOutput.writeBytes(bytes)
             if plainOutput.readableBytes >= Self.flushBytes { flushOutput() }
         }
@@ -357,6 +357,7 @@ final class ServerConnection: ChannelDuplexHandler, StreamCarrier {
         if outgoing.readableBytes > 0 {
             writer?.write(outgoing)
             outgoing.clear()
+            if tls == nil { (shard.spareOutput, outgoing) = (outgoing, ByteBuffer()) }
         }
         isFlushing = false
         drainIfWanted()

@@ -24,6 +24,8 @@ final class ServerShard {
     let writeScratch: UnsafeMutableRawBufferPointer
     /// Memory for building HTTP/1.1 responses.
     var responseScratch: [UInt8] = []
+    /// An empty buffer for the next connection with output. One for each connection would not stay in the CPU cache.
+    var spareOutput: ByteBuffer = ByteBuffer()
     private var connections: [ServerConnection] = []
     /// The index where ``oldest(of:where:)`` continues.
     private var nextLook = 0
