@@ -66,10 +66,7 @@ final class IdentityResolver {
     func identity(_ subject: AccessRequest.Subject) -> Identity? {
         switch subject {
         case .principal(let arn, let account):
-            let identity =
-                PolicyDecider.isRoot(arn)
-                ? directory.identity(arn: arn)
-                : entry(.user(ExactText(arn)), account) { $0.identity = user(arn) }.identity
+            let identity = entry(.user(ExactText(arn)), account) { $0.identity = user(arn) }.identity
             return identity?.principal.account == account ? identity : nil
         case .role(let arn, let name, let account):
             return entry(.serviceSession(ExactText(arn), name: ExactText(name)), account) {

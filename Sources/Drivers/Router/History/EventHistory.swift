@@ -206,11 +206,12 @@ extension EventHistory {
             milliseconds: UInt64(max(0, (now - began).milliseconds))
         )
         for result in results {
-            let attempt = attempts[result.index]
+            // Not a copy, because most results need only two numbers.
+            var attempt: DeliveryAttempt { attempts[result.index] }
             switch result.outcome {
             case .settled, .delivered:
-                if attempt.attempts == 0 {
-                    note(attempt.ref.event, in: &delivered, place)
+                if attempts[result.index].attempts == 0 {
+                    note(attempts[result.index].ref.event, in: &delivered, place)
                 } else {
                     note(attempt, nil, place, began: began, now: now)
                 }
