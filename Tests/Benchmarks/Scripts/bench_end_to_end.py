@@ -1,6 +1,7 @@
 """Events that are put, matched, received and deleted, beside NATS JetStream under the same load.
 
 Each measurement starts fresh servers. The order of the servers alternates, and results are medians of the rounds.
+`ratio` is the rate of the first server divided by this one's in the same round, with a 90 % confidence interval.
 """
 
 import argparse
@@ -24,6 +25,7 @@ from end_to_end_servers import (
     start_busbar,
     start_nats,
 )
+from put_comparison import range_of_median
 
 Figures = dict[str, float]
 
@@ -88,16 +90,18 @@ def measure(server: str, case: Case, options: argparse.Namespace) -> Figures:
     return figures | {f"thread {name}": time / events for name, time in threads.most_common()}
 
 
-def report(case: str, server: str, rounds: list[Figures], as_json: bool) -> None:
+def report(case: str, server: str, rounds: list[Figures], first: list[Figures], as_json: bool) -> None:
     medians = {name: statistics.median(one.get(name, 0) for one in rounds) for name in rounds[0]}
     rates = [one["events_per_second"] for one in rounds]
+    ratios = [one["events_per_second"] / rate for one, rate in zip(first, rates, strict=True)]
+    ratio, (low, high) = statistics.median(ratios), range_of_median(ratios)
     if as_json:
-        print(json.dumps({"case": case, "server": server, "rates": rates, **medians}), flush=True)
+        print(json.dumps({"case": case, "server": server, "rates": rates, "ratio": ratio, "interval": [low, high], **medians}), flush=True)
         return
     threads = ", ".join(f"{name[7:]} {time:.1f}" for name, time in medians.items() if name.startswith("thread ") and time >= 0.1)
     print(
         f"| {case} | {server} | {medians['events_per_second']:,.0f} ({min(rates):,.0f} to {max(rates):,.0f}) "
-        f"| {medians['p50_ms']:.1f}, {medians['p99_ms']:.1f} | {medians['peak_mb']:.0f} "
+        f"| {ratio:.2f} ({low:.2f} to {high:.2f}) | {medians['p50_ms']:.1f}, {medians['p99_ms']:.1f} | {medians['peak_mb']:.0f} "
         f"| {medians['client_us']:.1f} | {medians['server_us']:.1f} | {threads} |",
         flush=True,
     )
@@ -120,14 +124,14 @@ def main() -> None:
     elif "baseline" in options.servers:
         parser.error("the server `baseline` needs --baseline")
     if not options.json:
-        print("| case | server | events/s | p50, p99 ms | peak MB | client µs/event | server µs/event | by thread |\n" + "|---" * 8 + "|")
+        print("| case | server | events/s | ratio | p50, p99 ms | peak MB | client µs/event | server µs/event | by thread |\n" + "|---" * 9 + "|")
     for case in options.cases:
         rounds: dict[str, list[Figures]] = {server: [] for server in options.servers}
         for number in range(options.rounds):
             for server in reversed(rounds) if number % 2 else rounds:
                 rounds[server].append(measure(server, CASES[case], options))
         for server, figures in rounds.items():
-            report(case, server, figures, options.json)
+            report(case, server, figures, rounds[options.servers[0]], options.json)
 
 
 if __name__ == "__main__":
