@@ -16,8 +16,8 @@ extension DurabilityTests {
             print("\(Self.crashes) crashes: \(figures)")
         }
 
-        @Test func residentMessagesKeepTheirState() async throws {
-            expectSuccess(try await runWithOwnNodes("resident_messages.py"))
+        @Test(arguments: [[], ["--encrypted"]]) func residentMessagesKeepTheirState(options: [String]) async throws {
+            expectSuccess(try await runWithOwnNodes("resident_messages.py", options))
         }
 
         /// `BUSBAR_ROUNDS=50` kills the node 50 times.

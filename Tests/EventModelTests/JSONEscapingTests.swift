@@ -36,4 +36,16 @@ import Testing
             }
         }
     }
+
+    /// The long text has several pieces, and one of their borders is inside a character.
+    @Test(arguments: [0, 9, 700])
+    func theCapacityDoesNotChangeTheText(repeats: Int) {
+        let text = String(repeating: "aaa\u{1}\"€", count: repeats)
+        let value = JSONValue.array([.string("aa" + text), true, 12])
+        let expected = Array("[".utf8) + reference("aa" + text) + Array(",true,12]".utf8)
+        let capacities = Array(stride(from: 0, to: 4 * expected.count, by: repeats / 10 + 1))
+        for capacity in capacities + Array(expected.count - 12...expected.count + 1) {
+            #expect(value.bytes(capacity: capacity) == expected)
+        }
+    }
 }

@@ -48,6 +48,21 @@ import Testing
         return SocketWriter(try channel.pipeline.syncOperations.context(handler: handler))
     }
 
+    @Test func aShortWriteThatWaitsKeepsNoLargeBuffer() async throws {
+        let pair = try await Pair()
+        defer { close(pair.sockets[1]) }
+        let added = try await pair.run { writer in
+            writer.write(ByteBuffer(repeating: 0, count: 4 << 20))
+            let before = writer.queuedBytes
+            var buffer = ByteBufferAllocator().buffer(capacity: 128 << 10)
+            buffer.writeRepeatingByte(1, count: 100)
+            writer.write(buffer)
+            return writer.queuedBytes - before
+        }
+        #expect((100...256).contains(added))
+        try await pair.channel.close()
+    }
+
     /// The socket has room again before the channel knows it. Later output must not pass what the channel still has.
     @Test func outputKeepsItsOrderWhenTheSocketTakesAPart() async throws {
         let pair = try await Pair()

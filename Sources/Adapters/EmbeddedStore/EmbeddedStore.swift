@@ -86,6 +86,7 @@ public final class EmbeddedStore: StorePort {
     var isRecovering = false
     var parkedCount: UInt64
     var spilledCount: UInt64
+    private var residentBytes: Int = 0
     /// How many times damage in the oldest segment stopped a move, and the number of records that were given up because of
     /// damage.
     var damage: (segment: UInt64, tries: Int) = (0, 0)
@@ -248,6 +249,7 @@ public final class EmbeddedStore: StorePort {
         let mail = gate.collect()
         if let parked = mail.parked { parkedCount = parked }
         if let spilled = mail.spilled { spilledCount = spilled }
+        if let bytes = mail.residentBytes { residentBytes = bytes }
         if let failure = mail.failure { onFailure?(failure) }
         for outcome in mail.journal { settleAppends(outcome) }
         failRefusedAppends()
@@ -419,6 +421,7 @@ public final class EmbeddedStore: StorePort {
         var figures = StoreStatistics()
         figures.appendedRecords = appendedRecords
         figures.unresolvedDeliveries = UInt64(table.unresolved) + spilledCount
+        figures.residentBytes = UInt64(residentBytes)
         figures.parkedDeliveries = parkedCount
         figures.unreadableRecords = unreadableRecords
         let space = janitor.figures

@@ -335,6 +335,8 @@ public struct StoreStatistics: Sendable, Equatable {
     public var unresolvedDeliveries: UInt64 = 0
     /// Deliveries in retry queues.
     public var parkedDeliveries: UInt64 = 0
+    /// The memory of messages that have no rows.
+    public var residentBytes: UInt64 = 0
     /// Records that were given up because the intake journal is damaged where they were.
     public var unreadableRecords: UInt64 = 0
     /// An estimate of the bytes of disk that deleted data still takes, apart from the intake journal.

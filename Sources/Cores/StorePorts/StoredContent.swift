@@ -35,5 +35,11 @@ package enum StoredContent: Sendable, Equatable {
     /// The size that counts for quotas.
     package var plaintextCount: Int { plaintext?.count ?? head.plaintextCount }
 
-    package var memoryBytes: Int { count + (plaintext?.count ?? 0) }
+    /// The memory of this message alone, and the memory that it shares with the other messages of its event.
+    package var memoryBytes: (own: Int, shared: Int) {
+        switch self {
+        case .whole(let bytes): (bytes.count, 0)
+        case .composite(let head, let event, let plaintext): (head.count + plaintext.count, event.count)
+        }
+    }
 }

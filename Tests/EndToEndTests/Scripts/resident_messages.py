@@ -1,12 +1,14 @@
 """Messages that are served from memory keep their ids, receive counts, visibility and deletions through a crash.
 
-With an earlier release as the argument, that release then opens the store of a crash, and must lose nothing.
+`--encrypted` uses an encrypted store. With an earlier release as the argument, that release then opens the store of a crash, and must lose nothing.
 """
 
 import json
 import os
+import secrets
 import subprocess
 import sys
+from pathlib import Path
 
 import cluster
 import harness
@@ -14,7 +16,11 @@ from harness import A, check, equal, queue_arn, until
 
 make = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../certs/make-cluster-certs")
 subprocess.run([make, cluster.CERTS, f"home/home-1={A}"], check=True, stdout=subprocess.DEVNULL)
-node = cluster.Node("home", "home-1", [A]).start()
+is_encrypted = sys.argv[1:] == ["--encrypted"]
+key = Path(harness.WORK, "root.key")
+key.touch(0o600)
+key.write_text(secrets.token_hex(32))
+node = cluster.Node("home", "home-1", [A], extra={"encryption": {"rootKey": {"file": str(key)}}} if is_encrypted else {}).start()
 events, sqs = node.client("events", A), node.client("sqs", A)
 url = harness.make_queue(sqs, A, "jobs", VisibilityTimeout="3600")
 cluster.route(events, A, "default", "jobs", queue_arn(A, "jobs"), '{"source":["shop"]}')
@@ -50,6 +56,9 @@ def crash(program=cluster.BUSBAR):
     return node.client("events", A), node.client("sqs", A)
 
 
+# An encrypted node shares the ciphertext of events once it has seen a consumer that keeps up.
+put()
+delete(receive())
 ids = put()
 deleted, held = receive(2)
 delete([deleted])
@@ -62,7 +71,7 @@ equal(again["Attributes"], {**held["Attributes"], "ApproximateReceiveCount": "2"
 equal((json.loads(fresh["Body"])["id"], fresh["Attributes"]["ApproximateReceiveCount"]), (ids[2], "1"))
 delete([again, fresh])
 
-if len(sys.argv) > 1:
+if len(sys.argv) > 1 and not is_encrypted:
     ids = put()
     events, sqs = crash(sys.argv[1])
     until("the earlier release has the events", lambda: counts()[0] >= 3)

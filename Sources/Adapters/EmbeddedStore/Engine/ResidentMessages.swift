@@ -13,6 +13,8 @@ final class ResidentMessages {
     let tails: JournalTails
     private(set) var queues: [UInt64: ResidentQueue] = [:]
     private(set) var memoryBytes: Int = 0
+    /// How many messages refer to the ciphertext of each event, by its sequence.
+    private var sharers: [UInt64: Int] = [:]
     /// Messages of the log that must not be restored.
     var discarded: Set<QueuedKey> = []
     /// Only resident messages need the journal's segments before this one.
@@ -64,8 +66,18 @@ final class ResidentMessages {
     private func insert(_ message: ResidentMessage, segment: UInt64, into queue: ResidentQueue) {
         message.origin.liveCount += 1
         message.origin.segment = min(message.origin.segment, segment)
-        memoryBytes += message.content.memoryBytes + Self.overheadBytes
+        countMemory(of: message, change: 1)
         queue.insert(message)
+    }
+
+    private func countMemory(of message: ResidentMessage, change: Int) {
+        let (own, shared) = message.content.memoryBytes
+        memoryBytes += change * (own + Self.overheadBytes)
+        guard shared > 0 else { return }
+        let before = sharers[message.key.major] ?? 0
+        let after = before + change
+        sharers[message.key.major] = after == 0 ? nil : after
+        if before == 0 || after == 0 { memoryBytes += change * shared }
     }
 
     private func resize(_ number: UInt64) -> ResidentQueue {
@@ -80,12 +92,12 @@ final class ResidentMessages {
         guard let message = queue.remove(key.key) else { return }
         if resized.last != key.queue { resized.append(key.queue) }
         message.origin.liveCount -= 1
-        memoryBytes -= message.content.memoryBytes + Self.overheadBytes
+        countMemory(of: message, change: -1)
         log.append(.removed, for: key, to: batch)
     }
 
     /// Empties the memory before the log is replayed.
-    func reset() { (queues, memoryBytes, resized) = ([:], 0, []) }
+    func reset() { (queues, memoryBytes, sharers, resized) = ([:], 0, [:], []) }
 
     func reportSizes(to states: inout QueueStates) {
         for number in resized {

@@ -331,7 +331,13 @@ final class RocksEngine {
         // The shard counts what a durable send adds until the send completes, so the sizes come with its completion.
         let sizes = unsynchronised.isEmpty ? queues.takeChanges() : []
         guard !finished.isEmpty || !sizes.isEmpty || counts != posted else { return }
-        gate.post(operations: finished, parked: counts.parked, spilled: counts.spilled, sizes: sizes)
+        gate.post(
+            operations: finished,
+            parked: counts.parked,
+            spilled: counts.spilled,
+            residentBytes: residents.memoryBytes,
+            sizes: sizes
+        )
         posted = counts
         finished.removeAll(keepingCapacity: true)
     }

@@ -9,6 +9,7 @@ final class ShardGate: Sendable {
         var operations: [UInt64] = []
         var parked: UInt64?
         var spilled: UInt64?
+        var residentBytes: Int?
         /// The sizes of queues that changed, in order.
         var sizes: [(queue: UInt64, size: QueueSize)] = []
         var journalEnded = false
@@ -34,11 +35,18 @@ final class ShardGate: Sendable {
         post { $0.journal.append(outcome) }
     }
 
-    func post(operations: [UInt64], parked: UInt64, spilled: UInt64, sizes: [(queue: UInt64, size: QueueSize)]) {
+    func post(
+        operations: [UInt64],
+        parked: UInt64,
+        spilled: UInt64,
+        residentBytes: Int,
+        sizes: [(queue: UInt64, size: QueueSize)]
+    ) {
         post { mail in
             mail.operations.append(contentsOf: operations)
             mail.parked = parked
             mail.spilled = spilled
+            mail.residentBytes = residentBytes
             mail.sizes.append(contentsOf: sizes)
         }
     }

@@ -28,7 +28,8 @@ extension RocksEngine {
             else { return false }
             previous = message.key
             bytes += message.stored.count + ResidentMessages.overheadBytes
-            memoryBytes += message.stored.memoryBytes + ResidentMessages.overheadBytes
+            let (own, shared) = message.stored.memoryBytes
+            memoryBytes += own + shared + ResidentMessages.overheadBytes
         }
         guard residents.memoryBytes + memoryBytes <= configuration.residentBytes,
             Int(state.bytes + (queue?.size.bytes ?? 0)) + bytes <= configuration.residentBytes / 5,

@@ -144,6 +144,7 @@ struct MetricsPage {
             "busbar_store_unreadable_records_total",
             statistics.unreadableRecords
         )
+        single("busbar_store_resident_bytes", statistics.residentBytes)
         single("busbar_store_dead_bytes", statistics.deadBytes)
         single("busbar_store_reclaimed_bytes_total", statistics.reclaimedBytes)
         single("busbar_store_full", statistics.isFull ? 1 : 0)
