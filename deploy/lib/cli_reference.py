@@ -5,7 +5,9 @@
 
 import collections
 import json
+import re
 import sys
+import textwrap
 from collections.abc import Iterator
 from typing import Any
 
@@ -16,16 +18,15 @@ SHARED: dict[str, tuple[str, ...]] = {
     "Tenant options": ("endpoint", "profile", "region"),
 }
 MODEL_COMMAND: str = "busbar map"
-# The paragraphs about scope that most commands repeat. The introduction explains their short forms.
+# The paragraphs about scope that most commands repeat. The introduction makes the first one the default.
 SCOPES: dict[str, str] = {
-    "Scope: cell. It acts on the whole cell, through any member.": "Scope: cell.",
+    "Scope: cell. It acts on the whole cell, through any member.": "",
     "Scope: node. It acts on one node, not on the other members of its cell.": "Scope: node.",
 }
 INTRODUCTION: str = """`deploy/lib/cli_reference.py` generates this page from `busbar --help`.
 
-A command with the scope *cell* acts on the whole cell, through any member. One with the scope *node* acts only on one node.
-Options that several subcommands share are listed under their parent command."""
-TABLE_HEAD: str = "| argument | meaning |\n|---|---|\n"
+Options that several subcommands share are listed under their parent command. Arguments in brackets are optional.
+A command that contacts a node acts on its whole cell, through any member, unless it states another scope."""
 
 
 def commands(command: Record, parent: str = "") -> Iterator[tuple[str, Record]]:
@@ -44,24 +45,32 @@ def arguments(command: Record) -> list[Record]:
 def spelling(argument: Record) -> str:
     names = ", ".join(("--" if name["kind"] == "long" else "-") + name["name"] for name in argument.get("names", []))
     value = "" if argument["kind"] == "flag" else argument["valueName"].upper()
-    return f"{names} {value}".strip() + ("..." if argument["isRepeating"] else "")
+    text = f"{names} {value}".strip() + ("..." if argument["isRepeating"] else "")
+    return f"[{text}]" if argument["kind"] == "positional" and argument["isOptional"] else text
 
 
-def row(argument: Record) -> str:
+def entry(argument: Record) -> str:
+    """An argument as an item of a list."""
     parts = [argument.get("abstract", ""), argument.get("discussion", "")]
-    if argument.get("allValues"):
-        parts.append("One of " + ", ".join(f"`{value}`" for value in argument["allValues"]) + ".")
+    if not set(argument.get("allValues", [])) <= set(re.findall(r"[\w-]+", parts[0])):
+        parts.append(f"One of {code_list(argument['allValues'])}.")
     if argument.get("defaultValue"):
         parts.append(f"Default: `{argument['defaultValue']}`.")
-    if not argument["isOptional"] and argument["kind"] != "flag":
+    if not argument["isOptional"] and argument["kind"] == "option":
         parts.append("Required.")
-    cells = (f"`{spelling(argument)}`", " ".join(" ".join(parts).split()))
-    return "| " + " | ".join(cell.replace("|", "\\|") for cell in cells) + " |"
+    return f"- `{spelling(argument)}`: " + " ".join(" ".join(parts).split())
 
 
 def options(command: Record) -> dict[str, str]:
-    """The rows of a command's options, by name."""
-    return {a["preferredName"]["name"]: row(a) for a in arguments(command) if a["kind"] != "positional"}
+    """The entries of a command's options, by name."""
+    return {a["preferredName"]["name"]: entry(a) for a in arguments(command) if a["kind"] != "positional"}
+
+
+def description(command: Record) -> Iterator[str]:
+    yield command.get("abstract", "")
+    for text in command.get("discussion", "").split("\n\n"):
+        # The help indents its examples.
+        yield f"```\n{textwrap.dedent(text)}\n```" if text.startswith("  ") else SCOPES.get(text, text)
 
 
 class Reference:
@@ -72,65 +81,87 @@ class Reference:
         model = options(self.commands[MODEL_COMMAND])
         self.shared: dict[str, list[str]] = {title: [model[name] for name in names] for title, names in SHARED.items()}
 
-    def shared_sets(self, name: str) -> list[str]:
-        """The sets of which a command has all options, most of them with the same description."""
-        own = options(self.commands[name])
+    def leaves(self, family: str) -> list[str]:
+        """The runnable commands at or below a top-level command."""
         return [
-            title
-            for title, rows in self.shared.items()
-            if own.keys() >= set(SHARED[title]) and 2 * len(set(rows) & set(own.values())) > len(rows)
+            name
+            for name, command in self.commands.items()
+            if family_of(name) == family and not command.get("subcommands")
         ]
 
-    def shared_rows(self, name: str) -> set[str]:
-        return {text for title in self.shared_sets(name) for text in self.shared[title]}
+    def takes(self, name: str, title: str) -> bool:
+        """Whether a command has all options of a shared set, most of them with the same description."""
+        own, entries = options(self.commands[name]), self.shared[title]
+        return own.keys() >= set(SHARED[title]) and 2 * len(set(entries) & set(own.values())) > len(entries)
 
-    def family_rows(self, parent: str) -> dict[tuple[str, ...], list[str]]:
-        """The other options that several subcommands have in common, by these subcommands."""
+    def entries(self, name: str) -> list[str]:
+        """The arguments of a command, except those of its shared sets."""
+        shared = {text for title, entries in self.shared.items() if self.takes(name, title) for text in entries}
+        return [text for text in map(entry, arguments(self.commands[name])) if text not in shared]
+
+    def family_entries(self, family: str) -> dict[tuple[str, ...], list[str]]:
+        """The options that several subcommands have in common, by these subcommands."""
         users: dict[str, list[str]] = collections.defaultdict(list)
-        for name, command in self.commands.items():
-            above, _, last = name.rpartition(" ")
-            if above == parent and parent in self.commands:
-                for text in options(command).values():
-                    if text not in self.shared_rows(name):
-                        users[text].append(last)
-        rows: dict[tuple[str, ...], list[str]] = collections.defaultdict(list)
+        for name in self.leaves(family):
+            for text in self.entries(name):
+                if text in options(self.commands[name]).values():
+                    users[text].append(name)
+        entries: dict[tuple[str, ...], list[str]] = collections.defaultdict(list)
         for text, names in users.items():
             if len(names) > 1:
-                rows[tuple(names)].append(text)
-        return rows
+                entries[tuple(names)].append(text)
+        return entries
+
+    def subject(self, family: str, names: tuple[str, ...]) -> str:
+        """The start of a sentence about the options that some commands of a family take."""
+        if names == (family,):
+            return "Takes"
+        others = [name.removeprefix(f"{family} ") for name in self.leaves(family) if name not in names]
+        if not others:
+            return "All subcommands take"
+        if len(others) == 1 and len(names) > 3:
+            return f"All subcommands except `{others[0]}` take"
+        *first, last = (name.removeprefix(f"{family} ") for name in names)
+        return f"{code_list(first)} and `{last}` take" if first else f"`{last}` takes"
+
+    def common_options(self, family: str) -> Iterator[str]:
+        links: dict[tuple[str, ...], list[str]] = collections.defaultdict(list)
+        for title in self.shared:
+            if names := tuple(name for name in self.leaves(family) if self.takes(name, title)):
+                links[names].append(link(title))
+        for names, titles in links.items():
+            yield f"{self.subject(family, names)} {' and '.join(titles)}."
+        for names, entries in self.family_entries(family).items():
+            yield from (f"{self.subject(family, names)}:", "\n".join(entries))
 
     def section(self, name: str) -> Iterator[str]:
-        command = self.commands[name]
-        parent, _, last = name.rpartition(" ")
-        inherited = {text for names, rows in self.family_rows(parent).items() if last in names for text in rows}
-        paragraphs = command.get("discussion", "").split("\n\n")
+        family = family_of(name)
+        inherited = {text for entries in self.family_entries(family).values() for text in entries}
         yield f"{'#' * len(name.split())} {name}"
-        yield command.get("abstract", "")
-        yield from (text for text in paragraphs if text not in SCOPES)
-        if own := [text for text in map(row, arguments(command)) if text not in inherited | self.shared_rows(name)]:
-            yield table(own)
-        for names, rows in self.family_rows(name).items():
-            yield f"Options of {', '.join(f'`{child}`' for child in names)}:"
-            yield table(rows)
-        notes = [SCOPES[text] for text in paragraphs if text in SCOPES]
-        links = [link(f"`{parent.split()[-1]}` options", parent)] if inherited else []
-        links += [link(title.lower(), title) for title in self.shared_sets(name)]
-        yield " ".join([*notes, f"Takes {', '.join(links)}."] if links else notes)
+        yield from description(self.commands[name])
+        yield "\n".join(text for text in self.entries(name) if text not in inherited)
+        if name == family:
+            yield from self.common_options(family)
 
     def blocks(self) -> Iterator[str]:
         yield from ("# Commands", INTRODUCTION)
-        for title, rows in self.shared.items():
-            yield from (f"## {title}", table(rows))
+        for title, entries in self.shared.items():
+            yield from (f"## {title}", "\n".join(entries))
         for name in self.commands:
             yield from self.section(name)
 
 
-def table(rows: list[str]) -> str:
-    return TABLE_HEAD + "\n".join(rows)
+def family_of(name: str) -> str:
+    """The top-level command of a full name: `busbar cell` for `busbar cell add`."""
+    return " ".join(name.split()[:2])
 
 
-def link(text: str, heading: str) -> str:
-    return f"[{text}](#{heading.lower().replace(' ', '-')})"
+def code_list(names: list[str]) -> str:
+    return ", ".join(f"`{name}`" for name in names)
+
+
+def link(heading: str) -> str:
+    return f"[{heading.lower()}](#{heading.lower().replace(' ', '-')})"
 
 
 def main() -> None:
