@@ -7,8 +7,8 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: 'Prometheus gets no metrics from a node.'
-          description: 'Look at the log of the node: `journalctl -u busbar@NAME`.'
+          summary: 'Prometheus cannot scrape a node.'
+          description: 'Check `journalctl -u busbar@NAME`.'
           page: docs/operations/troubleshooting.md
       - alert: BusbarStoreFull
         expr: 'busbar_store_full == 1'
@@ -16,15 +16,15 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'The disk is full, and the node refuses new data.'
-          description: 'Free disk space, or empty queues that nobody needs. Messages can still be received and deleted.'
+          description: 'Free disk space, or purge unneeded queues. Consumers still work.'
           page: docs/reference/configuration.md#disk-space
       - alert: BusbarStoreCorrupt
         expr: 'busbar_store_corrupt_files > 0'
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'A file of the store is corrupt or missing.'
-          description: 'Check the disk. A member of a cell heals itself. Stop a single node, and run busbar store repair.'
+          summary: 'A store file is corrupt or missing.'
+          description: 'Check the disk. A replicated cell heals itself. Stop a single node, and run `busbar store repair`.'
           page: docs/operations/corruption.md
       - alert: BusbarScrubFailing
         expr: 'busbar_store_scrub_failing == 1'
@@ -32,14 +32,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The scrub cannot read the store, so corruption may go unnoticed.'
-          description: 'The node''s log names the file and the error. Check the disk and the permissions.'
+          description: 'Check the disk, and the permissions of the file named in the log.'
           page: docs/operations/corruption.md#the-scrub
       - alert: BusbarDraining
         expr: 'busbar_draining == 1'
         for: 2h
         labels: {severity: warning}
         annotations:
-          summary: 'The node has refused new events for hours, because it is being drained.'
+          summary: 'A draining node has refused new events for hours.'
           description: 'End the maintenance with `busbar drain --cancel`.'
           page: docs/operations/backup.md#drain-a-node-before-maintenance
       - alert: BusbarReloadRefused
@@ -47,15 +47,15 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'The last reload refused something, and the node would not start with its files as they are.'
-          description: 'Run `busbar config reload`, which names the mistakes, and correct them.'
+          summary: 'The configuration has errors that would prevent a restart.'
+          description: 'Correct the errors that `busbar config reload` reports.'
           page: docs/reference/configuration.md#reload
       - alert: BusbarNeedsRestart
         expr: 'busbar_reload_needs_restart > 0'
         for: 1d
         labels: {severity: warning}
         annotations:
-          summary: 'Changed keys of the configuration are not in use.'
+          summary: 'Configuration changes are waiting for a restart.'
           description: 'Restart the node.'
           page: docs/reference/configuration.md#reload
       - alert: BusbarAuditLost
@@ -63,15 +63,15 @@ groups:
         for: 0m
         labels: {severity: critical}
         annotations:
-          summary: 'Records of the audit log are lost.'
-          description: 'Look for the reason in the log, such as a full disk.'
+          summary: 'Audit records were lost.'
+          description: 'Check the log and the free disk space.'
           page: docs/operations/audit.md#files
       - alert: BusbarLimitReached
         expr: 'increase(busbar_http_limit_hits_total[10m]) > 0 or increase(busbar_peer_listener_http_limit_hits_total[10m]) > 0'
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'Clients or other nodes exceed the limit in the label `limit` again and again.'
+          summary: 'Clients or peers repeatedly exceed a listener limit.'
           description: 'Find the client, or raise the limit.'
           page: docs/reference/security-limits.md
       - alert: BusbarEventsLost
@@ -79,8 +79,8 @@ groups:
         for: 0m
         labels: {severity: critical}
         annotations:
-          summary: 'Events were removed without a delivery, and no dead-letter queue took them.'
-          description: 'The log has the target and the reason. Give the target a dead-letter queue.'
+          summary: 'Events were neither delivered nor dead-lettered.'
+          description: 'Add a dead-letter queue to the target named in the log.'
           page: docs/guides/dead-letters.md
       - alert: BusbarDeadLetters
         expr: 'increase(busbar_deliveries_dead_lettered_total[10m]) > 0'
@@ -88,22 +88,22 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Events went to a dead-letter queue.'
-          description: '`busbar dlq list` shows the reasons, and `busbar dlq redrive` sends the events again.'
+          description: 'Fix the cause that `busbar dlq list` shows, then run `busbar dlq redrive`.'
           page: docs/guides/dead-letters.md
       - alert: BusbarDeliveriesWait
         expr: 'busbar_deliveries_waiting > busbar_deliveries_waiting offset 10m > 0'
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'More and more events of a bus wait for their targets.'
-          description: 'A target is down or slow. `busbar top` shows which one, with its last error.'
+          summary: 'A bus''s delivery backlog is growing.'
+          description: 'Find the slow or failing target with `busbar top`.'
           page: docs/operations/monitoring.md#see-what-happens-now
       - alert: BusbarArchivesStopped
         expr: 'busbar_archives_stopped_seconds > 0'
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'Archives keep no new events, because the disk is nearly full. Buses still take them.'
+          summary: 'Archives are dropping new events because the disk is nearly full.'
           description: 'Free disk space.'
           page: docs/guides/archives.md#when-the-disk-is-nearly-full
       - alert: BusbarReplayFailed
@@ -111,23 +111,23 @@ groups:
         for: 0m
         labels: {severity: warning}
         annotations:
-          summary: 'A replay could not go on.'
-          description: 'The log and `StateReason` of the replay have the reason. Start another replay.'
+          summary: 'A replay failed.'
+          description: 'Check its `StateReason`, and start another replay.'
           page: docs/guides/archives.md#replays
       - alert: BusbarSchedulesLate
         expr: 'busbar_schedule_lag_milliseconds > 60000 and increase(busbar_schedule_occurrences_late_total[10m]) > 0'
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'Schedules happen more than a minute late.'
-          description: 'The node is overloaded, or its clock was set. After a start, the node may be repeating what it has missed.'
+          summary: 'Schedules run more than a minute late.'
+          description: 'Check the node''s load and clock. After a restart, it may be catching up.'
           page: docs/guides/schedules.md#missed-times
       - alert: BusbarScheduleRefused
         expr: 'increase(busbar_schedule_occurrences_refused_total[10m]) > 0'
         for: 0m
         labels: {severity: warning}
         annotations:
-          summary: 'Schedules cannot happen.'
+          summary: 'Schedules failed to run.'
           description: 'The log names them and the reason.'
           page: docs/guides/schedules.md
       - alert: BusbarQuotaReached
@@ -135,48 +135,48 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'The account in the label `account` has reached a quota, or floods the node.'
-          description: 'Ask the owner of the account, or change the quota.'
+          summary: 'An account has reached a quota or its fair share.'
+          description: 'Contact its owner, or raise the quota.'
           page: docs/reference/quotas.md
       - alert: BusbarAccountFrozen
         expr: 'busbar_accounts_frozen > 0'
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: 'An account is moving to another cell, and its callers get errors meanwhile.'
-          description: '`busbar account move` shows what the move waits for, and `--undo` ends it.'
+          summary: 'An account is unavailable while it moves to another cell.'
+          description: '`busbar account move` shows the progress, and `--undo` cancels the move.'
           page: docs/operations/account-moves.md
       - alert: BusbarQueueNotRead
         expr: 'busbar_queue_oldest_age_seconds > 14400'
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: 'Messages have waited in the queue in the label `queue` for hours.'
-          description: 'Start its consumers. Messages are removed after their retention period.'
+          summary: 'A queue''s oldest message has waited for hours.'
+          description: 'Start its consumers before the messages expire.'
           page: docs/reference/metrics.md#queues
       - alert: BusbarCertificateNotRenewed
         expr: 'busbar_certificate_expires_in_seconds{kind!="revocationList"} < 0.3 * busbar_certificate_lifetime_seconds'
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: 'More than two thirds of a certificate''s life are over.'
-          description: 'Issue a new certificate. The node uses it without a restart.'
+          summary: 'A certificate is past 70% of its lifetime.'
+          description: 'Renew it. No restart is needed.'
           page: docs/operations/certificates.md#renew-a-certificate
       - alert: BusbarCertificateExpires
         expr: 'busbar_certificate_expires_in_seconds < 0.1 * busbar_certificate_lifetime_seconds'
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: 'A certificate or a revocation list is about to expire, or has expired.'
-          description: 'Replace the file that the labels `kind` and `name` describe.'
+          summary: 'A certificate or CRL expires soon or has expired.'
+          description: 'Replace the file that the labels identify.'
           page: docs/operations/certificates.md#alarms
       - alert: BusbarCertificateUnusable
         expr: 'busbar_certificate_uses_former_files == 1'
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'New certificate files are not usable, and the node still uses the former ones.'
-          description: 'Look for the reason in the log, and correct the files.'
+          summary: 'New certificate files are invalid, so the previous ones remain in use.'
+          description: 'Correct the error shown in the log.'
           page: docs/operations/certificates.md#changed-files
       - alert: BusbarEdgeAuthorityExpires
         expr: 'busbar_edge_authority_expires_in_seconds < 30 * 86400'
@@ -208,7 +208,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Resources are paused, because their KMS key is unavailable.'
-          description: 'The label `key` names it. Ask its account whether that is intended.'
+          description: 'Ask the key''s owner whether that is intended.'
           page: docs/operations/encryption.md#monitoring
       - alert: BusbarCiphertextAltered
         expr: 'increase(busbar_encryption_authentication_failures_total[1h]) > 0'
@@ -223,31 +223,31 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: 'A member of a cell reaches no leader. If all members say so, the cell does not serve.'
-          description: 'A quorum of the members must run and reach each other. `busbar cell status` has the reason.'
+          summary: 'A member has no leader. If all members report this, the cell is down.'
+          description: 'Restore the quorum. `busbar cell status` shows the cause.'
           page: docs/operations/high-availability.md#when-a-node-fails
       - alert: BusbarCellAtRisk
         expr: 'busbar_cell_spare_members <= 0 and busbar_cell_members >= 3'
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'The cell stops when one more node fails.'
-          description: '`busbar cell status` names the node that is missing. Start it.'
+          summary: 'One more failure would cost the cell its quorum.'
+          description: 'Start the member that `busbar cell status` reports as missing.'
           page: docs/operations/high-availability.md#when-a-node-fails
       - alert: BusbarCellMemberMissing
         expr: 'busbar_cell_member_up == 0'
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'The node in the label `member` does not respond, is far behind, or has too little free space on its disk.'
-          description: 'Start it, or free disk space. If its machine will not come back, replace it.'
+          summary: 'A member is unreachable, far behind, or low on disk space.'
+          description: 'Start it, free disk space, or replace its machine.'
           page: docs/operations/high-availability.md#replace-a-machine
       - alert: BusbarCellMemberUnfit
         expr: 'busbar_cell_unfit{cause!~"drained|version"} == 1'
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: 'The node is unfit to lead its cell, for the reason in the label `cause`.'
+          summary: 'A member is unfit to lead.'
           description: '`busbar cell status` prints the problem and its remedy.'
           page: docs/operations/high-availability.md#fitness-to-lead
       - alert: BusbarCellMemberSlow
@@ -255,40 +255,40 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'The node in the label `member` falls behind the others.'
-          description: 'Look at its disk and its network.'
+          summary: 'A member''s replication lag is growing.'
+          description: 'Check its disk and network.'
           page: docs/operations/high-availability.md#when-a-node-fails
       - alert: BusbarCellUnsteady
         expr: 'increase(busbar_cell_takeovers_total[1h]) > 2'
         for: 0m
         labels: {severity: warning}
         annotations:
-          summary: 'The leader of a cell has changed several times in an hour.'
-          description: 'The members lose each other. Look at the network, and at the disks of the members.'
+          summary: 'The leader changed several times within an hour.'
+          description: 'Check the members'' network and disks.'
           page: docs/operations/high-availability.md#when-a-node-fails
       - alert: BusbarCellCheckpointFailed
         expr: 'increase(busbar_cell_checkpoints_total{outcome="failed"}[1h]) > 0'
         for: 0m
         labels: {severity: warning}
         annotations:
-          summary: 'A member of a cell cannot be brought up to date.'
-          description: 'The log of that member has the reason, such as a full disk.'
+          summary: 'Copying the store to a lagging member failed.'
+          description: 'Check that member''s log and free disk space.'
           page: docs/operations/high-availability.md#limits
       - alert: BusbarForwardQueueNearlyFull
         expr: 'busbar_forward_queue_fullest_permille > 800'
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'A queue towards another cell is nearly full.'
-          description: 'Find out why the other cell cannot be reached. When the queue is full, `whenFull` applies.'
+          summary: 'The backlog for another cell is near its limit.'
+          description: 'Restore the link before `whenFull` applies.'
           page: docs/operations/edges.md#queue-limits
       - alert: BusbarForwardQueueFull
         expr: 'increase(busbar_events_queue_full_total[10m]) > 0 or increase(busbar_deliveries_overflowed_total[10m]) > 0'
         for: 0m
         labels: {severity: critical}
         annotations:
-          summary: 'A full queue towards another cell refuses events, or removes them.'
-          description: 'Bring the other cell back, or allow a longer queue.'
+          summary: 'The backlog for another cell is full, so events are refused or evicted.'
+          description: 'Restore the link, or raise the limit.'
           page: docs/operations/edges.md#queue-limits
       - alert: BusbarForwardRefused
         expr: 'increase(busbar_forward_failures_total{reason=~"noRoute|untrusted"}[10m]) > 0'
@@ -296,53 +296,53 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Events wait for an account that no cell hosts, or that a certificate does not cover.'
-          description: '`busbar map` shows the account. Correct the target of the rule, or the certificate.'
+          description: '`busbar map` shows the account. Correct the target or the certificate.'
           page: docs/concepts/forwarding.md#retries
       - alert: BusbarUplinkDown
         expr: 'busbar_uplink_up == 0'
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'An edge has no connection to the cell of the node in the label `address`, and gets no events from it.'
-          description: 'Check the network of the edge. The log of the edge has the reason.'
+          summary: 'An edge has lost its uplink to a cell.'
+          description: 'Check the edge''s network and log.'
           page: docs/operations/edges.md
       - alert: BusbarEdgeSilent
         expr: 'max_over_time(busbar_uplinks_silent[5m]) > 0'
         for: 0m
         labels: {severity: warning}
         annotations:
-          summary: 'An edge is connected and does not respond.'
-          description: '`busbar_uplink_silent_seconds` names it. Look at its log.'
+          summary: 'An edge is connected but unresponsive.'
+          description: '`busbar_uplink_silent_seconds` names it. Check its log.'
           page: docs/operations/edges.md#how-other-nodes-see-an-edge
       - alert: BusbarNodeMissing
         expr: 'busbar_membership_present < max_over_time(min_over_time(busbar_membership_present[5m])[1d:1m])'
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'The node sees fewer nodes than it did in the last day.'
-          description: '`busbar cluster members` names the missing one. Start it, or check its network.'
+          summary: 'A node has disappeared from gossip within the last day.'
+          description: '`busbar cluster members` names it. Check its process and network.'
           page: docs/operations/gossip.md#alarms
       - alert: BusbarNodeSlow
         expr: 'busbar_membership_local_health > 0'
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'The node itself is slow, and responds to other nodes late.'
-          description: 'Look at the load of its machine.'
+          summary: 'The node responds slowly to gossip.'
+          description: 'Check the machine''s load.'
           page: docs/operations/gossip.md
       - alert: BusbarClockWrong
         expr: 'busbar_clock_wrong == 1 or busbar_membership_nodes_ahead_of_clock > 0'
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: 'A clock is wrong: that of the node in the label `node`, or that of a node far ahead of this one.'
-          description: 'Set the clock, for example with NTP. `busbar_clock_ahead_milliseconds` has the distance.'
+          summary: 'Clocks are skewed between nodes.'
+          description: 'Synchronize them with NTP. `busbar_clock_ahead_milliseconds` shows the offsets.'
           page: docs/operations/gossip.md#clocks
       - alert: BusbarKeyRingsDiffer
         expr: 'busbar_membership_unknown_keys > 0 or increase(busbar_membership_dropped_total{reason="unsealed"}[10m]) > 0'
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'A node uses another key ring.'
-          description: '`busbar cluster members` names it. Give it the key ring of the others.'
+          summary: 'A node has a different gossip key ring.'
+          description: '`busbar cluster members` names it. Install the shared key ring there.'
           page: docs/operations/gossip.md#the-key-ring

@@ -11,21 +11,21 @@ extension Metric {
         case .matchedEvents:
             (.init("MatchedEvents", .counter, "Events that matched a rule."), Self.everywhere)
         case .triggeredRules:
-            (.init("TriggeredRules", .counter, "Matches of rules, and times of their schedules."), Self.everywhere)
+            (.init("TriggeredRules", .counter, "Rules triggered by an event or schedule."), Self.everywhere)
         case .invocationsCreated:
-            (.init("InvocationsCreated", .counter, "Deliveries made, one for each event and target."), [.events])
+            (.init("InvocationsCreated", .counter, "Deliveries created, one per event and target."), [.events])
         case .invocationAttempts:
-            (.init("InvocationAttempts", .counter, "Attempts to deliver an event to a target."), Self.everywhere)
+            (.init("InvocationAttempts", .counter, "Delivery attempts."), Self.everywhere)
         case .successfulInvocationAttempts:
-            (.init("SuccessfulInvocationAttempts", .counter, "Attempts that succeeded."), Self.everywhere)
+            (.init("SuccessfulInvocationAttempts", .counter, "Successful attempts."), Self.everywhere)
         case .retryInvocationAttempts:
-            (.init("RetryInvocationAttempts", .counter, "Attempts after a failed one."), Self.everywhere)
+            (.init("RetryInvocationAttempts", .counter, "Retries."), Self.everywhere)
         case .invocations:
-            (.init("Invocations", .counter, "Deliveries that ended, with success or without."), Self.everywhere)
+            (.init("Invocations", .counter, "Completed deliveries, successful or not."), Self.everywhere)
         case .failedInvocations:
-            (.init("FailedInvocations", .counter, "Deliveries that ended without success."), [.rule])
+            (.init("FailedInvocations", .counter, "Permanently failed deliveries."), [.rule])
         case .throttledRules:
-            (.init("ThrottledRules", .counter, "Deliveries put off, for lack of capacity here."), Self.everywhere)
+            (.init("ThrottledRules", .counter, "Deliveries postponed by backpressure."), Self.everywhere)
         case .invocationsSentToDLQ:
             (.init("InvocationsSentToDlq", .counter, "Deliveries moved to a dead-letter queue."), [.rule])
         case .invocationsFailedToBeSentToDLQ:
@@ -34,14 +34,14 @@ extension Metric {
                 [.rule]
             )
         case .deadLetterInvocations:
-            (.init("DeadLetterInvocations", .counter, "Deliveries not made because of a loop."), [.rule])
+            (.init("DeadLetterInvocations", .counter, "Deliveries stopped by loop detection."), [.rule])
         case .startLatency:
             (
                 .init(
                     "IngestionToInvocationStartLatency",
                     .distribution,
                     unit: .milliseconds,
-                    "Time from the acceptance of an event to the first attempt."
+                    "Time from ingestion to the first attempt."
                 ), Self.everywhere
             )
         case .completeLatency:
@@ -50,7 +50,7 @@ extension Metric {
                     "IngestionToInvocationCompleteLatency",
                     .distribution,
                     unit: .milliseconds,
-                    "Time from the acceptance of an event to the end of the first attempt."
+                    "Time from ingestion to the end of the first attempt."
                 ), Self.everywhere
             )
         case .successLatency:
@@ -59,7 +59,7 @@ extension Metric {
                     "IngestionToInvocationSuccessLatency",
                     .distribution,
                     unit: .milliseconds,
-                    "Time from the acceptance of an event to its arrival at the target."
+                    "Time from ingestion to successful delivery."
                 ), Self.everywhere
             )
         default: nil
@@ -70,25 +70,25 @@ extension Metric {
         switch self {
         case .putEventsCalls: (.init("PutEventsApproximateCallCount", .counter, "PutEvents calls."), [.events])
         case .putEventsSuccesses:
-            (.init("PutEventsApproximateSuccessCount", .counter, "PutEvents calls that succeeded."), [.events])
+            (.init("PutEventsApproximateSuccessCount", .counter, "Successful PutEvents calls."), [.events])
         case .putEventsFailures:
-            (.init("PutEventsApproximateFailedCount", .counter, "PutEvents calls that were refused."), [.events])
+            (.init("PutEventsApproximateFailedCount", .counter, "Failed PutEvents calls."), [.events])
         case .putEventsThrottled:
             (
-                .init("PutEventsApproximateThrottledCount", .counter, "PutEvents calls that came too fast."),
+                .init("PutEventsApproximateThrottledCount", .counter, "Throttled PutEvents calls."),
                 [.events]
             )
         case .putEventsEntries:
             (.init("PutEventsEntriesCount", .counter, "Entries of accepted PutEvents calls."), [.events])
         case .putEventsFailedEntries:
-            (.init("PutEventsFailedEntriesCount", .counter, "Entries that were refused one by one."), [.events])
+            (.init("PutEventsFailedEntriesCount", .counter, "Failed PutEvents entries."), [.events])
         case .putEventsLatency:
             (
                 .init(
                     "PutEventsLatency",
                     .distribution,
                     unit: .milliseconds,
-                    "Time that accepted PutEvents calls took."
+                    "Latency of accepted PutEvents calls."
                 ),
                 [.events]
             )
@@ -104,12 +104,12 @@ extension Metric {
             (.init("PutPartnerEventsApproximateCallCount", .counter, "PutPartnerEvents calls."), [.events])
         case .partnerSuccesses:
             (
-                .init("PutPartnerEventsApproximateSuccessCount", .counter, "PutPartnerEvents calls that succeeded."),
+                .init("PutPartnerEventsApproximateSuccessCount", .counter, "Successful PutPartnerEvents calls."),
                 [.events]
             )
         case .partnerFailures:
             (
-                .init("PutPartnerEventsApproximateFailedCount", .counter, "PutPartnerEvents calls that were refused."),
+                .init("PutPartnerEventsApproximateFailedCount", .counter, "Failed PutPartnerEvents calls."),
                 [.events]
             )
         case .partnerThrottled:
@@ -117,20 +117,20 @@ extension Metric {
                 .init(
                     "PutPartnerEventsApproximateThrottledCount",
                     .counter,
-                    "PutPartnerEvents calls that were throttled."
+                    "Throttled PutPartnerEvents calls."
                 ), [.events]
             )
         case .partnerEntries:
             (.init("PutPartnerEventsEntriesCount", .counter, "Entries of accepted PutPartnerEvents calls."), [.events])
         case .partnerFailedEntries:
-            (.init("PutPartnerEventsFailedEntriesCount", .counter, "Entries of these calls that failed."), [.events])
+            (.init("PutPartnerEventsFailedEntriesCount", .counter, "Failed PutPartnerEvents entries."), [.events])
         case .partnerLatency:
             (
                 .init(
                     "PutPartnerEventsLatency",
                     .distribution,
                     unit: .milliseconds,
-                    "Time that accepted PutPartnerEvents calls took."
+                    "Latency of accepted PutPartnerEvents calls."
                 ), [.events]
             )
         default: nil
@@ -147,14 +147,14 @@ extension Metric {
         case .sentMessageSize:
             (.init("SentMessageSize", .distribution, unit: .bytes, "Size of the messages added."), [.queue])
         case .messagesVisible:
-            (.init("ApproximateNumberOfMessagesVisible", .gauge, "Messages that wait for a consumer."), [.queue])
+            (.init("ApproximateNumberOfMessagesVisible", .gauge, "Messages available to consumers."), [.queue])
         case .messagesNotVisible:
             (
-                .init("ApproximateNumberOfMessagesNotVisible", .gauge, "Messages received and not yet deleted."),
+                .init("ApproximateNumberOfMessagesNotVisible", .gauge, "Messages in flight."),
                 [.queue]
             )
         case .messagesDelayed:
-            (.init("ApproximateNumberOfMessagesDelayed", .gauge, "Messages whose delay is not over."), [.queue])
+            (.init("ApproximateNumberOfMessagesDelayed", .gauge, "Delayed messages."), [.queue])
         case .ageOfOldestMessage:
             (.init("ApproximateAgeOfOldestMessage", .gauge, unit: .seconds, "Age of the oldest message."), [.queue])
         default: nil
@@ -165,13 +165,13 @@ extension Metric {
         let declaration: SeriesDeclaration =
             switch self {
             case .scheduleAttempts: .init("InvocationAttemptCount", .counter, "Attempts to invoke a target.")
-            case .scheduleErrors: .init("TargetErrorCount", .counter, "Attempts that the target failed.")
+            case .scheduleErrors: .init("TargetErrorCount", .counter, "Attempts that failed at the target.")
             case .scheduleErrorsThrottled:
-                .init("TargetErrorThrottledCount", .counter, "Attempts that the target refused as too many.")
+                .init("TargetErrorThrottledCount", .counter, "Attempts throttled by the target.")
             case .scheduleThrottles:
-                .init("InvocationThrottleCount", .counter, "Invocations put off, for lack of capacity here.")
+                .init("InvocationThrottleCount", .counter, "Invocations postponed by backpressure.")
             case .scheduleDropped:
-                .init("InvocationDroppedCount", .counter, "Invocations given up without a dead letter.")
+                .init("InvocationDroppedCount", .counter, "Invocations dropped without a dead letter.")
             case .scheduleSentToDLQ:
                 .init("InvocationsSentToDeadLetterCount", .counter, "Invocations moved to a dead-letter queue.")
             default:

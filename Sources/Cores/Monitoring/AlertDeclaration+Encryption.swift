@@ -16,7 +16,7 @@ extension AlertDeclaration {
             when: "busbar_key_paused_resources > 0",
             for: "5m",
             "Resources are paused, because their KMS key is unavailable.",
-            "The label `key` names it. Ask its account whether that is intended.",
+            "Ask the key's owner whether that is intended.",
             page: "operations/encryption.md#monitoring"
         ),
         .init(

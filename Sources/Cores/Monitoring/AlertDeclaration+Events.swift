@@ -6,8 +6,8 @@ extension AlertDeclaration {
             .critical,
             when: "increase(busbar_deliveries_lost_total[10m]) > 0",
             for: "0m",
-            "Events were removed without a delivery, and no dead-letter queue took them.",
-            "The log has the target and the reason. Give the target a dead-letter queue.",
+            "Events were neither delivered nor dead-lettered.",
+            "Add a dead-letter queue to the target named in the log.",
             page: "guides/dead-letters.md"
         ),
         .init(
@@ -16,7 +16,7 @@ extension AlertDeclaration {
             when: "increase(busbar_deliveries_dead_lettered_total[10m]) > 0",
             for: "0m",
             "Events went to a dead-letter queue.",
-            "`busbar dlq list` shows the reasons, and `busbar dlq redrive` sends the events again.",
+            "Fix the cause that `busbar dlq list` shows, then run `busbar dlq redrive`.",
             page: "guides/dead-letters.md"
         ),
         .init(
@@ -24,8 +24,8 @@ extension AlertDeclaration {
             .warning,
             when: "busbar_deliveries_waiting > busbar_deliveries_waiting offset 10m > 0",
             for: "10m",
-            "More and more events of a bus wait for their targets.",
-            "A target is down or slow. `busbar top` shows which one, with its last error.",
+            "A bus's delivery backlog is growing.",
+            "Find the slow or failing target with `busbar top`.",
             page: "operations/monitoring.md#see-what-happens-now"
         ),
         .init(
@@ -33,7 +33,7 @@ extension AlertDeclaration {
             .critical,
             when: "busbar_archives_stopped_seconds > 0",
             for: "1m",
-            "Archives keep no new events, because the disk is nearly full. Buses still take them.",
+            "Archives are dropping new events because the disk is nearly full.",
             "Free disk space.",
             page: "guides/archives.md#when-the-disk-is-nearly-full"
         ),
@@ -42,8 +42,8 @@ extension AlertDeclaration {
             .warning,
             when: "increase(busbar_replays_failed_total[10m]) > 0",
             for: "0m",
-            "A replay could not go on.",
-            "The log and `StateReason` of the replay have the reason. Start another replay.",
+            "A replay failed.",
+            "Check its `StateReason`, and start another replay.",
             page: "guides/archives.md#replays"
         ),
         .init(
@@ -52,8 +52,8 @@ extension AlertDeclaration {
             when:
                 "busbar_schedule_lag_milliseconds > 60000 and increase(busbar_schedule_occurrences_late_total[10m]) > 0",
             for: "10m",
-            "Schedules happen more than a minute late.",
-            "The node is overloaded, or its clock was set. After a start, the node may be repeating what it has missed.",
+            "Schedules run more than a minute late.",
+            "Check the node's load and clock. After a restart, it may be catching up.",
             page: "guides/schedules.md#missed-times"
         ),
         .init(
@@ -61,7 +61,7 @@ extension AlertDeclaration {
             .warning,
             when: "increase(busbar_schedule_occurrences_refused_total[10m]) > 0",
             for: "0m",
-            "Schedules cannot happen.",
+            "Schedules failed to run.",
             "The log names them and the reason.",
             page: "guides/schedules.md"
         ),

@@ -6,8 +6,8 @@ extension AlertDeclaration {
             .critical,
             when: #"up{job="busbar"} == 0 or absent(up{job="busbar"})"#,
             for: "2m",
-            "Prometheus gets no metrics from a node.",
-            "Look at the log of the node: `journalctl -u busbar@NAME`.",
+            "Prometheus cannot scrape a node.",
+            "Check `journalctl -u busbar@NAME`.",
             page: "operations/troubleshooting.md"
         ),
         .init(
@@ -16,7 +16,7 @@ extension AlertDeclaration {
             when: "busbar_store_full == 1",
             for: "1m",
             "The disk is full, and the node refuses new data.",
-            "Free disk space, or empty queues that nobody needs. Messages can still be received and deleted.",
+            "Free disk space, or purge unneeded queues. Consumers still work.",
             page: "reference/configuration.md#disk-space"
         ),
         .init(
@@ -24,8 +24,8 @@ extension AlertDeclaration {
             .critical,
             when: "busbar_store_corrupt_files > 0",
             for: "1m",
-            "A file of the store is corrupt or missing.",
-            "Check the disk. A member of a cell heals itself. Stop a single node, and run busbar store repair.",
+            "A store file is corrupt or missing.",
+            "Check the disk. A replicated cell heals itself. Stop a single node, and run `busbar store repair`.",
             page: "operations/corruption.md"
         ),
         .init(
@@ -34,7 +34,7 @@ extension AlertDeclaration {
             when: "busbar_store_scrub_failing == 1",
             for: "15m",
             "The scrub cannot read the store, so corruption may go unnoticed.",
-            "The node's log names the file and the error. Check the disk and the permissions.",
+            "Check the disk, and the permissions of the file named in the log.",
             page: "operations/corruption.md#the-scrub"
         ),
         .init(
@@ -42,7 +42,7 @@ extension AlertDeclaration {
             .warning,
             when: "busbar_draining == 1",
             for: "2h",
-            "The node has refused new events for hours, because it is being drained.",
+            "A draining node has refused new events for hours.",
             "End the maintenance with `busbar drain --cancel`.",
             page: "operations/backup.md#drain-a-node-before-maintenance"
         ),
@@ -51,8 +51,8 @@ extension AlertDeclaration {
             .warning,
             when: "busbar_reload_refused > 0",
             for: "5m",
-            "The last reload refused something, and the node would not start with its files as they are.",
-            "Run `busbar config reload`, which names the mistakes, and correct them.",
+            "The configuration has errors that would prevent a restart.",
+            "Correct the errors that `busbar config reload` reports.",
             page: "reference/configuration.md#reload"
         ),
         .init(
@@ -60,7 +60,7 @@ extension AlertDeclaration {
             .warning,
             when: "busbar_reload_needs_restart > 0",
             for: "1d",
-            "Changed keys of the configuration are not in use.",
+            "Configuration changes are waiting for a restart.",
             "Restart the node.",
             page: "reference/configuration.md#reload"
         ),
@@ -69,8 +69,8 @@ extension AlertDeclaration {
             .critical,
             when: "increase(busbar_audit_lost_total[10m]) > 0",
             for: "0m",
-            "Records of the audit log are lost.",
-            "Look for the reason in the log, such as a full disk.",
+            "Audit records were lost.",
+            "Check the log and the free disk space.",
             page: "operations/audit.md#files"
         ),
         .init(
@@ -79,7 +79,7 @@ extension AlertDeclaration {
             when: "increase(busbar_http_limit_hits_total[10m]) > 0 "
                 + "or increase(busbar_peer_listener_http_limit_hits_total[10m]) > 0",
             for: "10m",
-            "Clients or other nodes exceed the limit in the label `limit` again and again.",
+            "Clients or peers repeatedly exceed a listener limit.",
             "Find the client, or raise the limit.",
             page: "reference/security-limits.md"
         ),
@@ -91,8 +91,8 @@ extension AlertDeclaration {
             .warning,
             when: "increase(busbar_quota_refusals_total[10m]) > 0",
             for: "5m",
-            "The account in the label `account` has reached a quota, or floods the node.",
-            "Ask the owner of the account, or change the quota.",
+            "An account has reached a quota or its fair share.",
+            "Contact its owner, or raise the quota.",
             page: "reference/quotas.md"
         ),
         .init(
@@ -100,8 +100,8 @@ extension AlertDeclaration {
             .critical,
             when: "busbar_accounts_frozen > 0",
             for: "5m",
-            "An account is moving to another cell, and its callers get errors meanwhile.",
-            "`busbar account move` shows what the move waits for, and `--undo` ends it.",
+            "An account is unavailable while it moves to another cell.",
+            "`busbar account move` shows the progress, and `--undo` cancels the move.",
             page: "operations/account-moves.md"
         ),
         .init(
@@ -109,8 +109,8 @@ extension AlertDeclaration {
             .warning,
             when: "busbar_queue_oldest_age_seconds > 14400",
             for: "1h",
-            "Messages have waited in the queue in the label `queue` for hours.",
-            "Start its consumers. Messages are removed after their retention period.",
+            "A queue's oldest message has waited for hours.",
+            "Start its consumers before the messages expire.",
             page: "reference/metrics.md#queues"
         ),
     ]
@@ -122,8 +122,8 @@ extension AlertDeclaration {
             when: #"busbar_certificate_expires_in_seconds{kind!="revocationList"} "#
                 + "< 0.3 * busbar_certificate_lifetime_seconds",
             for: "1h",
-            "More than two thirds of a certificate's life are over.",
-            "Issue a new certificate. The node uses it without a restart.",
+            "A certificate is past 70% of its lifetime.",
+            "Renew it. No restart is needed.",
             page: "operations/certificates.md#renew-a-certificate"
         ),
         .init(
@@ -131,8 +131,8 @@ extension AlertDeclaration {
             .critical,
             when: "busbar_certificate_expires_in_seconds < 0.1 * busbar_certificate_lifetime_seconds",
             for: "10m",
-            "A certificate or a revocation list is about to expire, or has expired.",
-            "Replace the file that the labels `kind` and `name` describe.",
+            "A certificate or CRL expires soon or has expired.",
+            "Replace the file that the labels identify.",
             page: "operations/certificates.md#alarms"
         ),
         .init(
@@ -140,8 +140,8 @@ extension AlertDeclaration {
             .warning,
             when: "busbar_certificate_uses_former_files == 1",
             for: "10m",
-            "New certificate files are not usable, and the node still uses the former ones.",
-            "Look for the reason in the log, and correct the files.",
+            "New certificate files are invalid, so the previous ones remain in use.",
+            "Correct the error shown in the log.",
             page: "operations/certificates.md#changed-files"
         ),
     ]

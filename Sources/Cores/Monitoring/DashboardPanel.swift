@@ -44,7 +44,7 @@ public struct DashboardPanel: Sendable {
             ]
         ),
         .init(
-            "Events that wait for their targets, by bus",
+            "Delivery backlog by bus",
             ["{{account}} {{bus}}": largest("busbar_deliveries_waiting", by: "account, region, bus")]
         ),
         .init(
@@ -74,7 +74,7 @@ public struct DashboardPanel: Sendable {
             "Schedules",
             unit: "ops",
             [
-                "happened": rate("busbar_schedule_occurrences_total"),
+                "runs": rate("busbar_schedule_occurrences_total"),
                 "late": rate("busbar_schedule_occurrences_late_total"),
                 "refused": rate("busbar_schedule_occurrences_refused_total"),
             ]
@@ -110,13 +110,13 @@ public struct DashboardPanel: Sendable {
                 "failed": rate("busbar_forward_failures_total"),
             ]
         ),
-        .init("Events that wait for another cell", ["{{cell}}": largest("busbar_forward_waiting", by: "cell")]),
+        .init("Events waiting for another cell", ["{{cell}}": largest("busbar_forward_waiting", by: "cell")]),
         .init(
-            "Members that the cell may lose",
+            "Failure tolerance",
             ["{{instance}}": "busbar_cell_spare_members\(node)"]
         ),
         .init(
-            "Entries that a member of the cell lacks",
+            "Replication lag in entries",
             ["{{member}}": largest("busbar_cell_member_missing_entries", by: "member")]
         ),
     ]

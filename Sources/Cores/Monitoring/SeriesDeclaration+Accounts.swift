@@ -7,7 +7,7 @@ extension SeriesDeclaration {
 
     static let tenantSeries: [SeriesDeclaration] = [
         .init("busbar_queue_messages", .gauge, labels: byQueue, "Messages in a queue."),
-        .init("busbar_queue_bytes", .gauge, unit: .bytes, labels: byQueue, "Bytes of these messages."),
+        .init("busbar_queue_bytes", .gauge, unit: .bytes, labels: byQueue, "Size of a queue's messages."),
         .init("busbar_queue_oldest_age_seconds", .gauge, unit: .seconds, labels: byQueue, "Age of the oldest message."),
         .init(
             "busbar_account_stored_bytes",
@@ -21,19 +21,19 @@ extension SeriesDeclaration {
             .gauge,
             unit: .bytes,
             labels: ["account"],
-            "Disk bytes of an account's archives."
+            "Disk space of an account's archives."
         ),
         .init("busbar_account_queues", .gauge, labels: ["account"], "Queues of an account."),
         .init(
             "busbar_account_calls_under_way",
             .gauge,
             labels: ["account"],
-            "API calls of an account without a response."
+            "An account's API calls in flight."
         ),
         .init("busbar_account_connections", .gauge, labels: ["account"], "Connections of an account."),
         .init("busbar_webhook_requests_total", .counter, labels: ["outcome"], "Requests to webhook sources."),
-        .init("busbar_webhook_receipts", .gauge, "Deliveries that webhook sources remember to recognize repetitions."),
-        .init("busbar_webhook_receipts_evicted_total", .counter, "Such deliveries that were forgotten early."),
+        .init("busbar_webhook_receipts", .gauge, "Webhook delivery ids kept for deduplication."),
+        .init("busbar_webhook_receipts_evicted_total", .counter, "Webhook delivery ids evicted early."),
         .init(
             "busbar_partner_events_total",
             .counter,
@@ -45,12 +45,12 @@ extension SeriesDeclaration {
             .gauge,
             "Partner event sources whose creation or deletion has not reached the customer."
         ),
-        .init("busbar_function_workers", .gauge, labels: ["state"], "Workers of functions."),
+        .init("busbar_function_workers", .gauge, labels: ["state"], "Function workers."),
         .init("busbar_function_invocations_waiting", .gauge, "Events in memory that wait for a worker."),
         .init(
             "busbar_accounts_frozen",
             .gauge,
-            "Accounts that nobody serves while they move from this cell to another one."
+            "Accounts frozen for a move to another cell."
         ),
         .init("busbar_account_schedules", .gauge, labels: ["account"], "Schedules of an account."),
         .init("busbar_queue_messages_sent_total", .counter, "Messages sent."),
@@ -58,31 +58,31 @@ extension SeriesDeclaration {
         .init("busbar_queue_messages_deleted_total", .counter, "Messages deleted."),
         .init("busbar_queue_messages_expired_total", .counter, "Messages past retention."),
         .init("busbar_queue_messages_redriven_total", .counter, "Messages moved to a DLQ."),
-        .init("busbar_queue_waiters", .gauge, "Receives that wait."),
+        .init("busbar_queue_waiters", .gauge, "Waiting long polls."),
         .init("busbar_queues", .gauge, "Queues."),
         .init(
             "busbar_queue_delivery_milliseconds_total",
             .counter,
             unit: .milliseconds,
-            "Milliseconds from acceptance to the queue, summed."
+            "Total time from accepting events to enqueuing them."
         ),
         .init(
             "busbar_quota_refusals_total",
             .counter,
             labels: ["account", "quota"],
-            "Times that a quota refused something."
+            "Refusals caused by a quota."
         ),
         .init(
             "busbar_metrics_left_out_total",
             .counter,
-            "Figures of a minute that did not fit under their own name in CloudWatch."
+            "Per-minute CloudWatch metrics omitted because an account has too many resources."
         ),
         .init(
             "busbar_cloudwatch_sum_total",
             .counter,
             labels: byMetric,
-            "Sum of the values of a metric of CloudWatch, of all accounts."
+            "Sum of a CloudWatch metric over all accounts."
         ),
-        .init("busbar_cloudwatch_samples_total", .counter, labels: byMetric, "Number of these values."),
+        .init("busbar_cloudwatch_samples_total", .counter, labels: byMetric, "Sample count of a CloudWatch metric."),
     ]
 }

@@ -6,14 +6,14 @@ extension SeriesDeclaration {
         .init(
             "busbar_peer_connections_former_certificate",
             .gauge,
-            "Connections to other nodes that were made with a former certificate of this node."
+            "Peer connections still using this node's previous certificate."
         ),
-        .init("busbar_uplinks", .gauge, "Uplinks of edge cells that end here."),
+        .init("busbar_uplinks", .gauge, "Open uplinks from edges."),
         .init(
             "busbar_uplink_up",
             .gauge,
             labels: ["address"],
-            "Whether the node at an address that this edge dials, or the leader of its cell, has an uplink."
+            "1 while this edge has an uplink to the seed or its cell's leader."
         ),
         .init("busbar_tunnels", .gauge, labels: ["role"], "Open tunnels: outbound, inbound or relayed."),
         .init("busbar_tunnels_opened_total", .counter, "Tunnels that this node has opened."),
@@ -21,15 +21,15 @@ extension SeriesDeclaration {
         .init("busbar_relay_bytes_total", .counter, unit: .bytes, "Bytes relayed for other cells."),
         .init("busbar_relay_delayed_bytes_total", .counter, unit: .bytes, "Relayed bytes that the rate limit delayed."),
         .init("busbar_relay_refusals_total", .counter, labels: ["reason"], "Tunnels that this node did not relay."),
-        .init("busbar_peer_frames_received_total", .counter, "Batches of other nodes."),
-        .init("busbar_peer_frames_compressed_total", .counter, "Batches that came compressed."),
-        .init("busbar_peer_questions_total", .counter, "Batches that were only asked about."),
+        .init("busbar_peer_frames_received_total", .counter, "Batches received from peers."),
+        .init("busbar_peer_frames_compressed_total", .counter, "Compressed batches received."),
+        .init("busbar_peer_questions_total", .counter, "Policy queries and calls from other cells."),
         .init("busbar_peer_frames_refused_total", .counter, "Batches refused as a whole."),
-        .init("busbar_peer_entries_received_total", .counter, "Events of other nodes."),
+        .init("busbar_peer_entries_received_total", .counter, "Events received from peers."),
         .init(
             "busbar_peer_entries_beyond_rate_total",
             .counter,
-            "Events of other nodes that were beyond their account's rate."
+            "Events from peers that exceeded their account's rate limit."
         ),
         .init(
             "busbar_peer_verdicts_given_total",
@@ -37,21 +37,21 @@ extension SeriesDeclaration {
             labels: ["verdict"],
             "Verdicts given to other nodes, by kind."
         ),
-        .init("busbar_duplicate_window_ids", .gauge, "Deliveries that are known not to be taken twice."),
-        .init("busbar_duplicate_window_bytes", .gauge, unit: .bytes, "Bytes of memory that they take."),
+        .init("busbar_duplicate_window_ids", .gauge, "Delivery ids in the duplicate window."),
+        .init("busbar_duplicate_window_bytes", .gauge, unit: .bytes, "Memory used by the duplicate window."),
         .init(
             "busbar_duplicate_window_rows_shortened_total",
             .counter,
-            "Rows of ids on disk that were removed early, for there were too many."
+            "Rows of delivery ids evicted early from disk."
         ),
         .init(
             "busbar_duplicate_window_shortened_total",
             .counter,
-            "Times ids were forgotten early, for there were too many."
+            "Early evictions of delivery ids from memory."
         ),
         .init("busbar_forward_events_total", .counter, "Events for other cells."),
-        .init("busbar_forward_requests_total", .counter, "Requests made for them."),
-        .init("busbar_forward_bytes_total", .counter, unit: .bytes, "Bytes of these requests."),
+        .init("busbar_forward_requests_total", .counter, "Forwarding requests."),
+        .init("busbar_forward_bytes_total", .counter, unit: .bytes, "Size of forwarding requests."),
         .init("busbar_forward_compressed_requests_total", .counter, "Requests that were compressed."),
         .init(
             "busbar_forward_compression_bytes_total",
@@ -60,14 +60,14 @@ extension SeriesDeclaration {
             labels: ["side"],
             "Bytes of compressed requests, before and after."
         ),
-        .init("busbar_forward_resent_total", .counter, "Requests made again at another node."),
-        .init("busbar_forward_split_total", .counter, "Requests that had to be taken apart."),
+        .init("busbar_forward_resent_total", .counter, "Requests resent to another node or uplink."),
+        .init("busbar_forward_split_total", .counter, "Batches split into single events."),
         .init("busbar_forward_verdicts_total", .counter, labels: ["verdict"], "Verdicts of other cells, by kind."),
         .init("busbar_forward_failures_total", .counter, labels: ["reason"], "Events without a verdict, by reason."),
-        .init("busbar_forward_waiting", .gauge, labels: ["cell"], "Events that wait for a request, by cell."),
-        .init("busbar_forward_requests_allowed", .gauge, labels: ["cell"], "Requests that may be in flight, by cell."),
+        .init("busbar_forward_waiting", .gauge, labels: ["cell"], "Events waiting to be sent, by cell."),
+        .init("busbar_forward_requests_allowed", .gauge, labels: ["cell"], "Concurrency limit, by cell."),
         .init("busbar_peer_requests_total", .counter, "Requests to other nodes."),
-        .init("busbar_peer_requests_refused_total", .counter, "Requests for which there was no capacity."),
+        .init("busbar_peer_requests_refused_total", .counter, "Peer requests refused by local backpressure."),
         .init("busbar_peer_connections_open", .gauge, "Connections to other nodes."),
         .init("busbar_peer_connections_total", .counter, labels: ["step"], "Connections to other nodes, by step."),
         .init("busbar_peer_handshakes_total", .counter, labels: ["kind"], "TLS handshakes with other nodes."),
@@ -81,14 +81,14 @@ extension SeriesDeclaration {
             "busbar_peer_revalidation_failures_total",
             .counter,
             labels: ["reason"],
-            "Open connections that lost their trust, by reason."
+            "Open connections whose certificate is no longer trusted, by reason."
         ),
         .init(
             "busbar_clock_ahead_milliseconds",
             .gauge,
             unit: .milliseconds,
             labels: ["node"],
-            "How far this node's clock, and every clock that is a second or more away, is ahead of most nodes' clocks."
+            "Clock offset from the majority, for this node and those off by a second or more."
         ),
         .init(
             "busbar_clock_wrong",
@@ -96,7 +96,7 @@ extension SeriesDeclaration {
             labels: ["node"],
             "1 for a node whose clock differs from most nodes' clocks by 10 s or more."
         ),
-        .init("busbar_uplinks_silent", .gauge, "Uplinks of edges that do not respond."),
+        .init("busbar_uplinks_silent", .gauge, "Unresponsive uplinks."),
         .init(
             "busbar_uplink_silent_seconds",
             .gauge,
@@ -113,7 +113,7 @@ extension SeriesDeclaration {
         .init(
             "busbar_forward_queue_fullest_permille",
             .gauge,
-            "How full the fullest queue towards another cell is, in thousandths of its limit."
+            "Usage of the fullest forwarding queue, in thousandths of its limit."
         ),
     ]
 }

@@ -15,7 +15,7 @@ tests:
             exp_annotations:
               summary: The disk is full, and the node refuses new data.
               description: >-
-                Free disk space, or empty queues that nobody needs. Messages can still be received and deleted.
+                Free disk space, or purge unneeded queues. Consumers still work.
               page: docs/reference/configuration.md#disk-space
       - {eval_time: 5m, alertname: BusbarStoreFull}
   - name: events that wait are reported while they become more, and not while a steady number is under way
