@@ -102,7 +102,7 @@ private let (shop, mill) = (TunnelScene.shop, TunnelScene.mill)
         #expect(scene.peers.cell(wrong).router.statistics.peers.frames == 0)
     }
 
-    /// The table in docs/operations/relays.md.
+    /// As docs/concepts/threat-model.md#relays says.
     @Test func aRelayThatCoversAnAccountDeceivesItsEdgesButNoCell() {
         let scene = TunnelScene(millDials: [west])
         scene.peers.renew(west, for: Set(scene.accounts))
