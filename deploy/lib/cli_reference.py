@@ -7,7 +7,6 @@ import collections
 import json
 import re
 import sys
-import textwrap
 from collections.abc import Iterator
 from typing import Any
 
@@ -22,6 +21,28 @@ MODEL_COMMAND: str = "busbar map"
 SCOPES: dict[str, str] = {
     "Scope: cell. It acts on the whole cell, through any member.": "",
     "Scope: node. It acts on one node, not on the other members of its cell.": "Scope: node.",
+}
+# Where the manual covers all of a command's long description, a link replaces it.
+GUIDES: dict[str, str] = {
+    "busbar account move": "[account moves](../operations/account-moves.md)",
+    "busbar backup make": "[making a backup](../operations/backup.md#make-a-backup)",
+    "busbar cell go-alone": "[disaster recovery](../operations/disaster-recovery.md#when-two-machines-are-lost)",
+    "busbar cell invite": "[join tokens](../operations/join.md#the-token)",
+    "busbar dlq": "[dead letters](../guides/dead-letters.md)",
+    "busbar dlq redrive": "[redriving](../guides/dead-letters.md#send-letters-to-their-targets-again)",
+    "busbar doctor": "[its checks](../operations/doctor.md)",
+    "busbar edge list": "[its columns](../operations/edge-enrollment.md#list-and-revoke)",
+    "busbar encryption enable": "[the procedure, which cannot be undone](../operations/encryption.md#encrypt-an-existing-store)",
+    "busbar encryption rotate": "[key rotation](../operations/encryption.md#rotate-the-root-key)",
+    "busbar explain": "[missing events](../guides/explain.md)",
+    "busbar function run": "[workers](../guides/functions.md#run-a-function)",
+    "busbar iam key": "[IAM for operators](../guides/iam.md#for-operators)",
+    "busbar join": "[joining a cell](../operations/join.md)",
+    "busbar key": "[key rotation](../operations/tenants.md#replace-an-access-key-without-downtime)",
+    "busbar key token": "[CloudEvents](../guides/targets.md#from-a-sender)",
+    "busbar simulate": "[the simulator](../internals/simulator.md)",
+    "busbar source": "[webhooks](../guides/webhooks.md)",
+    "busbar tenant": "[tenants](../operations/tenants.md)",
 }
 INTRODUCTION: str = """`deploy/lib/cli_reference.py` generates this page from `busbar --help`.
 
@@ -66,11 +87,11 @@ def options(command: Record) -> dict[str, str]:
     return {a["preferredName"]["name"]: entry(a) for a in arguments(command) if a["kind"] != "positional"}
 
 
-def description(command: Record) -> Iterator[str]:
-    yield command.get("abstract", "")
+def description(name: str, command: Record) -> Iterator[str]:
+    yield command.get("abstract", "") + (f" See {GUIDES[name]}." if name in GUIDES else "")
     for text in command.get("discussion", "").split("\n\n"):
-        # The help indents its examples.
-        yield f"```\n{textwrap.dedent(text)}\n```" if text.startswith("  ") else SCOPES.get(text, text)
+        if name not in GUIDES or text.startswith("Scope: "):
+            yield SCOPES.get(text, text)
 
 
 class Reference:
@@ -138,7 +159,7 @@ class Reference:
         family = family_of(name)
         inherited = {text for entries in self.family_entries(family).values() for text in entries}
         yield f"{'#' * len(name.split())} {name}"
-        yield from description(self.commands[name])
+        yield from description(name, self.commands[name])
         yield "\n".join(text for text in self.entries(name) if text not in inherited)
         if name == family:
             yield from self.common_options(family)
