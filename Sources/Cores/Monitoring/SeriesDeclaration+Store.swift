@@ -57,6 +57,7 @@ extension SeriesDeclaration {
         .init("busbar_store_scrubbed_bytes_total", .counter, unit: .bytes, "Bytes that the scrub has verified."),
         .init("busbar_store_scrubs_total", .counter, "Completed scrubs."),
         .init("busbar_store_scrub_failing", .gauge, "1 if the last scrub could not read the whole store."),
+        .init("busbar_store_resident_bytes", .gauge, unit: .bytes, "Memory of messages that are served without rows."),
         .init("busbar_store_dead_bytes", .gauge, unit: .bytes, "Estimated reclaimable disk space."),
         .init("busbar_store_reclaimed_bytes_total", .counter, unit: .bytes, "Reclaimed disk space."),
         .init("busbar_store_full", .gauge, "1 while the disk is full."),
