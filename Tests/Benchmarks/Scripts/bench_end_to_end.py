@@ -47,6 +47,7 @@ CASES: dict[str, Case] = {
     "cell": Case(nodes=3),
     "cell-single-entry": Case(nodes=3, batch=1),
     "cell-five-queues": Case(nodes=3, queues=5),
+    "cell-backlog": Case(nodes=3, backlog=100_000),
 }
 SERVERS: list[str] = ["busbar", "unencrypted", "baseline", "nats", "nats-fsync"]
 
@@ -111,7 +112,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="deploy/bench end-to-end", description=__doc__)
     for name in ("--busbar", "--nats", "--load", "--directory"):
         parser.add_argument(name, required=True, help=argparse.SUPPRESS)
-    parser.add_argument("--cases", nargs="+", choices=CASES, default=[name for name in CASES if name != "backlog"])
+    parser.add_argument("--cases", nargs="+", choices=CASES, default=[name for name, case in CASES.items() if not case.backlog])
     parser.add_argument("--servers", nargs="+", choices=SERVERS, default=[name for name in SERVERS if name != "baseline"])
     parser.add_argument("--baseline", metavar="PROGRAM", help="another build of Busbar to measure, without encryption")
     parser.add_argument("--settings", type=json.loads, default={}, help="a JSON object that is added to Busbar's configuration")

@@ -8,7 +8,7 @@ extension RocksEngine {
     /// The most messages or deduplications that one operation removes, which takes longer than counting.
     static let removalsPerPiece = 250
     /// The number of removed messages after which the first positions of a queue move.
-    private static let removedPerPass: UInt64 = 4_096
+    static let removedPerPass: UInt64 = 4_096
 
     /// Removes old messages and old deduplications, at most ``removalsPerPiece`` of each.
     ///

@@ -53,6 +53,7 @@ extension RocksEngine {
     private func takeRows(_ receiving: inout QueueReceiving) throws(StoreError) -> Bool {
         let (queue, now) = (receiving.queue, receiving.now)
         if let redrive = receiving.redrive { try spillResidents(of: redrive.deadLetterQueue) }
+        if !batch.isEmpty, try fillFromLine(&receiving) { return true }
         try flush(before: .queue(queue))
         try passRemoved(of: queue)
         if try returnVisible(queue, now) { try flush() }
@@ -78,6 +79,35 @@ extension RocksEngine {
             receiving.receipt.nextVisibleAt = [waiting, hidden].compactMap { $0 }.min()
         }
         return true
+    }
+
+    /// Fills a receive with messages that were never received, without writing the batch first. So concurrent receives share one write,
+    /// and in a cell one commit. Returns false, and changes nothing, if the unwritten rows could affect the result.
+    private func fillFromLine(_ receiving: inout QueueReceiving) throws(StoreError) -> Bool {
+        let (queue, state) = (receiving.queue, queues[receiving.queue])
+        guard state.count >= receiving.limit, state.firstReady == nil, state.firstHidden.time > receiving.now.ordered,
+            state.removed < Self.removedPerPass, !groups.isUsed(queue), receiving.redrive?.maxReceiveCount != 0
+        else { return false }
+        var walk = QueueWalk(queue, state, try database)
+        var found: [(key: MessageKey, sentAt: Timestamp, content: [UInt8])] = []
+        while found.count < receiving.limit {
+            // The batch appends only behind the written rows, and the overlay has every message that it removes or replaces.
+            guard let head = walk.head, let sentAt = head.unreadSentAt,
+                overlay.messages.index(forKey: QueuedKey(queue: queue, key: head.key)) == nil
+            else { return false }
+            found.append((head.key, sentAt, walk.content))
+            walk.step()
+        }
+        for (key, sentAt, content) in found { try takeUnread(key, sentAt: sentAt, content, &receiving) }
+        return true
+    }
+
+    private func takeUnread(_ key: MessageKey, sentAt: Timestamp, _ content: [UInt8], _ receiving: inout QueueReceiving)
+        throws(StoreError)
+    {
+        let row = MessageRow(unreadSentAt: sentAt, contentBytes: content.plaintextCount)
+        try take(QueuedKey(queue: receiving.queue, key: key), row, content, &receiving)
+        queues.advance(receiving.queue, unread: key.successor)
     }
 
     /// Serves the groups of a queue one after the other. Messages without a group are served like one group.
@@ -180,17 +210,10 @@ extension RocksEngine {
     /// Takes the next message without a group.
     private func takeNext(_ receiving: inout QueueReceiving, _ walk: inout QueueWalk) throws(StoreError) {
         guard let head = walk.head else { return }
-        let message = QueuedKey(queue: receiving.queue, key: head.key)
         if let sentAt = head.unreadSentAt {
-            let content = walk.content
-            try take(
-                message,
-                MessageRow(unreadSentAt: sentAt, contentBytes: content.plaintextCount),
-                content,
-                &receiving
-            )
-            queues.advance(receiving.queue, unread: head.key.successor)
+            try takeUnread(head.key, sentAt: sentAt, walk.content, &receiving)
         } else {
+            let message = QueuedKey(queue: receiving.queue, key: head.key)
             let (row, content) = try read(message)
             try take(message, row, content, &receiving)
         }
