@@ -80,7 +80,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'Events were neither delivered nor dead-lettered.'
-          description: 'Add a dead-letter queue to the target named in the log.'
+          description: 'The log has the target and the reason. Add or fix its dead-letter queue.'
           page: docs/guides/dead-letters.md
       - alert: BusbarDeadLetters
         expr: 'increase(busbar_deliveries_dead_lettered_total[10m]) > 0'
@@ -271,8 +271,8 @@ groups:
         for: 0m
         labels: {severity: warning}
         annotations:
-          summary: 'Copying the store to a lagging member failed.'
-          description: 'Check that member''s log and free disk space.'
+          summary: 'The leader could not make a checkpoint for a lagging member.'
+          description: 'Check the leader''s free disk space, and that member''s log.'
           page: docs/operations/high-availability.md#limits
       - alert: BusbarForwardQueueNearlyFull
         expr: 'busbar_forward_queue_fullest_permille > 800'

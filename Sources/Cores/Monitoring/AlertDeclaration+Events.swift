@@ -7,7 +7,7 @@ extension AlertDeclaration {
             when: "increase(busbar_deliveries_lost_total[10m]) > 0",
             for: "0m",
             "Events were neither delivered nor dead-lettered.",
-            "Add a dead-letter queue to the target named in the log.",
+            "The log has the target and the reason. Add or fix its dead-letter queue.",
             page: "guides/dead-letters.md"
         ),
         .init(

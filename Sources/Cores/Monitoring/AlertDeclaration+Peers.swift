@@ -60,8 +60,8 @@ extension AlertDeclaration {
             .warning,
             when: #"increase(busbar_cell_checkpoints_total{outcome="failed"}[1h]) > 0"#,
             for: "0m",
-            "Copying the store to a lagging member failed.",
-            "Check that member's log and free disk space.",
+            "The leader could not make a checkpoint for a lagging member.",
+            "Check the leader's free disk space, and that member's log.",
             page: "operations/high-availability.md#limits"
         ),
     ]
