@@ -1,5 +1,7 @@
 """The doctor on a lone node and on an edge, while other cells and the edge fail."""
 
+import json
+
 import cluster
 from harness import A, B, bus_arn, check, entry, equal, part, put, until
 from operator_commands import busbar, diagnose
@@ -37,3 +39,10 @@ part("an edge has no uplink, and a node does not run")
 west.kill()
 diagnose(edge.start(), "error uplink edge-1")
 diagnose(west, f"error node 127.0.0.1:{west.ports['admin']}")
+
+part("the edge's events wait for the uplink, and `explain` does not blame their target")
+events = edge.client("events", "100000000002")
+cluster.route(events, "100000000002", "default", "out", bus_arn(A, "default"))
+event = events.put_events(Entries=[entry(1)])["Entries"][0]["EventId"]
+until("an attempt has failed", lambda: "This edge has no uplink" in edge.run("explain", event))
+equal(json.loads(edge.run("explain", event, "--json"))["cause"]["kind"], "cellAway")

@@ -88,7 +88,7 @@ struct StoryCause {
                 "The history of this cell has \(isForPeer ? "no record of the event" : "no event with the id \(id)"). \(reach).",
             advice: isForPeer
                 ? "if the account has moved since then, ask its former cell, which keeps the history: busbar explain \(id)"
-                : "take the EventId from the response of PutEvents, and ask a node of the cell that has the bus. An entry that was "
+                : "take the EventId from the response of PutEvents, and ask the cell or edge where the event was put. An entry that was "
                     + "refused has no id; its response has the reason."
         )
     }
@@ -374,7 +374,7 @@ extension StoryCause {
     /// Whether the last attempt did not reach the cell of the target. A cell that answers can have other reasons to put an event off.
     private func isAway(_ target: EventStory.TargetPart, _ owner: AccountID) -> Bool {
         ["CONNECTION_FAILURE", "TIMEOUT"].contains(target.code)
-            || target.message == ForwardFailure.noRoute(to: owner).message
+            || target.message.hasPrefix(ForwardFailure.noRoute(to: owner).message)
     }
 
     private func delivered(_ target: EventStory.TargetPart) -> (Int, Cause) {
