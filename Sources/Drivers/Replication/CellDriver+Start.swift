@@ -137,8 +137,9 @@ extension CellDriver {
         let name = setup.own.name
         setup.log.warning(
             """
-            waiting to be added to the cell: this node is new, or it has lost its data. If the cell has a member \(name), remove \
-            that first (busbar cell remove), then add this node (busbar cell add)
+            waiting to be added to the cell: this node is new, or it has lost its data. After `busbar join`, and while the cell \
+            forms or is restored, it is added automatically. Otherwise remove a former member \(name) (busbar cell remove), then add \
+            this node (busbar cell add)
             """
         )
         if setup.greeting.hasStore {
