@@ -73,7 +73,7 @@ def measure_rounds(options, protocol, connections, what):
     return ratios
 
 
-def range_of_median(values):
+def range_of_median(values: list[float]) -> tuple[float, float]:
     """Where the median would be in nine of ten such measurements."""
     chance = random.Random(1)
     medians = sorted(statistics.median(chance.choices(values, k=len(values))) for _ in range(1_000))
