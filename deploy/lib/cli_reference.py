@@ -28,9 +28,11 @@ GUIDES: dict[str, str] = {
     "busbar backup make": "[making a backup](../operations/backup.md#make-a-backup)",
     "busbar cell go-alone": "[disaster recovery](../operations/disaster-recovery.md#when-two-machines-are-lost)",
     "busbar cell invite": "[join tokens](../operations/join.md#the-token)",
+    "busbar cluster balance": "[load balancing](../operations/load-balancing.md#balance-the-accounts)",
     "busbar dlq": "[dead letters](../guides/dead-letters.md)",
     "busbar dlq redrive": "[redriving](../guides/dead-letters.md#send-letters-to-their-targets-again)",
     "busbar doctor": "[its checks](../operations/doctor.md)",
+    "busbar edge crl": "[mixed versions](../operations/upgrades.md#mixed-versions)",
     "busbar edge list": "[its columns](../operations/edge-enrollment.md#list-and-revoke)",
     "busbar encryption enable": "[the procedure, which cannot be undone](../operations/encryption.md#encrypt-an-existing-store)",
     "busbar encryption rotate": "[key rotation](../operations/encryption.md#rotate-the-root-key)",
@@ -40,6 +42,8 @@ GUIDES: dict[str, str] = {
     "busbar join": "[joining a cell](../operations/join.md)",
     "busbar key": "[key rotation](../operations/tenants.md#replace-an-access-key-without-downtime)",
     "busbar key token": "[CloudEvents](../guides/targets.md#from-a-sender)",
+    "busbar restore": "[restoring a backup](../operations/backup.md#restore-a-backup)",
+    "busbar serve": "[the configuration](configuration.md)",
     "busbar simulate": "[the simulator](../internals/simulator.md)",
     "busbar source": "[webhooks](../guides/webhooks.md)",
     "busbar tenant": "[tenants](../operations/tenants.md)",
@@ -150,10 +154,11 @@ class Reference:
         for title in self.shared:
             if names := tuple(name for name in self.leaves(family) if self.takes(name, title)):
                 links[names].append(link(title))
-        for names, titles in links.items():
-            yield f"{self.subject(family, names)} {' and '.join(titles)}."
-        for names, entries in self.family_entries(family).items():
-            yield from (f"{self.subject(family, names)}:", "\n".join(entries))
+        common = self.family_entries(family)
+        for names in links | common:
+            sets, entries = " and ".join(links.get(names, [])), common.get(names, [])
+            ending = f" {sets}." if not entries else f" {sets}, with:" if sets else ":"
+            yield from (self.subject(family, names) + ending, "\n".join(entries))
 
     def section(self, name: str) -> Iterator[str]:
         family = family_of(name)
