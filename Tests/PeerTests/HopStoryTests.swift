@@ -145,6 +145,14 @@ import Testing
         #expect(try story(id).cause.kind == .cellAway)
     }
 
+    @Test func aFirstAttemptToASilentCellPointsToTheLink() throws {
+        chain(readers: [a, b])
+        _ = put()
+        scene.machines[1].pause()
+        let cause = try story(put()).cause
+        #expect(cause.kind == .underWay && cause.advice.contains("busbar doctor"))
+    }
+
     @Test func fanOutStaysWithinTheBudget() throws {
         for account in [a, b, c] { scene.addCell([account]) }
         for number in 0..<17 {

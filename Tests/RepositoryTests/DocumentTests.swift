@@ -105,6 +105,13 @@ import Testing
         #expect(listed.subtracting(declared).sorted() == [], "listed and not declared")
     }
 
+    @Test func causesOfExplainAreListed() throws {
+        let source = try #require(Repository.sources.first { $0.path.hasSuffix("/EventStory.swift") }).text
+        let cases = try #require(source.firstMatch(of: /enum Kind: .*\{([^}]+)/)).1
+        let page = try String(contentsOf: Repository.root.appending(path: "docs/guides/explain.md"), encoding: .utf8)
+        #expect(cases.split { !$0.isLetter }.filter { $0 != "case" && !page.contains("`\($0)`") } == [])
+    }
+
     /// A node has exactly the series that are declared.
     @Test func metricsAreDeclared() {
         var written: Set<String> = []

@@ -237,8 +237,7 @@ extension StoryCause {
             return (
                 0, Cause(kind: .targetMissing, text: text, advice: "create the bus, or give the rule another target.")
             )
-        case .waiting where target.code.isEmpty:
-            return (2, Cause(kind: .underWay, text: "The delivery to \(short(target.arn)) is in flight."))
+        case .waiting where target.code.isEmpty: return (2, inFlight(target))
         case .waiting: return (1, waiting(target, rule))
         case .delivered: return delivered(target)
         case .unknown:
@@ -246,6 +245,16 @@ extension StoryCause {
                 "Rule \(rule.name) matched, but the history has no outcome of the delivery to \(short(target.arn))."
             return (6, Cause(kind: .lost, text: text, advice: "look at the target. Nothing waits for it any more."))
         }
+    }
+
+    private func inFlight(_ target: EventStory.TargetPart) -> Cause {
+        var cause = Cause(kind: .underWay, text: "The delivery to \(short(target.arn)) is in flight.")
+        if router.isInAnotherCell(target.arn) {
+            cause.advice =
+                "ask again shortly: an attempt waits for an unreachable cell before it fails. `busbar doctor` shows whether "
+                + "the link is down or refused."
+        }
+        return cause
     }
 
     private func archiving(_ target: EventStory.TargetPart, _ rule: EventStory.RulePart) -> Cause {
