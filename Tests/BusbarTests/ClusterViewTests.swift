@@ -170,8 +170,8 @@ import Testing
         #expect(texts[8].contains("this node's own clock"))
         #expect(texts[14].contains("datagrams from 10.0.0.9:1 (\(node)) cannot be read"))
         #expect(texts[14].contains("key 12ab34cd"))
-        #expect(texts[15] == "the clock of \(node) is 12.0 s ahead of most nodes' clocks; correct it")
-        #expect(texts[16] == "this node's own clock is 12.3 s behind most nodes' clocks; correct it")
+        #expect(texts[15] == "the clock of \(node) is 12.0 s ahead of the majority's clocks; correct it")
+        #expect(texts[16] == "this node's own clock is 12.3 s behind the majority's clocks; correct it")
         #expect(texts[17].contains("12.0 s ahead of this node's clock; one of them is wrong"))
     }
 }

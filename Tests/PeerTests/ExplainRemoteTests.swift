@@ -41,7 +41,7 @@ import Testing
         scene.put("1", by: a, on: 0)
         scene.run(.seconds(5))
         let refused = try #require(try target()?.reasons.last)
-        #expect(refused.contains("(once since the start): the cell answered denied: "), "\(refused)")
+        #expect(refused.contains("(once since the start): the cell responded with denied: "), "\(refused)")
         scene.crash(1)
         for number in 0..<3 { scene.put("\(number)", by: a, on: 0) }
         scene.run(.seconds(60))

@@ -223,7 +223,7 @@ import Testing
         let scene = openScene()
         let other = try explain(scene, scene.bus(b), by: a.description, action: "events:PutRule")
         #expect(other.isOpen)
-        #expect(other.lines.first == "that cell was not asked: another cell answers for events:PutEvents alone")
+        #expect(other.lines.first == "that cell was not asked: another cell can be asked only about events:PutEvents")
         let service = try explain(
             scene,
             scene.bus(b),

@@ -42,7 +42,7 @@ import Testing
     @Test func leaderHandsOverToTheNamedMember() throws {
         let successor = try #require(workload.sites.last { $0 !== leader })
         #expect(successor.process?.driver.beginHandOver(to: nil) == "this member is not the leader")
-        #expect(leader.process?.driver.beginHandOver(to: "east-1") == "east-1 cannot take over")
+        #expect(leader.process?.driver.beginHandOver(to: "east-1") == "east-1 cannot become the leader")
         #expect(leader.process?.driver.beginHandOver(to: successor.name) == nil)
         expectFailover()
         #expect(successor.mayAnswer)

@@ -144,7 +144,7 @@ import Testing
         ) { links, peer in
             let error = await links.failure(with: peer.address)
             #expect(error?.code == .broken)
-            #expect(error?.message.contains("did not answer a ping within 0.05 seconds") == true)
+            #expect(error?.message.contains("did not respond to a ping within 0.05 seconds") == true)
             #expect(error?.mayHaveArrived == true)
         }
     }

@@ -40,7 +40,7 @@ struct CBORReader {
         case 2: return .string(Base64.encode(try string(2, detail)))
         case 3:
             guard let text = String(validating: try string(3, detail), as: UTF8.self) else {
-                throw fault("a text is not valid UTF-8")
+                throw fault("a string is not valid UTF-8")
             }
             return .string(text)
         case 4: return try array(detail, depth)

@@ -54,7 +54,7 @@ private struct MetricQuery {
             throw input.invalid("Id", "must begin with a small letter, and have letters, digits and _ only.")
         }
         guard try input.string("Expression", longest: 2_048) == nil else {
-            throw input.invalid("Expression", "cannot be evaluated: Busbar answers queries with a MetricStat only.")
+            throw input.invalid("Expression", "cannot be evaluated: Busbar supports only queries with a MetricStat.")
         }
         let stat = try input.required("MetricStat", input.object("MetricStat"))
         let metric = try stat.required("Metric", stat.object("Metric"))

@@ -9,7 +9,7 @@ enum CertificatePart: Hashable, CustomStringConvertible {
 
     var description: String {
         switch self {
-        case .trust: "the authorities and revocation lists"
+        case .trust: "the CAs and revocation lists"
         case .revocationList(let file): "the revocation list \(file)"
         case .identity: "the certificate with its key"
         }

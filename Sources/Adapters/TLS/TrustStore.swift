@@ -61,7 +61,7 @@ final class TrustStore: @unchecked Sendable {
                 throw TLSError(
                     .revocationUnknown,
                     operation: "revocation list of \(list.issuer)",
-                    reason: "not signed by that authority"
+                    reason: "not signed by that CA"
                 )
             }
         }

@@ -135,7 +135,7 @@ enum PEMText {
         let begun = occurrences(of: marker, in: text)
         if begun == 0 { throw TLSError(operation: operation, reason: PEMFault.reason(text, kind) ?? "no \(marker)") }
         if items.count != begun {
-            throw TLSError(operation: operation, reason: "item \(items.count + 1) of \(begun) is cut short or damaged")
+            throw TLSError(operation: operation, reason: "item \(items.count + 1) of \(begun) is truncated or corrupt")
         }
         return items
     }

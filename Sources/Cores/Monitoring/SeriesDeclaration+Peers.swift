@@ -94,7 +94,7 @@ extension SeriesDeclaration {
             "busbar_clock_wrong",
             .gauge,
             labels: ["node"],
-            "1 for a node whose clock differs from most nodes' clocks by 10 s or more."
+            "1 for a node whose clock differs from the majority's clocks by 10 s or more."
         ),
         .init("busbar_uplinks_silent", .gauge, "Unresponsive uplinks."),
         .init(

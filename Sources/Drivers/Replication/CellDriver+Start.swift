@@ -34,7 +34,7 @@ extension CellDriver {
         guard isNeeded, let free, free < needed else { return next() }
         if !hasSaidSo {
             let text = "\(free >> 20) of \(needed >> 20) MB"
-            setup.log.error("waiting for room on the disk", metadata: ["directory": "\(directory)", "free": "\(text)"])
+            setup.log.error("waiting for free disk space", metadata: ["directory": "\(directory)", "free": "\(text)"])
             setup.board.update { $0.obstacle = "the disk is full" }
         }
         _ = clock.schedule(after: Self.roomInterval) { [self] in waitForRoom(if: true, hasSaidSo: true, then: next) }

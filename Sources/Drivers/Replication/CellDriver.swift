@@ -217,13 +217,13 @@ package final class CellDriver {
         }
         fitness.lead(term: term, epoch: seed)
         onActive?(nil)
-        setup.log.notice("this member takes over", metadata: ["term": "\(term)"])
+        setup.log.notice("this member was elected leader", metadata: ["term": "\(term)"])
         applyAll(term)
     }
 
     private func logHandOver(to heir: CellMember) {
         let problems = (fitness.problems(of: setup.own.id) ?? []).map(\.text).joined(separator: "; ")
-        setup.log.warning("a fitter member takes over", metadata: ["member": heir.name, "problem": problems])
+        setup.log.warning("handing over to a fitter member", metadata: ["member": heir.name, "problem": problems])
     }
 
     private func examine() {
@@ -237,7 +237,7 @@ package final class CellDriver {
             setup.board.update { $0.changesOfActive += 1 }
             setup.log.notice("the member stands by", metadata: ["active": "\(active.name)"])
         } else {
-            setup.log.notice("the cell has no active member at the moment")
+            setup.log.notice("the cell has no leader at the moment")
         }
         onActive?(active)
     }
@@ -271,7 +271,7 @@ package final class CellDriver {
             return restart(error.code == .full ? .full(error.message) : .failed("the standby's store failed: \(error)"))
         }
         setup.log.critical(
-            "the store of this member is damaged. Restore no backup: a copy of the active member's store will replace it",
+            "the store of this member is corrupt. Restore no backup: a copy of the leader's store will replace it",
             metadata: ["damage": "\(error.message)", "member": "\(setup.own.name)"]
         )
         isStoreDamaged = true
@@ -311,11 +311,11 @@ package final class CellDriver {
         guard phase == .active, queue != nil, let replica else { return "this member is not the leader" }
         let others = replica.members.filter { $0.id != setup.own.id && $0.votes }
         guard let name else {
-            guard !others.isEmpty else { return "no other member can take over" }
+            guard !others.isEmpty else { return "no other member can become the leader" }
             onEvent?(.handOver(to: nil))
             return nil
         }
-        guard let member = others.first(where: { $0.name == name }) else { return "\(name) cannot take over" }
+        guard let member = others.first(where: { $0.name == name }) else { return "\(name) cannot become the leader" }
         onEvent?(.handOver(to: member.id))
         return nil
     }
@@ -337,7 +337,7 @@ package final class CellDriver {
             // The other member may be active a moment later.
             updateLease()
         } catch {
-            setup.log.warning("no other member can take over", metadata: ["reason": "\(error)"])
+            setup.log.warning("no other member can become the leader", metadata: ["reason": "\(error)"])
             onLeft?(false)
         }
     }
@@ -392,7 +392,7 @@ package final class CellDriver {
         } catch {
             // A member that is not active any more begins anew at once. Until then, its store waits.
             guard error == .full else { return nil }
-            let full = StoreError(.full, "most members of the cell have too little free space on their disks")
+            let full = StoreError(.full, "a quorum of the cell's members lacks free disk space")
             for submission in taken { queue.refused(submission.number, full) }
             return nil
         }

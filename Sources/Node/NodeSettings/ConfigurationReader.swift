@@ -137,7 +137,7 @@ package final class ConfigurationReader {
     func string(_ key: String) -> String? {
         guard let value = value(key) else { return nil }
         guard let scalar = value.scalar, !scalar.string.isEmpty else {
-            note("must be a text that is not empty", at: value, key: key)
+            note("must be a non-empty string", at: value, key: key)
             return nil
         }
         return scalar.string
@@ -153,12 +153,12 @@ package final class ConfigurationReader {
     func items(_ key: String) -> [Item] {
         guard let value = value(key) else { return [] }
         guard let sequence = value.sequence else {
-            note("must be a list of texts: [first, second]", at: value, key: key)
+            note("must be a list of strings: [first, second]", at: value, key: key)
             return []
         }
         return sequence.compactMap { element in
             guard let scalar = element.scalar, element.null == nil else {
-                note("must be a list of texts: [first, second]", at: element, key: key)
+                note("must be a list of strings: [first, second]", at: element, key: key)
                 return nil
             }
             return Item(text: scalar.string, node: element)
@@ -172,13 +172,13 @@ package final class ConfigurationReader {
     func texts(_ key: String) -> [(key: String, value: String)] {
         guard let value = value(key) else { return [] }
         guard let mapping = value.mapping else {
-            note("must map texts to texts: {name: text}", at: value, key: key)
+            note("must map strings to strings: {name: value}", at: value, key: key)
             return []
         }
         return mapping.compactMap { pair in
             guard let name = pair.key.scalar?.string, let text = pair.value.scalar?.string, pair.value.null == nil
             else {
-                note("must map texts to texts: {name: text}", at: pair.key, key: key)
+                note("must map strings to strings: {name: value}", at: pair.key, key: key)
                 return nil
             }
             return (name, text)

@@ -96,7 +96,7 @@ package enum YAMLText {
             return "line \(start) has no colon with a blank after it"
         case "mapping values are not allowed in this context":
             return
-                "line \(line) has a colon where no key can be: check the indentation, and put a text that contains a "
+                "line \(line) has a colon where no key can be: check the indentation, and put a string that contains a "
                 + "colon and a blank in quotes"
         case "did not find expected key", "did not find expected '-' indicator":
             return "line \(line) does not fit the lines above it: check its indentation"
@@ -105,7 +105,7 @@ package enum YAMLText {
         case "did not find expected ',' or '}'":
             return "line \(start) begins a mapping that has no end: a comma or } is missing"
         case "found unexpected end of stream", "found unexpected document indicator":
-            return "line \(start) begins a text in quotes that has no end"
+            return "line \(start) begins a quoted string that has no end"
         case "found character that cannot start any token", "found a tab character that violates indentation":
             return "line \(line) is indented with a tab, or has a value that belongs in quotes"
         case "found unknown escape character":

@@ -68,7 +68,7 @@ extension AccountDeparture {
         let advice =
             isCommitting
             ? "start a node of cell \(cell): only that cell knows whether it hosts the account already"
-            : "see to it that cell \(cell) answers, or keep the account here with \(command)"
+            : "make cell \(cell) reachable, or keep the account here with \(command)"
         return FrozenAccount(account: account, cell: cell, state: status.text, advice: advice)
     }
 }

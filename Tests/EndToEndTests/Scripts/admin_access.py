@@ -114,7 +114,7 @@ def cell():
     part("a new leader uses the users that its file has now")
     configure(successor, users=[ANN])
     busbar(0, "", "cell", "hand-over", successor.name, "--config", configure(standby))
-    until("the failover", lambda: successor.said("the member is active"), 60)
+    until("the failover", lambda: successor.said("the member serves as the leader"), 60)
     equal([status(successor, "/map", name) for name in (None, "vic", "ann")], [401, 401, 200])
 
 

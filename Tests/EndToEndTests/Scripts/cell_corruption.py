@@ -119,10 +119,10 @@ busbar(1, "belongs to a member of a cell", "store", "repair", "--data", second.d
 part("a member whose journal is gone does not lead with it")
 await_standbys(cell.await_whole(), [second])
 corrupt(largest(second.data, "journal/*"), "remove")
-served = second.said("the member is active")
+served = second.said("the member serves as the leader")
 hand_over(second)
 await_replaced(second)
-equal(second.said("the member is active"), served, "takeovers")
+equal(second.said("the member serves as the leader"), served, "takeovers")
 
 seed = int(os.environ.get("BUSBAR_SEED", "1"))
 cases = list(itertools.product(FILES, FAULTS))

@@ -20,7 +20,7 @@ def await_outside(member):
 
 def has_failed_takeover(member):
     """Whether the member was elected, and its store failed before it served."""
-    texts = ("this member takes over", "the member is active", "the standby's store failed")
+    texts = ("this member was elected leader", "the member serves as the leader", "the standby's store failed")
     steps = [text for line in member.log() for text in texts if text in str(line)]
     return (texts[0], texts[2]) in zip(steps, steps[1:])
 

@@ -103,7 +103,7 @@ boot(full)
 await_causes(second, full, "disk")
 leader.kill()
 expect_messages(await_leader(second))
-equal(full.said("the member is active"), 0, "takeovers of the full member")
+equal(full.said("the member serves as the leader"), 0, "takeovers of the full member")
 
 part("nor after a power failure, from which its clock returns further ahead")
 cell.kill()

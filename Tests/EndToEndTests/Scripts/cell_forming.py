@@ -119,7 +119,7 @@ reload(1, f"this node stays a member of its cell: the cell still has {names}")
 
 part("without them, a reload makes it a lone node")
 remove_others()
-alone = "the cell had no other members: this is a lone node now"
+alone = "the cell had no other members: this is a single node now"
 become("this node becomes a single node", lambda: any(line["message"] == alone for line in first.log()))
 
 part("no call of a client with retries has failed, and everything is there")

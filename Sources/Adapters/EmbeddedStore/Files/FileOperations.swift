@@ -133,7 +133,7 @@ final class SpaceGuard: Sendable {
     /// The error of operations while the disk is full.
     var error: StoreError {
         guard !reading.withLock({ $0.isCellFull }) else {
-            return StoreError(.full, "most members of the cell have too little free space on their disks")
+            return StoreError(.full, "a quorum of the cell's members lacks free disk space")
         }
         return StoreError(.full, "less than \(minimum) bytes are free on the disk that holds \(path)")
     }

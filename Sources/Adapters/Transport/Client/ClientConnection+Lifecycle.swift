@@ -165,7 +165,7 @@ extension ClientConnection {
                 self.pingSentAt = now
                 return
             }
-            close(lost("\(target.endpoint) did not answer a ping within \(settings.pingTimeout)"))
+            close(lost("\(target.endpoint) did not respond to a ping within \(settings.pingTimeout)"))
         } else if let session, now - min(now, lastReceivedAt) > settings.pingInterval.clampedNanoseconds {
             pingSentAt = now
             session.ping()

@@ -104,7 +104,7 @@ extension PeerForwarder {
 
     private func verdict(_ reply: PeerReply, _ told: (String) -> Void) -> Result<PeerVerdict, ForwardFailure> {
         guard let frame = try? VerdictFrame(decoding: reply.body, limits: settings.limits) else {
-            let text = "The node answers no questions (status \(reply.status)); its release may be an earlier one."
+            let text = "The node does not support queries (status \(reply.status)); its release may be an earlier one."
             return .failure(ForwardFailure(.misunderstood, text))
         }
         guard frame.status == .answered, frame.verdicts.count == 1 else {

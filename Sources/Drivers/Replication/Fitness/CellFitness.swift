@@ -87,7 +87,7 @@ final class CellFitness {
         for problem in storageProblems(of: setup.own.id) { texts[problem.cause] = problem.text }
         if let problem = walls.problem { texts[.clock] = problem }
         if voters.count(where: { reports[$0]?.format ?? 0 > StoreMark.newestFormat }) > (voters.count + 1) / 2 {
-            texts[.version] = "most members have a later version"
+            texts[.version] = "a majority of the members have a later version"
         }
         guard !texts.isEmpty || !problems.isEmpty else { return }
         change(

@@ -93,7 +93,7 @@ extension CellStatus {
     /// Whether the cell stands the loss of a node now, in a sentence.
     package var summary: String {
         if let obstacle {
-            return "This node \(members.isEmpty ? "takes no part in the cell" : "cannot take over") yet: \(obstacle)."
+            return "This node \(members.isEmpty ? "takes no part in the cell" : "cannot lead") yet: \(obstacle)."
         }
         guard let active else {
             return "There is no leader at the moment: a quorum of the members must run and reach each other."

@@ -17,7 +17,7 @@ package enum RestartReason: Sendable, Equatable, CustomStringConvertible {
     package var description: String {
         switch self {
         case .lostRole: "this member is not the leader any more"
-        case .handedOver: "another member took over"
+        case .handedOver: "another member became the leader"
         case .changed(let text): text
         case .replaced: "this member got a checkpoint"
         case .caughtUp: "this member needs no checkpoint any more"

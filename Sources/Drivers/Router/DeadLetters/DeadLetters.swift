@@ -277,7 +277,7 @@ public final class DeadLetters {
         let waiting = targets.delivery.backlog(of: target).count
         guard waiting > Self.crowd else { return nil }
         let arn = context.catalog.state.revision(target)?.target.arn ?? "the target"
-        let error = context.troubles[target].map { ", which answers: \($0.failure.message)" } ?? ""
+        let error = context.troubles[target].map { ", which responds: \($0.failure.message)" } ?? ""
         return "\(waiting) deliveries wait for \(arn)\(error)"
     }
 }

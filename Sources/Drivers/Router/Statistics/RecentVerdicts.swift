@@ -23,7 +23,7 @@ package struct RecentVerdicts {
         case .success(let verdict) where verdict.isTaken: break
         case .success(let verdict):
             let reason = verdict.reason.isEmpty ? "" : ": \(verdict.reason)"
-            note("the cell answered \(verdict.kind)\(reason)", of: bus, at: now)
+            note("the cell responded with \(verdict.kind)\(reason)", of: bus, at: now)
         case .failure(let failure): note("no response: \(failure.message)", of: bus, at: now)
         }
     }

@@ -42,7 +42,7 @@ package enum CellDeparture {
         let index = try await applied.futureResult.get()
         try directory.remove()
         try? await group.shutdownGracefully()
-        log.notice("the cell had no other members: this is a lone node now", metadata: ["entry": "\(index)"])
+        log.notice("the cell had no other members: this is a single node now", metadata: ["entry": "\(index)"])
     }
 }
 

@@ -83,7 +83,7 @@ final class CellEntrance {
             return pages.answer(request, reply)
         }
         relay.onFailure = { [log = setup.log] error in
-            log.notice("the active member takes no requests at the moment", metadata: ["reason": "\(error)"])
+            log.notice("the leader accepts no requests at the moment", metadata: ["reason": "\(error)"])
         }
         checkpoints.make = { [weak self, setup] directory, completion in
             guard let store = self?.core?.store else {

@@ -92,7 +92,9 @@ final class CellNode: Sendable {
         ServiceManager.own.watch([setup.shard, setup.cellLoop] + (listeners.loops?.all ?? []))
         try await setup.cellLoop.submit {
             driver.value.onActive = { active in
-                ServiceManager.own.show(active.map { "standing by, \($0.name) is active" } ?? "no member is active")
+                ServiceManager.own.show(
+                    active.map { "standing by, \($0.name) is the leader" } ?? "the cell has no leader"
+                )
                 setup.shard.execute { entrance.value.follow(active) }
             }
             ownCertificates.watch(driver)
@@ -151,7 +153,7 @@ final class CellNode: Sendable {
     private func takeOver(_ term: UInt64, _ applied: UInt64) async -> RunningNode? {
         let (setup, driver, entrance) = (setup, driver, entrance)
         setup.log.info(
-            "opening the store as the active member",
+            "opening the store as the leader",
             metadata: ["term": "\(term)", "applied": "\(applied)"]
         )
         let changes = CommitQueue(appliedIndex: applied) { changes, number in
@@ -187,7 +189,7 @@ final class CellNode: Sendable {
             try await state.lead(node, term: term)
             try await setup.shard.flatSubmit { entrance.value.operations.lead(node.core.value) }.get()
             try await setup.shard.submit { entrance.value.serve(node.core.value) }.get()
-            setup.log.notice("the member is active", metadata: ["term": "\(term)"])
+            setup.log.notice("the member serves as the leader", metadata: ["term": "\(term)"])
             ServiceManager.own.show("active")
             return node
         } catch {
@@ -220,7 +222,7 @@ final class CellNode: Sendable {
         var hasWorked = await handOver(to: member)
         if !hasWorked, member != nil { hasWorked = await handOver(to: nil) }
         if !hasWorked {
-            setup.log.warning("no other member took over yet")
+            setup.log.warning("no other member has become the leader yet")
             setup.cellLoop.execute { driver.value.giveUp() }
         }
         setup.shard.execute {

@@ -137,12 +137,13 @@ final class CellPages {
         let heirs = status.members.filter { !$0.isActive && $0.member.votes && (name == nil || name == $0.member.name) }
         guard heirs.contains(where: { status.objection(to: $0) == nil }) else {
             let reason = heirs.compactMap { heir in status.objection(to: heir).map { "\(heir.member.name) \($0)" } }
-            let text = reason.isEmpty ? "no other member could take over yet" : reason.joined(separator: ", and ")
+            let text =
+                reason.isEmpty ? "no other member could become the leader yet" : reason.joined(separator: ", and ")
             return MaintenanceEndpoints.refuse(text, status: 409, reply)
         }
         control.handOver(to: name) { problem in
             if let problem { return MaintenanceEndpoints.refuse(problem, status: 409, reply) }
-            let text = "\(name ?? "Another member") is asked to take over."
+            let text = "\(name ?? "Another member") is asked to become the leader."
             reply.send(AdminResponse.json(["done": false, "text": .string(text)]))
         }
     }

@@ -60,7 +60,7 @@ final class LeaderReturn {
         case .handOver(let name):
             save { [self] in
                 guard !policy.record.isHeld else { return }
-                setup.log.notice("the preferred leader takes over", metadata: ["member": "\(name)"])
+                setup.log.notice("handing over to the preferred leader", metadata: ["member": "\(name)"])
                 control.beginHandOver(to: name) { [self] in obstacle = $0 ?? obstacle }
             }
         }

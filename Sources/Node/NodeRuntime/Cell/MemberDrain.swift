@@ -58,7 +58,7 @@ struct MemberDrain {
             } else if isDone {
                 "Nothing waits for delivery. The node may stop."
             } else {
-                "No other member has taken over; `busbar cell status` shows why."
+                "No other member has become the leader; `busbar cell status` shows why."
             }
         return [
             "draining": .bool(isDrained), "done": .bool(isDone), "deliveries": 0, "targets": .array([]),

@@ -158,8 +158,8 @@ extension MembershipAlarm {
 
     private static func text(ofClock node: NodeIdentity, _ lead: Duration, isOwn: Bool, isCertain: Bool) -> String {
         let distance = lead < .zero ? "\((.zero - lead).tenths) s behind" : "\(lead.tenths) s ahead of"
-        if isOwn { return "this node's own clock is \(distance) most nodes' clocks; correct it" }
-        if isCertain { return "the clock of \(node) is \(distance) most nodes' clocks; correct it" }
+        if isOwn { return "this node's own clock is \(distance) the majority's clocks; correct it" }
+        if isCertain { return "the clock of \(node) is \(distance) the majority's clocks; correct it" }
         return "the clock of \(node) is \(distance) this node's clock; one of them is wrong, and there are too few "
             + "nodes to tell which"
     }

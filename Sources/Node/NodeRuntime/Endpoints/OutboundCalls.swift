@@ -41,7 +41,7 @@ final class OutboundCalls {
             )
         } catch {
             log.warning(
-                "the node makes no HTTP calls, because it has no authorities to verify servers with",
+                "the node makes no HTTP calls, because it has no CAs to verify servers with",
                 metadata: ["reason": "\(error)"]
             )
             return

@@ -48,7 +48,7 @@ package final class PolicyEndpoints {
     }
 
     private static func text(_ key: String, _ object: JSONObject) throws(Refusal) -> String {
-        guard let text = object[key]?.string, !text.isEmpty else { throw Refusal(text: "\(key) must be a text") }
+        guard let text = object[key]?.string, !text.isEmpty else { throw Refusal(text: "\(key) must be a string") }
         return text
     }
 
@@ -66,7 +66,7 @@ package final class PolicyEndpoints {
         for member in members {
             let values = member.value.array?.compactMap(\.string) ?? member.value.string.map { [$0] } ?? []
             guard !values.isEmpty, values.count <= 100 else {
-                throw Refusal(text: "context must map keys to texts or to lists of 1 to 100 texts")
+                throw Refusal(text: "context must map keys to strings or to lists of 1 to 100 strings")
             }
             question.context.append((member.key, values))
         }

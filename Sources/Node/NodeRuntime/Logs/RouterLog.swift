@@ -111,7 +111,7 @@ final class RouterLog {
         switch notice {
         case .unknownBus(let bus, let caller, let eventID):
             log.warning(
-                "an event names a bus that does not exist; it is answered as accepted, and dropped",
+                "an event names a bus that does not exist; it is acknowledged and dropped",
                 metadata: ["bus": "\(bus)", "caller": "\(caller)", "event": "\(eventID)"]
             )
         case .denied(let bus, let reason):
@@ -141,7 +141,7 @@ final class RouterLog {
             )
         case .heldBack(let target, let rule, let failure, let count):
             log.debug(
-                "deliveries wait for room here",
+                "deliveries wait for capacity on this node",
                 metadata: [
                     "target": "\(target)", "rule": "\(rule)", "count": "\(count)", "failure": "\(failure.message)",
                 ]

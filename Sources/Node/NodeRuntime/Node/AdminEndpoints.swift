@@ -75,10 +75,7 @@ final class AdminEndpoints: HTTPRequestHandler {
         let reply = changes?.recorded(request, reply) ?? reply
         if let clusterEndpoints, clusterEndpoints.answer(request, reply) { return }
         if answer(request, reply) { return }
-        let places =
-            "/livez, /readyz, /metrics, /map, /explain/ID, /overview, /tail, /accounts, /cluster, /policy/..., /config/reload, "
-            + "/moves, /replays, /archives/..., /dead-letters, /doctor, /drain and /backup"
-        reply.send(AdminResponse.text(404, "There is nothing here but \(places).\n"))
+        reply.send(AdminResponse.text(404, "Unknown route. docs/reference/admin-api.md#routes lists them.\n"))
     }
 
     /// The same as ``answer(_:_:)`` where no ``handle(_:_:)`` has come first.

@@ -268,7 +268,7 @@ final class NodeCore {
 
     private func tell(_ report: EventRouter.StartReport) {
         for line in report.damage {
-            log.error("the intake journal is damaged", metadata: ["damage": "\(line)"])
+            log.error("the intake journal is corrupt", metadata: ["damage": "\(line)"])
         }
         for key in report.unreadableEntries {
             log.error("a catalog entry cannot be read and is left alone", metadata: ["key": "\(key)"])

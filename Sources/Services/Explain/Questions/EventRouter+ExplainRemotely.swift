@@ -88,7 +88,7 @@ extension AccessQuestion {
     /// An event of the principal as a remote cell would get it: from a rule if the context says so, otherwise from a caller.
     fileprivate func entry(for bus: BusAddress, now: Timestamp) throws(Fault) -> ForwardEntry {
         guard action.lowercased() == "events:putevents" else {
-            throw Fault(description: "another cell answers for events:PutEvents alone")
+            throw Fault(description: "another cell can be asked only about events:PutEvents")
         }
         let (subject, account) = try subject()
         var session = ""

@@ -34,7 +34,7 @@ public struct HypotheticalEvent: Sendable, Equatable {
         }
         guard let source = object["source"]?.string, !source.isEmpty, let type = object["detail-type"]?.string,
             !type.isEmpty, let detail = object["detail"]?.object
-        else { throw Fault(description: "the event needs source and detail-type, texts, and detail, an object") }
+        else { throw Fault(description: "the event needs the strings source and detail-type, and the object detail") }
         self.source = source
         detailType = type
         let envelope: JSONObject = [
