@@ -40,6 +40,8 @@ struct AccountCommand: AsyncParsableCommand {
         var organization: String?
         @Option(parsing: .upToNextOption, help: "Its paths, for aws:PrincipalOrgPaths.")
         var organizationPath: [String] = []
+        @Flag(help: "Leave the organization unchanged. Otherwise, omitting --organization removes it.")
+        var keepOrganization: Bool = false
         @Option(parsing: .upToNextOption, help: "Quotas: NAME=NUMBER, or NAME= for the general one.")
         var quota: [String] = []
 
@@ -48,6 +50,9 @@ struct AccountCommand: AsyncParsableCommand {
             guard organization != nil || organizationPath.isEmpty else {
                 throw ValidationError("--organization-path needs --organization.")
             }
+            guard organization == nil || !keepOrganization else {
+                throw ValidationError("Give either --organization or --keep-organization.")
+            }
             let quotas = try quota.map { text -> (name: String, value: Int?) in
                 let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
                 guard parts.count == 2, parts[1].isEmpty || Int(parts[1]) != nil else {
@@ -55,13 +60,22 @@ struct AccountCommand: AsyncParsableCommand {
                 }
                 return (String(parts[0]), Int(parts[1]))
             }
-            try file.edit { identities in
-                identities.putAccount(
-                    id,
-                    organization: organization.map { IdentityFile.Organization(id: $0, paths: organizationPath) }
-                )
+            let named = organization.map { IdentityFile.Organization(id: $0, paths: organizationPath) }
+            let previous = try file.edit { identities in
+                let previous = identities.accounts.first { $0.id == id.description }?.organization
+                identities.putAccount(id, organization: keepOrganization ? previous : named)
                 try identities.setQuotas(quotas, of: id)
+                return previous
             }
+            if let previous, named == nil, !keepOrganization { warn(ofRemoved: previous) }
+        }
+
+        private func warn(ofRemoved organization: IdentityFile.Organization) {
+            let paths = organization.paths.map { " --organization-path \($0)" }.joined()
+            StandardStreams.say(
+                "warning: without --keep-organization, account \(account) was removed from its organization. To undo this, repeat "
+                    + "the command with --organization \(organization.id)\(paths)"
+            )
         }
     }
 
