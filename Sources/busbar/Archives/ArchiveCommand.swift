@@ -85,6 +85,8 @@ struct ArchiveCommand: AsyncParsableCommand {
                     throw error
                 }
             }
+            // An empty input sends no batch, and would hide a wrong archive or address.
+            if count == 0 { _ = try send(LineBatches.Batch(firstLine: 1, bytes: []), client) }
             print("\(count) \(count == 1 ? "event was" : "events were") added.")
         }
 

@@ -17,8 +17,8 @@ def line(**fields):
     return json.dumps({**EVENT, "time": TIMES[0], **fields})
 
 
-def load(*lines):
-    command = [cluster.BUSBAR, "archive", "import", "all", "--admin", node.admin_url]
+def load(*lines, archive="all"):
+    command = [cluster.BUSBAR, "archive", "import", archive, "--admin", node.admin_url]
     return subprocess.run(command, input="\n".join(lines), capture_output=True, text=True, timeout=60, check=False)
 
 
@@ -33,6 +33,11 @@ equal(exported("2026-03-04T07:06:07+02:00", "2026-03-04T05:06:08Z"), TIMES[:2])
 equal(exported("2026-03-04T05:06:07.1Z", "2026-03-04T05:06:07.2Z"), TIMES[:1])
 forecast = subprocess.check_output([cluster.BUSBAR, "schedule", "next", "rate(1 day)", "--after", TIMES[1]], text=True)
 check("2026-03-05T05:06:07Z" in forecast, forecast)
+
+part("an empty input")
+equal(load().stdout, "0 events were added.\n")
+result = load(archive="missing")
+check(result.returncode and "missing" in result.stderr, result.stderr)
 
 part("wrong fields")
 for text, reason in [
