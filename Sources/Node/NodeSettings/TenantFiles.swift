@@ -116,8 +116,8 @@ package struct TenantFiles {
             guard !file.accounts.contains(where: { $0.id == account.description }) else {
                 throw Failure(
                     description:
-                        "\(identities.file) contains account \(account) already. `busbar key create --principal "
-                        + "\(account)` makes another access key"
+                        "\(identities.file) contains account \(account) already. For another access key, see "
+                        + "docs/operations/tenants.md#the-identity-file"
                 )
             }
             file.accounts.append(
