@@ -1,6 +1,7 @@
 import Delivery
 import EventModel
 import PeerProtocol
+import Queues
 import SansIO
 import ServiceKit
 import StorePorts
@@ -57,8 +58,38 @@ final class DeliveryData: DurableService {
             )
         } then: { [self] (page: [ParkedDelivery]) in
             guard let last = page.last else { return [] }
+            let piece = piece(of: page, to: target, unlessIn: localQueues(of: target)[...], in: move)
+            return [piece, deliveries(to: target, after: last.ref.event, in: move)]
+        }
+    }
+
+    /// The numbers of the target's queue and dead-letter queue, as far as this cell has them.
+    private func localQueues(of key: UInt64) -> [UInt64] {
+        let target = dispatcher.target(key)?.target
+        return [target?.revision.target.arn, target?.deadLetterQueue].compactMap { text in
+            text.flatMap { ARN($0) }.flatMap { QueueKey($0) }.flatMap(context.queues.queue)?.number
+        }
+    }
+
+    /// Omits deliveries that are already in a queue. The new cell renumbers both, so it could not recognize a repetition.
+    private func piece(
+        of page: [ParkedDelivery],
+        to target: UInt64,
+        unlessIn queues: ArraySlice<UInt64>,
+        in move: MoveContext
+    ) -> ExportStep {
+        guard let queue = queues.first else {
             move.totals.deliveries += UInt64(page.count)
-            return [.piece(.deliveries(target: target, page)), deliveries(to: target, after: last.ref.event, in: move)]
+            return .piece(.deliveries(target: target, page))
+        }
+        return .deferred { [self] completion in
+            // A retry leaves its retry queue in the write that adds its message.
+            let recoverable = page.filter { $0.attempts == 0 }.map(\.ref)
+            context.store.findQueued(recoverable[...], in: queue) { [self] queued in
+                let rest = page.filter { !queued.contains($0.ref) }
+                let steps = rest.isEmpty ? [] : [piece(of: rest, to: target, unlessIn: queues.dropFirst(), in: move)]
+                completion(.success(steps))
+            }
         }
     }
 
