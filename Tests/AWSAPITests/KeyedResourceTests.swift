@@ -95,6 +95,20 @@ import Testing
         scene.root("events:UpdateConnection", "'Name':'c','KmsKeyIdentifier':'',\(DenyScene.apiKey)")
     }
 
+    @Test func aConnectionNeedsNoAllowButPausesForADeny() {
+        scene.root("events:UpdateConnection", "'Name':'c','KmsKeyIdentifier':'\(scene.key)'")
+        scene.route(to: base.destination)
+        var denying = KeyScene.policy(KeyScene.owner, "'Principal':'*','Action':'kms:Decrypt'")
+        denying.replaceSubrange(denying.ranges(of: "Allow")[1], with: "Deny")
+        scene.kms("PutKeyPolicy", denying)
+        scene.put()
+        scene.pass(seconds: 300)
+        #expect(base.client.sent.isEmpty && base.router.keys.unavailableKeys.map(\.arn) == [scene.key])
+        scene.kms("PutKeyPolicy", KeyScene.policy(KeyScene.owner))
+        scene.pass(seconds: 2)
+        #expect(base.client.sent.count == 1 && base.receive("dead") == "")
+    }
+
     @Test func aSchedulePauses() {
         for _ in 0..<2 { scene.root("scheduler:CreateSchedule", schedule(queue, key: scene.key)) }
         let input = { scene.root("scheduler:GetSchedule", "'Name':'s'")["Target"]?.object?["Input"]?.string }

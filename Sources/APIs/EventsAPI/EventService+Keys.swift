@@ -42,9 +42,7 @@ extension EventService {
         -> Endpoints.ConnectionChange
     {
         let current = router.endpoints.connection(key)
-        let secret = "secret:events!connection/\(key.name)/*"
-        let arn = ARN(service: "secretsmanager", region: key.region, account: "\(key.account)", resource: secret)
-        let scope = KeyScope.secret(arn.description)
+        let scope = KeyScope.connection(key)
         let request = KeyRequest(change.keyIdentifier, former: current?.keyIdentifier, for: scope, by: call.keyUser)
         var change = change
         do throws(KeyFault) {

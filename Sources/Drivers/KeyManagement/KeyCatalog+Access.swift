@@ -54,7 +54,8 @@ extension KeyCatalog {
         let context = EncryptionContext([(names.key, names.arn)]).conditionKeys
         for action in access.actions {
             let all = action == "kms:DescribeKey" ? conditions : conditions + context
-            let request = AccessRequest(subject: user.subject, action: action, resource: resource, context: all)
+            var request = AccessRequest(subject: user.subject, action: action, resource: resource, context: all)
+            request.needsAllow = user.needsAllow
             if case .denied(let text) = decider.decide(request) { return KeyFault(resource.arn, .denied(text)) }
         }
         return nil
@@ -71,6 +72,16 @@ extension KeyCatalog {
         guard let arn = key(of: resource) else { return nil }
         let bus = bus()
         return fault(of: arn, .send, for: .bus(bus), by: .events(for: bus, of: resource.account))
+    }
+
+    /// Why deliveries cannot use the secrets of a connection. AWS reads them with a service-linked role, so no Allow is needed.
+    package func fault(of arn: String, forConnection key: ResourceKey) -> KeyFault? {
+        let scope = KeyScope.connection(key)
+        let events = KeyUser.events(for: scope.names.arn, of: key.account)
+        let via = "\(scope.names.service).\(key.region).amazonaws.com"
+        var user = KeyUser(events.subject, events.conditions + [("kms:ViaService", [via])])
+        user.needsAllow = false
+        return fault(of: arn, .receive, for: scope, by: user)
     }
 
     /// Records that a fault holds up a resource, for ``unavailableKeys``.

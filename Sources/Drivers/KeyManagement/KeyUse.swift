@@ -2,11 +2,14 @@ import Authorization
 import Encryption
 import EventModel
 import Queues
+import ServiceKit
 
 /// A principal that uses a key, with the condition keys of its request.
 package struct KeyUser {
     let subject: AccessRequest.Subject
     let conditions: ConditionValues
+    /// False if only a Deny can refuse this user.
+    var needsAllow: Bool = true
 
     package init(_ subject: AccessRequest.Subject, _ conditions: ConditionValues) {
         self.subject = subject
@@ -46,6 +49,12 @@ package enum KeyScope {
     case pipe(String)
     /// The secret of a connection.
     case secret(String)
+
+    package static func connection(_ key: ResourceKey) -> KeyScope {
+        let secret = "secret:events!connection/\(key.name)/*"
+        let arn = ARN(service: "secretsmanager", region: key.region, account: "\(key.account)", resource: secret)
+        return .secret(arn.description)
+    }
 
     /// The service in `kms:ViaService`, and the pair of the encryption context.
     var names: (service: String, key: String, arn: String) {

@@ -116,8 +116,8 @@ final class EndpointTarget: HTTPTarget {
 
     var destinationKey: NeededKey? {
         let destination = place.flatMap { endpoints.destination($0.address.key) }
-        let key = destination.flatMap { endpoints.connection(arn: $0.connection) }?.connection.boundKey
-        return key.map { NeededKey($0, fault: host.keys.fault(of: $0)) }
+        guard let found = destination.flatMap({ endpoints.connection(arn: $0.connection) }) else { return nil }
+        return found.connection.boundKey.map { NeededKey($0, fault: host.keys.fault(of: $0, forConnection: found.key)) }
     }
 
     /// Each request also contains the parameters of the target and of the connection.

@@ -132,7 +132,7 @@ final class TokenKeeper {
         guard let current = endpoints.connection(key), current.uuid == connection.uuid, current.sealed != nil else {
             return completion(.failure(missing))
         }
-        if let fault = current.boundKey.flatMap(context.keys.fault(of:)) {
+        if let bound = current.boundKey, let fault = context.keys.fault(of: bound, forConnection: key) {
             return completion(.failure(DeliveryFailure(fault)))
         }
         guard let credentials = endpoints.credentials(of: key) else {
