@@ -17,6 +17,9 @@ import Testing
         var progress = ReplayProgress(isTerminal: false)
         #expect(progress.next(["percent": 0]) == "0 %, 0 events")
         #expect(progress.next(["percent": 9]) == nil)
+        let waiting: JSONObject = ["percent": 9, "isOver": false, "reason": "The replay waits."]
+        #expect(progress.next(waiting) == "9 %, 0 events. The replay waits.")
+        #expect(progress.next(waiting) == nil)
         #expect(progress.next(half) == "50 %, 1 event, at 2026-01-15T12:00")
     }
 

@@ -10,7 +10,7 @@ public struct KeyFault: Error, Equatable, Sendable {
         case invalid(String)
     }
 
-    private static let messagePrefix: String = "The KMS key "
+    static let messagePrefix: String = "The KMS key "
 
     /// The key's ARN, or the identifier as given if it names no key.
     package let key: String

@@ -246,6 +246,7 @@ public struct StoreError: Error, Equatable, Sendable, CustomStringConvertible {
         case .full: "The store of the node is full."
         case .tooLarge: "The data is too large for one write."
         case .failed where message == Self.upgradeRequired: "The operator must \(Self.upgradeRequired)."
+        case .failed where message.hasPrefix(KeyFault.messagePrefix): message
         case .failed: "The store of the node failed."
         case .conflict: "Another change came first."
         case .corrupt: "Data in the store of the node is corrupt."

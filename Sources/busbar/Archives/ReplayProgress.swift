@@ -6,6 +6,7 @@ import NodeSettings
 struct ReplayProgress {
     let isTerminal: Bool
     private var told: Int?
+    private var toldReason: String?
     private static let width = 30
 
     init(isTerminal: Bool) { self.isTerminal = isTerminal }
@@ -23,11 +24,12 @@ struct ReplayProgress {
 
     func end() { if isTerminal { print() } }
 
-    /// The line for a replay that has come further since the last line.
+    /// The line for a replay that has come further since the last line, or has a new reason to wait.
     mutating func next(_ view: JSONObject) -> String? {
         let tenth = (view["percent"]?.integer ?? 0) / 10
-        guard tenth != told else { return nil }
-        told = tenth
+        let reason = view["isOver"]?.bool == false ? view["reason"]?.string : nil
+        guard tenth != told || (reason != nil && reason != toldReason) else { return nil }
+        (told, toldReason) = (tenth, reason)
         return Self.text(view)
     }
 
