@@ -126,18 +126,20 @@ final class RemoteBusTarget: TargetKind {
         target.event(for: attempt, head, to: path.destination, in: context).flatMap { envelope in
             let event = ArrivingEvent(bytes: envelope, start: 0)
             if let refusal = intake.rules.refusalToLeave(event, by: path) { return .failure(count(refusal, event)) }
-            return .success(
-                ForwardEntry(
-                    id: id,
-                    sourceAccount: target.account,
-                    principal: target.principal,
-                    session: target.session,
-                    bus: arn,
-                    traceHeader: head.traceHeader,
-                    envelope: envelope
-                )
-            )
+            return .success(directEntry(id, envelope, head.traceHeader))
         }
+    }
+
+    private func directEntry(_ id: DeliveryID, _ envelope: [UInt8], _ traceHeader: String) -> ForwardEntry {
+        ForwardEntry(
+            id: id,
+            sourceAccount: target.account,
+            principal: target.principal,
+            session: target.session,
+            bus: arn,
+            traceHeader: traceHeader,
+            envelope: envelope
+        )
     }
 
     private func entry(_ id: DeliveryID, _ envelope: [UInt8], _ hops: [String], _ traceHeader: String) -> ForwardEntry {
@@ -196,6 +198,7 @@ final class RemoteBusTarget: TargetKind {
         case .loop(let failure), .denied(let failure): return .failed(failure)
         case nil: break
         }
+        if target.isPiped { return .remote(destination, directEntry(.hypothetical, event.envelope, "")) }
         return .remote(destination, entry(.hypothetical, event.envelope, event.hops, ""))
     }
 }

@@ -4,6 +4,9 @@ import PeerProtocol
 
 /// A hypothetical event on its way to a target.
 package struct ForeseenEvent {
+    /// The id of an event that no cell need search its history for.
+    package static let noID: String = "00000000-0000-0000-0000-000000000000"
+
     package var envelope: [UInt8]
     /// The buses that passed the event on before the rule's bus, oldest first.
     package var hops: [String]

@@ -1,4 +1,5 @@
 import EventModel
+import Router
 import SansIO
 
 /// An event that nobody put, in the form that PutEvents would write.
@@ -10,7 +11,7 @@ public struct HypotheticalEvent: Sendable, Equatable {
     }
 
     /// The id of an event that names none.
-    static let noID = "00000000-0000-0000-0000-000000000000"
+    static let noID = ForeseenEvent.noID
 
     /// `source`
     public let source: String

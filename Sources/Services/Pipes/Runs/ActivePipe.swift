@@ -45,6 +45,8 @@ final class ActivePipe: BatchHandler {
     }
 
     func handle(_ batch: [PolledMessage], completion: @escaping (BatchOutcome) -> Void) {
+        // The stages of a batch are kept, because they learn of a pause in another cell.
+        uses = max(uses, Self.usesAtStart)
         guard let router, let (enrichment, target) = preparedStages(router) else {
             return completion(.failed(.unreadableParameters))
         }
