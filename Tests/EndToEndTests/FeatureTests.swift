@@ -89,6 +89,10 @@ import Testing
         )
     }
 
+    @Test func pipesWaitForRemoteKeysAndReportsQuoteNoEncryptedData() async throws {
+        expectSuccess(try await runWithCluster("tenant_keys_reports.py", ["west/west-1=*", "east/east-1=*"]))
+    }
+
     @Test func aReloadDoesWhatItCan() async throws {
         let nodes = ["shop/shop-1=111122223333,222233334444", "books/books-1=444455556666"]
         expectSuccess(try await runWithCluster("reload.py", nodes))

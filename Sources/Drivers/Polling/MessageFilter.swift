@@ -19,6 +19,8 @@ package struct MessageFilter {
     private static let maximumCharacters: Int = 4_096
     private static let reasonCharacters: Int = 120
 
+    /// Whether the patterns are under a tenant's key, so that no reason may quote them.
+    package var isEncrypted: Bool = false
     private var patterns: [Pattern] = []
 
     package init(patterns texts: [String]) throws(Fault) {
@@ -48,6 +50,7 @@ package struct MessageFilter {
             if matches == nil { isUndecided = true }
         }
         guard !isUndecided else { return .undecided }
+        guard !isEncrypted else { return .removed(reason: "it matches none of the encrypted patterns") }
         let demands = patterns.map { pattern -> String in
             guard let failure = (try? pattern.explain(record))?.branches.first?.failure else { return "no match" }
             let demand = "\(failure.path) must be \(failure.alternatives.joined(separator: " or "))"

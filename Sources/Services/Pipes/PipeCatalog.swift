@@ -97,6 +97,7 @@ package final class PipeCatalog {
             (definition.batchSize, definition.window, definition.filter) = (
                 settings.batchSize, settings.window, settings.filter
             )
+            definition.filter?.isEncrypted = pipe.boundKey != nil
         } else {
             version.defect = .unreadableParameters
         }

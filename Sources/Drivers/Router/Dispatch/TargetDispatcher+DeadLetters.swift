@@ -21,9 +21,8 @@ extension TargetDispatcher {
             let outcomes: [DeadLetterOutcome] = isErased.compactMap {
                 $0 ? .refused("the event was erased with its key") : sent.popFirst()
             }
-            context.history?.note(outcomes, of: letters, to: self.target(target)?.target.deadLetterQueue) {
-                place(target)
-            }
+            let queue = self.target(target)?.target.deadLetterQueue
+            context.history?.note(outcomes, of: redacted(letters, of: target), to: queue) { place(target) }
             completion(outcomes)
         }
         if intact.isEmpty { finish([]) } else { deadLetter(intact, target: target, limit: nil, completion: finish) }
@@ -166,6 +165,7 @@ extension TargetDispatcher {
     }
 
     package func record(_ fact: DeliveryFact, target: UInt64) {
+        let fact = redacted(fact, of: target)
         context.troubles.note(fact, of: target, now: context.clock)
         guard let revision = context.catalog.state.revision(target) else { return recordOrphan(fact, target) }
         let bus = revision.bus

@@ -7,7 +7,7 @@ extension TargetDispatcher {
     package func note(_ results: [DeliveryResult], of attempts: [DeliveryAttempt], began: Timestamp) {
         guard let target = attempts.first?.ref.target else { return }
         notePauses(in: results, of: target)
-        context.history?.note(results, of: attempts, to: { place(target) }, began: began)
+        context.history?.note(redacted(results, of: target), of: attempts, to: { place(target) }, began: began)
     }
 
     package func note(_ ref: DeliveryRef, postponedUntil due: Timestamp) {
