@@ -147,6 +147,8 @@ package final class QueuePoller: QueueWatcher {
     private func waitForHandler(_ failure: DeliveryFailure) {
         resumeAt = clock.now + Self.reviewInterval
         mayHaveMessages = false
+        // An open long poll would use up a receive of its messages.
+        source.endWait()
         let isWatched = source.watch(self)
         source.checkEmpty { [self] isEmpty in
             let isIdle = isWatched && isEmpty

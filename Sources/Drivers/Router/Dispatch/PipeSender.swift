@@ -10,7 +10,6 @@ package final class PipeSender {
     private let revision: TargetRevision
     private let arn: ARN
     private var prepared: (any TargetKind)?
-    private var remotePause: RemoteKeyPause?
     /// Stands for the revision's key in the duplicate windows of other cells. It is random, because the sequences of the attempts
     /// are not stored, so that another leader may use them again.
     private lazy var remoteKey: UInt64 = dispatcher.context.generator.next() >> 2 | 1 << 61
@@ -56,14 +55,14 @@ package final class PipeSender {
 
     /// Why the key of the destination cannot be used for the time being.
     package var keyPause: DeliveryFailure? {
-        kind.destinationKey?.fault.flatMap { $0.isFinal ? nil : DeliveryFailure($0) } ?? remotePause?.poll()
+        kind.destinationKey?.fault.flatMap { $0.isFinal ? nil : DeliveryFailure($0) }
     }
 
     /// The prepared target. A move or a reload can give the ARN to another kind.
     package var kind: any TargetKind {
         if let prepared, dispatcher.kinds.entry(for: arn)?.kind == type(of: prepared) { return prepared }
         let kind = dispatcher.kinds.prepare(revision)
-        (prepared, remotePause) = (kind, nil)
+        prepared = kind
         return kind
     }
 
@@ -93,9 +92,7 @@ package final class PipeSender {
 
     private func failure(_ outcome: DeliveryOutcome, of record: PipedRecord) -> DeliveryFailure? {
         switch outcome {
-        case .failed(let failure):
-            remotePause = RemoteKeyPause(failure, of: record, at: kind, context: dispatcher.context) ?? remotePause
-            return failure
+        case .failed(let failure): return failure
         case .discarded: return .permanent("NO_RESOURCE", "\(arn) does not exist.")
         case .settled, .delivered:
             guard record.wantsResponse, record.response == nil else { return nil }

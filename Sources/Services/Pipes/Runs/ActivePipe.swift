@@ -24,6 +24,7 @@ final class ActivePipe: BatchHandler {
     /// Nil while the pipe is idle, because stages take several kilobytes.
     private var stages: Stages?
     private var uses: Int = 0
+    private let gate: PipeGate = PipeGate()
 
     init(_ source: PipeSource, router: EventRouter) {
         self.source = source
@@ -45,8 +46,6 @@ final class ActivePipe: BatchHandler {
     }
 
     func handle(_ batch: [PolledMessage], completion: @escaping (BatchOutcome) -> Void) {
-        // The stages of a batch are kept, because they learn of a pause in another cell.
-        uses = max(uses, Self.usesAtStart)
         guard let router, let (enrichment, target) = preparedStages(router) else {
             return completion(.failed(.unreadableParameters))
         }
@@ -61,6 +60,7 @@ final class ActivePipe: BatchHandler {
             PipeStage(pipe, at: key, enrichment: $0, parameters: parameters, router: router)
         }
         let prepared: Stages = (enrichment, PipeStage(pipe, at: key, parameters: parameters, router: router))
+        prepared.target.gate = gate
         if uses > Self.usesAtStart {
             stages = prepared
             releaseStagesWhenIdle()

@@ -55,6 +55,7 @@ final class PipeRun {
         guard !items.isEmpty else { return proceedLater() }
         stage.call(records, in: router) { [self] failures, response in
             for case (let item, let failure?) in zip(items, failures) { fail(item, failure) }
+            for case (let record, let failure?) in zip(records, failures) { stage.gate?.note(failure, of: record) }
             if let response { read(response, to: items) }
             if pending.isEmpty { proceed() } else { proceedLater() }
         }

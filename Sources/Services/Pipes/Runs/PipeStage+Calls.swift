@@ -9,6 +9,8 @@ extension PipeStage {
     func capacity(in router: EventRouter) -> Result<Int, DeliveryFailure> {
         let kind = sender.kind
         if let pause = sender.keyPause { return .failure(pause) }
+        let mayRead = pollGate(in: router)
+        guard mayRead == .success(true) else { return mayRead.map { _ in 0 } }
         guard destination == .function, wantsResponse, !sender.isExternal, let functions = router.functionPort,
             let owner = AccountID(arn.account), router.context.hosts(owner),
             let function = functions.function(named: arn.description, region: arn.region, account: owner),

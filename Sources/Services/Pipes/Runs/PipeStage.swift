@@ -9,12 +9,15 @@ import ServiceKit
 final class PipeStage {
     /// The pipes that a message may pass. Lambda ends recursive invocations at the same depth.
     static let maximumPipes: UInt8 = 16
+    private static let defaultDetailType: String = "Event from aws:sqs"
 
     let arn: ARN
     let destination: Destination
     let sender: PipeSender
     let isEnrichment: Bool
     let wantsResponse: Bool
+    /// Only the target has one.
+    var gate: PipeGate?
     private let block: JSONObject
     private let template: PipeTemplate?
     private let parameters: RecordParameters
@@ -81,6 +84,12 @@ final class PipeStage {
         try sender.check()
     }
 
+    func pollGate(in router: EventRouter) -> Result<Bool, DeliveryFailure> {
+        let source = block["Source"]?.string ?? defaultSource
+        let detailType = block["DetailType"]?.string ?? Self.defaultDetailType
+        return gate?.poll(sender.kind, source: source, detailType: detailType, in: router.context) ?? .success(true)
+    }
+
     /// The limit for the payloads of one call together.
     var maximumCallBytes: Int {
         destination == .stateMachine ? 256 << 10 : wantsResponse ? PipedRecord.maximumBytes : 1 << 20
@@ -110,7 +119,7 @@ final class PipeStage {
         record.document = document
         record.sourceGroup = item.group
         record.wantsResponse = wantsResponse
-        (record.source, record.detailType) = (defaultSource, "Event from aws:sqs")
+        (record.source, record.detailType) = (defaultSource, Self.defaultDetailType)
         var trace = TraceContext(header: item.traceHeader)
         if trace == nil, countsPipe {
             let seconds = UInt64(truncatingIfNeeded: time.milliseconds / 1_000)
