@@ -68,6 +68,8 @@ package final class HostedQueue: QueueSource {
         }
     }
 
+    package var hasTenantKey: Bool { router?.hasTenantKey(key) == true }
+
     package func endWait() {
         let end = endLongPoll
         endLongPoll = nil

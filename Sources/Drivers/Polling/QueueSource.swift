@@ -15,6 +15,8 @@ package protocol QueueSource: AnyObject {
 
     /// Adds `QueueUrl` to the input and calls an operation. Completes exactly once, possibly inside this call.
     func call(_ operation: SourceOperation, _ input: JSONObject, completion: @escaping Completion)
+    /// Whether the messages, or what the handler adds to them, are known to be under a tenant's key.
+    var hasTenantKey: Bool { get }
     /// Asks the long poll in progress to complete early.
     func endWait()
     /// Subscribes to the queue; false if it cannot wake a watcher. The poller repeats this before each receive.
@@ -27,6 +29,7 @@ package protocol QueueSource: AnyObject {
 }
 
 extension QueueSource {
+    package var hasTenantKey: Bool { false }
     package func endWait() {}
     package func watch(_ watcher: any QueueWatcher) -> Bool { false }
     package func unwatch(_ watcher: any QueueWatcher) {}

@@ -1,4 +1,4 @@
-"""Pipes wait for a key of another cell, and reports name an unavailable key without quoting what it protects."""
+"""Pipes wait for a key of another account, and reports name an unavailable key without quoting what it protects."""
 
 import http.server
 import json
@@ -26,7 +26,7 @@ from harness import (
 )
 from pipe_scene import make_role
 
-MARK = "confidential"
+MARK, NEIGHBOUR = "confidential", "100000000001"
 
 
 class Echo(http.server.BaseHTTPRequestHandler):
@@ -41,42 +41,54 @@ class Echo(http.server.BaseHTTPRequestHandler):
         pass
 
 
-def start(cell, account, seeds):
+def start(cell, accounts, seeds):
     extra = {"encryption": {"rootKey": new_key(f"{cell}.key")}, "endpoints": {"allowedNetworks": ["127.0.0.0/8"]}}
-    return cluster.Node(cell, f"{cell}-1", [account], gossip={"seeds": seeds}, extra=extra).start()
+    return cluster.Node(cell, f"{cell}-1", accounts, gossip={"seeds": seeds}, extra=extra).start()
 
 
 def poller(name):
     return next(one for one in json.loads(west.run("map", "--json"))["pollers"] if one["name"] == name)
 
 
-east = start("east", B, [])
-west = start("west", A, [east.peer_address])
+east = start("east", [B], [])
+west = start("west", [A, NEIGHBOUR], [east.peer_address])
 until("the cells know each other", lambda: east.states().get("west-1") == west.states().get("east-1") == "alive")
 kms, events, sqs, pipes, iam = (west.client(name, A) for name in ("kms", "events", "sqs", "pipes", "iam"))
-far_kms, far_events, far_sqs = (east.client(name, B) for name in ("kms", "events", "sqs"))
+far_sqs = east.client("sqs", B)
 role = make_role(iam)
 
-part("a pipe stops reading while the key of its target in another cell is disabled")
+part("a pipe stops reading while the key of its target in another account is disabled")
 everyone = tools.policy({"Principal": "*", "Action": ["kms:*", "sqs:*"], "Resource": "*"})
-far_key = far_kms.create_key(Policy=everyone)["KeyMetadata"]["Arn"]
-far_sqs.create_queue(QueueName="out", Attributes={"KmsMasterKeyId": far_key, "Policy": everyone})
-far_events.create_event_bus(Name="out", KmsKeyIdentifier=far_key)
-far_events.put_permission(EventBusName="out", StatementId="a", Action="events:PutEvents", Principal=A)
-cluster.route(far_events, B, "out", "all", queue_arn(B, "out"), '{"source": ["Pipe bus"]}')
-far_kms.disable_key(KeyId=far_key)
+keys = []
+for node, account in ((east, B), (west, NEIGHBOUR)):
+    own_kms, own_events = node.client("kms", account), node.client("events", account)
+    key = own_kms.create_key(Policy=everyone)["KeyMetadata"]["Arn"]
+    node.client("sqs", account).create_queue(QueueName="out", Attributes={"KmsMasterKeyId": key, "Policy": everyone})
+    own_events.create_event_bus(Name="out", KmsKeyIdentifier=key)
+    own_events.put_permission(EventBusName="out", StatementId="a", Action="events:PutEvents", Principal=A)
+    cluster.route(own_events, account, "out", "all", queue_arn(B, "out"), '{"source": [{"prefix": "Pipe "}]}')
+    keys.append((own_kms, key))
 sqs.create_queue(QueueName="dead")
 redrive = json.dumps({"deadLetterTargetArn": queue_arn(A, "dead"), "maxReceiveCount": 2})
-targets = {"queue": queue_arn(B, "out"), "bus": bus_arn(B, "out")}
+targets = {"queue": queue_arn(B, "out"), "bus": bus_arn(B, "out"), "near": bus_arn(NEIGHBOUR, "out")}
 for name, target in targets.items():
-    sqs.create_queue(QueueName=name, Attributes={"RedrivePolicy": redrive, "VisibilityTimeout": "2"})
+    sqs.create_queue(QueueName=name, Attributes={"RedrivePolicy": redrive, "VisibilityTimeout": "4"})
     pipes.create_pipe(Name=name, RoleArn=role, Source=queue_arn(A, name), Target=target)
+    sqs.send_message(QueueUrl=name, MessageBody="first")
+check(all("first" in receive(far_sqs, "out", wait=20)["Body"] for _ in targets))
+for own_kms, key in keys:
+    own_kms.disable_key(KeyId=key)
+before = [poller(name)["received"] for name in targets]
+for name in targets:
     sqs.send_message(QueueUrl=name, MessageBody="kept")
-until("both wait", lambda: all(poller(name)["state"] == "blocked" and far_key in poller(name)["error"] for name in targets))
+until("all wait", lambda: all(poller(name)["state"] == "blocked" and "is disabled" in poller(name)["error"] for name in targets))
+for name in targets:
+    pipes.update_pipe(Name=name, RoleArn=role, Description="a new version knows nothing of the pause")
 asked = east.metrics()["busbar_peer_questions_total"]
-until("both have probed beyond the visibility timeout", lambda: east.metrics()["busbar_peer_questions_total"] >= asked + 8)
-equal([poller(name)["received"] for name in targets], [1, 1])
-far_kms.enable_key(KeyId=far_key)
+until("they have probed beyond the visibility timeout", lambda: east.metrics()["busbar_peer_questions_total"] >= asked + 12)
+equal([poller(name)["received"] for name in targets], [count + 1 for count in before])
+for own_kms, key in keys:
+    own_kms.enable_key(KeyId=key)
 check(all("kept" in receive(far_sqs, "out", wait=20)["Body"] for _ in targets))
 
 part("only the dead letter has an error that quotes an event under a key")
@@ -111,6 +123,14 @@ def reports(bus, note):
 
 equal(reports("keyed", MARK), [False] * 4)
 equal(reports("default", "ordinary"), [True, True, False, True])
+
+part("the status of a pipe hides such an error if the pipe or its source has a key")
+for name, attributes, fields in (("source", {"KmsMasterKeyId": key}, {}), ("own", {}, {"KmsKeyIdentifier": key}), ("none", {}, {})):
+    sqs.create_queue(QueueName=name, Attributes=attributes)
+    pipes.create_pipe(Name=name, RoleArn=role, Source=queue_arn(A, name), Target=echoes[1]["Arn"], **fields)
+    sqs.send_message(QueueUrl=name, MessageBody=MARK)
+    reason = until("the batch fails", lambda name=name: pipes.list_pipes(NamePrefix=name)["Pipes"][0].get("StateReason"))
+    check("status 401" in reason and (MARK in reason) == (name == "none"), name, reason)
 
 part("an export names the key")
 events.create_archive(ArchiveName="all", EventSourceArn=bus_arn(A, "keyed"), KmsKeyIdentifier=key)

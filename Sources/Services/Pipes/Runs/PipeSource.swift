@@ -52,6 +52,8 @@ final class PipeSource: QueueSource {
         current.call(operation, input, completion: completion)
     }
 
+    var hasTenantKey: Bool { row.record.boundKey != nil || hosted.hasTenantKey }
+
     func endWait() {
         hosted.endWait()
         external?.endWait()
