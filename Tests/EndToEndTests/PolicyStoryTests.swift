@@ -84,7 +84,10 @@ private struct PolicyStory {
             ("\(explain) \(bus) --principal 111122223333; echo status $?", "status 1"),
             ("echo '{}' > e.json; busbar policy simulate --event e.json --from 1 --bus x", "from must be an account's"),
             ("busbar policy simulate --event e.json --from 111122223333 --bus x", "bus must be the ARN"),
-            ("busbar policy simulate --event e.json --from 111122223333 --bus \(bus)", "the event needs source"),
+            (
+                "busbar policy simulate --event e.json --from 111122223333 --bus \(bus)",
+                "the event needs the strings source"
+            ),
             ("busbar policy check e.json", "missing element Statement (line 1, column 1)"),
             ("busbar policy check none.json", "none.json cannot be read"),
             ("busbar cluster members", "this node stands alone"),
