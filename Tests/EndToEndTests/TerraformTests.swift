@@ -73,6 +73,10 @@ private struct TerraformStory {
 
     func run() throws {
         expectSuccess(try terraform("init", "-input=false"))
+        let lock = try String(contentsOf: workspace.appendingPathComponent(".terraform.lock.hcl"), encoding: .utf8)
+        if lock.contains(/version += "5\./) {
+            try FileManager.default.removeItem(at: workspace.appendingPathComponent("provider6_override.tf"))
+        }
         expectSuccess(try terraform("apply", "-input=false", "-auto-approve"))
         // Status 0 means that nothing is to be changed; 2 that something is.
         expectSuccess(try terraform("plan", "-input=false", "-detailed-exitcode"))

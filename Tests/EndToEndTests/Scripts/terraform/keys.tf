@@ -30,9 +30,8 @@ resource "aws_cloudwatch_event_bus" "encrypted" {
 }
 
 resource "aws_cloudwatch_event_archive" "encrypted" {
-  name               = "tf-encrypted"
-  event_source_arn   = aws_cloudwatch_event_bus.encrypted.arn
-  kms_key_identifier = aws_kms_key.orders.arn
+  name             = "tf-encrypted"
+  event_source_arn = aws_cloudwatch_event_bus.encrypted.arn
 }
 
 resource "aws_sqs_queue" "encrypted" {
