@@ -195,6 +195,7 @@ package final class LocalBusTarget: TargetKind {
             return fault.isFinal ? .failed(DeliveryFailure(fault)) : .waiting([fault.detail])
         case .failure(.pending):
             return .waiting([IntakeRefusal.pendingText(arn)])
+        case .failure(.later): return .waiting(["Account \(destination.account) is moving."])
         case .failure(.unknownBus): return .dropped("there is no such bus")
         case .failure: return .failed(.unknownAccount(arn))
         }
