@@ -162,6 +162,28 @@ import Testing
         #expect(lines.last("PutRule")["sharedEventID"] != nil)
     }
 
+    @Test func aRepeatedFieldIsRecordedOnceWithTheValueThatTookEffect() {
+        call("PutRule", ["Name": "r", "EventPattern": #"{"source":["shop"]}"#])
+        let ignored = String(repeating: #""Targets":[{"Id":"ignored"}],"#, count: 20_000)
+        let effective = #""Targets":[{"Id":"ignored","Id":"t","Arn":"\#(queue)"}]"#
+        #expect(scene.events("PutTargets", #"{"Rule":"r",\#(ignored)\#(effective)}"#).status == 200)
+        #expect(lines.records.count(where: { $0["eventName"] == "PutTargets" }) == 1)
+        let recorded = lines.last("PutTargets")["requestParameters"]?.text
+        #expect(recorded == #"{"rule":"r","targets":[{"id":"t","arn":"\#(queue)"}]}"#)
+    }
+
+    @Test(arguments: ["1", "null", "[]", "{}", #""\u0001\u0001""#, #""\#(String(repeating: "😀", count: 20))""#])
+    func paddingNeitherGrowsARecordNorHidesAField(padding: String) {
+        call("PutRule", ["Name": "r", "EventPattern": #"{"source":["shop"]}"#])
+        let list = { (element: String) in "[\(Array(repeating: element, count: 100).joined(separator: ","))]" }
+        let first = #"{"RetryPolicy":{"x":\#(list(list(padding)))},"Id":"a","Arn":"\#(queue)-a"}"#
+        scene.events("PutTargets", #"{"Targets":[\#(first),{"Id":"b","Arn":"\#(queue)-b"}],"Rule":"r"}"#)
+        let record = JSONValue.object(lines.last("PutTargets")).text
+        #expect(record.contains("\(queue)-a") && record.contains("\(queue)-b") && record.contains(#""rule":"r""#))
+        scene.events("PutTargets", #"{"Targets":\#(list(list(padding))),"Rule":"r"}"#)
+        #expect(lines.texts.count == 3 && lines.texts.allSatisfy { $0.utf8.count < 65_536 })
+    }
+
     @Test func everyOperationIsDeclared() {
         let services: [any APIService] = [
             EventService(router: scene.router), FunctionService(router: scene.router),
@@ -169,7 +191,9 @@ import Testing
             ScheduleService(router: scene.router), IdentityService(router: scene.router, digest: WeakDigest()),
         ]
         for model in services.map(\.model) {
-            let missing = model.operations.keys.filter { AuditRule.declared($0, in: model.audit) == nil }
+            let missing = model.operations.filter {
+                $1.actions.isEmpty && AuditRule.declared($0, in: model.audit) == nil
+            }
             #expect(missing.isEmpty, "\(model.name): declare them in AuditRule.swift")
         }
     }

@@ -24,7 +24,7 @@ import Testing
             where name != "TailEvents" && !["sources", "inspect"].contains(model.name)
                 && operation.rest?.path.hasPrefix("/busbar/") != true
             {
-                let declared = model.ignoredFields.filter { $0.operations.contains(name) }.map(\.path)
+                let declared = operation.ignoredFields.map(\.path)
                 let listed = inventory.removeValue(forKey: "\(model.name):\(name)")
                 #expect(listed == Set(declared), "\(model.name):\(name)")
             }

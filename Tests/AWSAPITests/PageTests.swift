@@ -18,19 +18,22 @@ import Testing
         }
     }
 
-    private func page(_ input: JSONObject) throws -> Page {
+    private func page<Names: RandomAccessCollection>(_ input: JSONObject, of names: Names, prefix: String? = nil) throws
+        -> (names: [String], token: String?) where Names.Element == String, Names.Index == Int
+    {
         var checker = ConstraintChecker(input)
-        return try Page(&checker)
+        let output = try Page(&checker).output("Items", names, prefix: prefix) { ["Name": .string($0)] }
+        return (output["Items"]?.array?.compactMap { $0.object?["Name"]?.string } ?? [], output["NextToken"]?.string)
     }
 
     @Test func aPageReadsNoMoreOfALongList() throws {
         var reads: [Int] = []
         for count in [1_000, 100_000] {
             let names = Names(count)
-            let first = try page(["Limit": 10]).cut(names)
+            let first = try page(["Limit": 10], of: names)
             let token = try #require(first.token)
-            let second = try page(["Limit": 10, "NextToken": .string(token)]).cut(names)
-            #expect(first.names.startIndex == 0 && second.names.startIndex == 10 && second.names.count == 10)
+            let second = try page(["Limit": 10, "NextToken": .string(token)], of: names)
+            #expect(first.names[0] == "bus-1000000" && second.names[0] == "bus-1000010" && second.names.count == 10)
             reads.append(names.reads)
         }
         #expect(reads[1] <= reads[0] + 60, "a binary search takes seven steps more")
@@ -38,13 +41,13 @@ import Testing
 
     @Test func aPrefixChoosesNames() throws {
         let names = ["a", "b-1", "b-2", "b-3", "c"]
-        let first = try page(["Limit": 2]).cut(names, prefix: "b-")
+        let first = try page(["Limit": 2], of: names, prefix: "b-")
         #expect(Array(first.names) == ["b-1", "b-2"])
         let token = try #require(first.token)
-        let second = try page(["Limit": 2, "NextToken": .string(token)]).cut(names, prefix: "b-")
+        let second = try page(["Limit": 2, "NextToken": .string(token)], of: names, prefix: "b-")
         #expect(Array(second.names) == ["b-3"] && second.token == nil)
-        let none = try page([:]).cut(names, prefix: "d")
-        let all = try page([:]).cut(names)
+        let none = try page([:], of: names, prefix: "d")
+        let all = try page([:], of: names)
         #expect(none.names.isEmpty && all.names.count == 5)
     }
 }

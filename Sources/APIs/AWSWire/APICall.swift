@@ -63,7 +63,7 @@ public struct APICall {
     public var requestID: String
     /// The time of the request.
     public var now: Timestamp
-    /// The members of the request.
+    /// The fields of the request. No object repeats a name, so policies, handler and audit log read the same values.
     public var input: JSONObject
     /// `scheme://host[:port]` by which the client reached the server.
     public var endpoint: String
@@ -106,7 +106,7 @@ public struct APICall {
         self.region = region
         self.requestID = requestID
         self.now = now
-        self.input = input
+        self.input = JSONValue.object(input).withoutRepeatedNames?.object ?? input
         self.endpoint = endpoint
         self.sourceAddress = sourceAddress
         self.isSecure = isSecure

@@ -64,10 +64,11 @@ package struct AuditMembers: Sendable, ExpressibleByStringLiteral {
         var result = JSONObject()
         for member in object.members {
             guard let entry = entries.first(where: { $0.name.utf8.elementsEqual(member.key.utf8) }) else { continue }
+            room.beginField()
             let value: JSONValue
             switch entry.form {
             case .shown: value = room.cut(member.value)
-            case .hidden: value = Self.hiddenValue
+            case .hidden: value = room.cut(Self.hiddenValue)
             case .map: value = room.cut(member.value, keepsKeys: true)
             case .parts(let parts): value = parts.shown(of: member.value, within: &room)
             }
@@ -79,9 +80,8 @@ package struct AuditMembers: Sendable, ExpressibleByStringLiteral {
     private func shown(of value: JSONValue, within room: inout AuditRoom) -> JSONValue {
         switch value {
         case .object(let object): .object(shown(of: object, within: &room))
-        case .array(let elements):
-            .array(elements.prefix(AuditRoom.elements).map { shown(of: $0, within: &room) })
-        default: Self.hiddenValue
+        case .array(let elements): room.cut(elements, areDeclared: true) { shown(of: $0, within: &$1) }
+        default: room.cut(Self.hiddenValue)
         }
     }
 
@@ -107,23 +107,34 @@ struct AuditRoom {
     static let elements = 100
     /// The longest text, in characters.
     static let characters = 4_096
-    /// What all texts of a record may have together.
-    private var left = 32_768
+    /// The bytes that all values may have together, as the file escapes them.
+    private var left: Int
+    /// For fields that come after a large one, so that padding cannot hide what a call did.
+    private var reserve: Int = 16_384
+    private static let fieldBytes: Int = 512
+
+    init(bytes: Int = 32_768) { left = bytes }
+
+    mutating func beginField() {
+        let added = min(reserve, max(0, Self.fieldBytes - max(left, 0)))
+        guard added > 0 else { return }
+        (left, reserve) = (max(left, 0) + added, reserve - added)
+    }
 
     /// The name of a member as CloudTrail writes it.
     static func lowered(_ name: String) -> String { name.prefix(1).lowercased() + name.dropFirst() }
 
     /// The value without what is too long. Recursion is bounded by the nesting, which parsing bounded.
     mutating func cut(_ value: JSONValue, keepsKeys: Bool = false) -> JSONValue {
+        left -= 8
         switch value {
         case .null, .bool: return value
-        case .number(let lexeme): return lexeme.utf8.count > 64 ? .string(cut(lexeme)) : value
+        case .number(let lexeme) where lexeme.utf8.count > 64: return .string(cut(lexeme))
+        case .number(let lexeme):
+            left -= lexeme.utf8.count
+            return value
         case .string(let text): return .string(cut(text))
-        case .array(let elements):
-            var shown: [JSONValue] = []
-            for element in elements.prefix(Self.elements) where left > 0 { shown.append(cut(element)) }
-            if shown.count < elements.count { shown.append(.string("... \(elements.count - shown.count) more")) }
-            return .array(shown)
+        case .array(let elements): return cut(elements, areDeclared: false) { $1.cut($0) }
         case .object(let object):
             var shown = JSONObject()
             for member in object.members.prefix(Self.elements) where left > 0 {
@@ -136,12 +147,34 @@ struct AuditRoom {
         }
     }
 
+    /// The first elements of a list, as `show` gives them.
+    mutating func cut(_ elements: [JSONValue], areDeclared: Bool, show: (JSONValue, inout AuditRoom) -> JSONValue)
+        -> JSONValue
+    {
+        var shown: [JSONValue] = []
+        for element in elements.prefix(Self.elements) {
+            if areDeclared, element.object != nil { beginField() }
+            guard left > 0 else { break }
+            left -= 24
+            shown.append(show(element, &self))
+        }
+        if shown.count < elements.count { shown.append(.string("... \(elements.count - shown.count) more")) }
+        return .array(shown)
+    }
+
     /// The beginning of a text that is too long.
     mutating func cut(_ text: String) -> String {
-        let limit = min(Self.characters, max(left, 0))
-        left -= min(text.utf8.count, limit) + 8
-        guard text.utf8.count > limit else { return text }
-        let start = String(String.UnicodeScalarView(text.unicodeScalars.prefix(limit)))
-        return start.utf8.count == text.utf8.count ? text : "\(start)... (\(text.utf8.count) bytes)"
+        var count = 0
+        for scalar in text.unicodeScalars.prefix(Self.characters) {
+            guard left > 0 else { break }
+            // An escape has up to six bytes, or twelve for a surrogate pair.
+            let isPlain = (0x20..<0x7F).contains(scalar.value)
+            left -= !isPlain ? 6 * scalar.utf16.count : scalar == "\"" || scalar == "\\" ? 2 : 1
+            count += 1
+        }
+        let start = String(String.UnicodeScalarView(text.unicodeScalars.prefix(count)))
+        guard start.utf8.count < text.utf8.count else { return text }
+        left -= 24
+        return "\(start)... (\(text.utf8.count) bytes)"
     }
 }

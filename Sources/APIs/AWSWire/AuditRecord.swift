@@ -83,17 +83,21 @@ public struct AuditRecord: Sendable {
 
     /// The record as CloudTrail writes it.
     var json: JSONObject {
-        var room = AuditRoom()
+        // Each field that a client chooses has a room of its own.
+        func cut(_ text: String) -> JSONValue {
+            var room = AuditRoom(bytes: 4_096)
+            return .string(room.cut(text))
+        }
         var record: JSONObject = [
             "eventVersion": "1.09", "userIdentity": .object(identity),
             "eventTime": .string(CivilTime(time).iso8601), "eventSource": .string(source),
-            "eventName": .string(room.cut(name)), "awsRegion": .string(region), "sourceIPAddress": .string(address),
-            "userAgent": .string(room.cut(userAgent)),
+            "eventName": cut(name), "awsRegion": cut(region), "sourceIPAddress": .string(address),
+            "userAgent": cut(userAgent),
         ]
         func add(_ key: String, _ value: JSONValue) { record.members.append(.init(key: key, value: value)) }
         if let error {
             add("errorCode", .string(error.code))
-            add("errorMessage", .string(room.cut(error.message)))
+            add("errorMessage", cut(error.message))
         }
         add("requestParameters", parameters.map(JSONValue.object) ?? .null)
         add("responseElements", response.map(JSONValue.object) ?? .null)
@@ -135,7 +139,7 @@ public struct AuditRecord: Sendable {
             return identity
         case .unknown(let key):
             var identity: JSONObject = ["type": "Unknown"]
-            identity["accessKeyId"] = key.map(JSONValue.string)
+            identity["accessKeyId"] = key.map { .string(String($0.prefix(128))) }
             return identity
         case .remote(let caller):
             return [

@@ -22,7 +22,11 @@ package final class AuditRule: Sendable {
         self.name = name
     }
 
-    private static let read = AuditRule(.read)
+    package static func change(_ members: AuditMembers, name: String? = nil) -> AuditRule {
+        AuditRule(.change, members, name: name)
+    }
+
+    package static let read = AuditRule(.read)
     package static let data = AuditRule(.data)
     /// For an operation that nobody has declared: it counts as a change, and its members are not shown.
     static let unknown = AuditRule(.change)

@@ -1,24 +1,31 @@
 import Authorization
 
-/// A service whose resources callers of other cells can use, as far as their policies allow.
-package protocol CrossAccountService: APIService {
-    /// The error for a caller that a policy refuses.
-    var accessDenied: AWSErrorKind { get }
-
-    /// What a call does to a resource of another account than the caller's. Nil for any other call, which never leaves its cell.
-    func foreignAccess(of operation: String, _ call: APICall) -> ForeignAccess?
+extension ServiceModel {
+    package mutating func addLegacyForeignAccess(
+        _ decider: any AccessDecider,
+        _ denied: AWSErrorKind,
+        _ access: @escaping (String, APICall) -> ForeignAccess?
+    ) {
+        for name in operations.keys {
+            operations[name]?.foreignAccess = { call in
+                guard let found = access(name, call) else { return nil }
+                return ForeignAccess(action: found.action, resource: found.resource, wait: found.wait) { resource in
+                    let request = AccessRequest(
+                        subject: call.caller.subject,
+                        action: found.action,
+                        resource: resource,
+                        context: call.conditionContext
+                    )
+                    if case .denied(let text) = decider.decide(request) { return AWSError(denied, text) }
+                    return nil
+                }
+            }
+        }
+    }
 }
 
-/// An action on a resource of another account.
-package struct ForeignAccess {
-    package let action: String
-    package let resource: PolicyResource
-    /// How long the operation itself may wait, for a message or a function.
-    package let wait: Duration
-
+extension ForeignAccess {
     package init(action: String, resource: PolicyResource, wait: Duration) {
-        self.action = action
-        self.resource = resource
-        self.wait = wait
+        self.init(action: action, resource: resource, wait: wait) { _ in nil }
     }
 }

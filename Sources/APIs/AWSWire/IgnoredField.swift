@@ -19,7 +19,7 @@ package struct IgnoredField: Sendable {
     ///   - applies: whether a value asks for something that Busbar does not do. Null, false and empty texts and lists never do.
     package init(
         _ path: String,
-        of operations: [String],
+        of operations: [String] = [],
         _ consequence: String,
         when applies: @escaping @Sendable (_ value: JSONValue, _ parent: JSONObject) -> Bool = { _, _ in true }
     ) {
@@ -32,7 +32,7 @@ package struct IgnoredField: Sendable {
     /// Parameters beside a target's `Arn` that have an effect only for the targets that `isUsed` selects.
     package static func targetParameters(
         _ path: String,
-        of operations: [String],
+        of operations: [String] = [],
         usedBy isUsed: @escaping @Sendable (ARN) -> Bool = { _ in false }
     ) -> IgnoredField {
         IgnoredField(path, of: operations, "the parameters are for another kind of target") { _, target in

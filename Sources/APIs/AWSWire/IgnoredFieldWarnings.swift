@@ -21,7 +21,7 @@ package final class IgnoredFieldWarnings {
     /// Wraps the operations that have ignored fields.
     func watch(_ model: inout ServiceModel) {
         for (name, operation) in model.operations {
-            let fields = model.ignoredFields.filter { $0.operations.contains(name) }
+            let fields = operation.ignoredFields
             guard !fields.isEmpty else { continue }
             model.operations[name]?.run = watching(operation.run, named: "\(model.name):\(name)", for: fields)
         }

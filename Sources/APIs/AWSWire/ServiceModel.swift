@@ -22,6 +22,8 @@ public struct ServiceModel {
     public var signatureDialect: SigV4Dialect
     /// The error of calls that come too fast, which clients repeat later.
     public var throttling: AWSErrorKind
+    /// The error of calls that a policy refuses.
+    package var accessDenied: AWSErrorKind = .accessDenied
     /// The operations by name.
     public var operations: [String: ServiceOperation]
     /// What the audit log records of each operation, except those that only read.
@@ -82,8 +84,16 @@ public struct ServiceOperation {
     package var readBody: ((_ body: [UInt8], _ parsed: (any AnyObject & Sendable)?) -> APIOperation?)?
     /// Runs an ``UnsignedCall`` in place of ``run``.
     package var runUnsigned: UnsignedOperation?
-    /// What the audit log records; set when the operation is served.
+    /// What the audit log records.
     var audit = AuditRule.unknown
+    /// The actions that the policies are asked about, beginning with the operation's own.
+    package internal(set) var actions: [DeclaredAction] = []
+    /// Why the pipeline does not ask about the operation's own action; nil if it does.
+    package internal(set) var exemption: String?
+    /// The request fields that are accepted and have no effect.
+    package internal(set) var ignoredFields: [IgnoredField] = []
+    /// What a call does to a resource of another account; nil if calls never leave their cell.
+    package internal(set) var foreignAccess: ((APICall) -> ForeignAccess?)?
 
     /// Creates an operation.
     public init(

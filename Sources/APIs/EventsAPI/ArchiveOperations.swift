@@ -7,45 +7,48 @@ import StorePorts
 
 /// Operations on archives (spec: control §4.7, patterns §7.3).
 extension EventService {
-    func addArchiveOperations() {
-        addChange("CreateArchive") { [unowned self] call, answer throws(AWSError) in try createArchive(call, answer) }
-        addChange("UpdateArchive") { [unowned self] call, answer throws(AWSError) in try updateArchive(call, answer) }
-        addChange("DeleteArchive") { [unowned self] call, answer throws(AWSError) in
-            let address = try authorize(call, "events:DeleteArchive", on: archiveReference(call))
-            let answer = releasing(address.keyed, answer)
-            router.deleteArchive(address) { answer($0.emptyAnswer) }
+    private typealias NewArchive = Request<ArchiveAddress, (String, ArchiveChange)>
+    private typealias ArchiveFilter = (prefix: String?, source: String?, state: String?, page: Page)
+
+    var archiveOperations: [DeclaredOperation] {
+        let archive = Resolver(["archive"], field: "ArchiveName", length: 1...48, pattern: .name) { [self] name, call in
+            resources.archive(ArchiveAddress(region: call.region, account: call.caller.account, name: name))
         }
-        addChange("DescribeArchive") { [unowned self] call, answer throws(AWSError) in
-            try describeArchive(call, answer)
-        }
-        addChange("ListArchives") { [unowned self] call, answer throws(AWSError) in try listArchives(call, answer) }
+        let audit = AuditRule.change(
+            "ArchiveName EventSourceArn Description EventPattern RetentionDays KmsKeyIdentifier"
+        )
+        let states = ["ENABLED", "DISABLED", "CREATING", "UPDATING", "CREATE_FAILED", "UPDATE_FAILED"]
+        return [
+            AWSOperation("CreateArchive", on: archive, audit: audit) { [self] input in
+                let source = input.string("EventSourceArn", required: true, length: 1...1_600, pattern: .eventSourceARN)
+                return (source ?? "", readArchiveChange(&input))
+            }
+            .requiring("events:CreateArchive", on: "event-bus") { [self] request throws(AWSError) in
+                // The bus of another account is answered like one that does not exist.
+                let bus = try sourceBus(request.fields.0)
+                return bus.account == request.address.account ? resources.bus(bus).resource : nil
+            }
+            .run(createArchive),
+            AWSOperation("UpdateArchive", on: archive, audit: audit, decode: readArchiveChange).run(updateArchive),
+            AWSOperation("DeleteArchive", on: archive, audit: .change("ArchiveName")).run { [self] request, answer in
+                let answer = releasing(request.address.keyed, answer)
+                router.deleteArchive(request.address) { answer($0.emptyAnswer) }
+            },
+            AWSOperation("DescribeArchive", on: archive, audit: .read).run(describeArchive),
+            AWSOperation("ListArchives", on: .account, audit: .read) { input throws(AWSError) -> ArchiveFilter in
+                (
+                    input.string("NamePrefix", length: 1...48, pattern: .name),
+                    input.string("EventSourceArn", length: 1...1_600, pattern: .eventSourceARN),
+                    input.string("State", oneOf: states), try Page(&input)
+                )
+            }
+            .run(listArchives),
+        ]
     }
 
-    /// Reads `ArchiveName`; archives belong to the caller's account.
-    private func archiveReference(
-        _ call: APICall,
-        also: (inout ConstraintChecker) throws(AWSError) -> Void = { _ in }
-    ) throws(AWSError) -> Resolved<ArchiveAddress> {
-        var checker = ConstraintChecker(call.input)
-        let name = checker.string("ArchiveName", required: true, length: 1...48, pattern: .name) ?? ""
-        try also(&checker)
-        try checker.finish()
-        return resources.archive(ArchiveAddress(region: call.region, account: call.caller.account, name: name))
-    }
-
-    private func createArchive(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var source = ""
-        var change = ArchiveChange()
-        let resolved = try archiveReference(call) { checker throws(AWSError) in
-            source = checker.string("EventSourceArn", required: true, length: 1...1_600, pattern: .eventSourceARN) ?? ""
-            change = readArchiveChange(&checker)
-        }
-        let bus = try sourceBus(source)
-        let address = try authorize(call, "events:CreateArchive", on: resolved)
-        // The bus of another account is answered like one that does not exist.
-        if bus.account == call.caller.account {
-            try authorize(call, "events:CreateArchive", on: resources.bus(bus))
-        }
+    private func createArchive(_ request: NewArchive, _ answer: @escaping Respond) throws(AWSError) {
+        let (call, address, change) = (request.call, request.address, request.fields.1)
+        let bus = try sourceBus(request.fields.0)
         try asking { () throws(CatalogError) in try catalog.state.checkNewArchive(address, of: bus) }
         if let pattern = change.pattern, !pattern.isEmpty { try checkPattern(pattern) }
         binding(address.keyed, on: bus, isNew: true, call, answer) { [self] answer in
@@ -53,10 +56,10 @@ extension EventService {
         }
     }
 
-    private func updateArchive(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var change = ArchiveChange()
-        let resolved = try archiveReference(call) { checker throws(AWSError) in change = readArchiveChange(&checker) }
-        let address = try authorize(call, "events:UpdateArchive", on: resolved)
+    private func updateArchive(_ request: Request<ArchiveAddress, ArchiveChange>, _ answer: @escaping Respond)
+        throws(AWSError)
+    {
+        let (call, address, change) = (request.call, request.address, request.fields)
         guard !change.isEmpty else {
             throw .validation("At least one of EventPattern, RetentionDays or Description must be provided.")
         }
@@ -84,8 +87,9 @@ extension EventService {
         return bus
     }
 
-    private func describeArchive(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        let address = try authorize(call, "events:DescribeArchive", on: archiveReference(call))
+    private func describeArchive(_ request: Request<ArchiveAddress, Void>, _ answer: @escaping Respond) throws(AWSError)
+    {
+        let address = request.address
         let archive = try asking { () throws(CatalogError) in try catalog.state.existingArchive(address) }
         router.sizes(of: [archive]) { [self] result in
             answer(
@@ -101,35 +105,31 @@ extension EventService {
         }
     }
 
-    private func listArchives(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let prefix = checker.string("NamePrefix", length: 1...48, pattern: .name)
-        let source = checker.string("EventSourceArn", length: 1...1_600, pattern: .eventSourceARN)
-        let states = ["ENABLED", "DISABLED", "CREATING", "UPDATING", "CREATE_FAILED", "UPDATE_FAILED"]
-        let wanted = checker.string("State", oneOf: states)
-        let page = try Page(&checker)
-        try checker.finish()
-        try authorizeWithoutResource(call, "events:ListArchives")
+    private func listArchives(_ request: Request<AccountID, ArchiveFilter>, _ answer: @escaping Respond)
+        throws(AWSError)
+    {
+        let (call, (prefix, source, wanted, page)) = (request.call, request.fields)
         guard [prefix, source, wanted].count(where: { $0 != nil }) <= 1 else {
             throw .validation(
                 "At most one filter is allowed for ListArchives. Use either : State, EventSourceArn, or NamePrefix."
             )
         }
         let bus = try source.map(ownSource(call))
-        let found = archives(of: call) { archive, address in
-            (bus == nil || archive.bus == bus) && (wanted == nil || state(of: archive, address) == wanted)
+        let names = catalog.state.archiveNames(of: request.address, region: call.region)
+        let (archives, last) = page.cut(names, prefix: prefix) { name -> (archive: Archive, address: ArchiveAddress)? in
+            let address = ArchiveAddress(region: call.region, account: request.address, name: name)
+            guard let archive = catalog.state.archive(address), bus == nil || archive.bus == bus,
+                wanted == nil || state(of: archive, address) == wanted
+            else { return nil }
+            return (archive, address)
         }
-        let (shown, token) = page.cut(found.map(\.address.name), prefix: prefix)
-        let archives = found[shown.startIndex..<shown.endIndex]
         router.sizes(of: archives.map(\.archive)) { [self] result in
             answer(
                 result.mapError(CatalogError.store).answer { sizes in
                     let items = zip(archives, sizes).map { found, size in
                         JSONValue.object(summary(found.archive, found.address, size))
                     }
-                    var output: JSONObject = ["Archives": .array(items)]
-                    output.put("NextToken", token)
-                    return output
+                    return page.output("Archives", items, continuingAfter: last)
                 }
             )
         }
@@ -142,18 +142,6 @@ extension EventService {
             guard bus.account == call.caller.account else { throw AWSError(CatalogError.noSuchBus(bus.name)) }
             _ = try asking { () throws(CatalogError) in try catalog.state.existingBus(bus) }
             return bus
-        }
-    }
-
-    /// The archives of the caller's account in the region that fulfil a condition, sorted by name.
-    private func archives(
-        of call: APICall,
-        where isWanted: (Archive, ArchiveAddress) -> Bool
-    ) -> [(archive: Archive, address: ArchiveAddress)] {
-        catalog.state.archiveNames(of: call.caller.account, region: call.region).compactMap { name in
-            let address = ArchiveAddress(region: call.region, account: call.caller.account, name: name)
-            guard let archive = catalog.state.archive(address), isWanted(archive, address) else { return nil }
-            return (archive, address)
         }
     }
 

@@ -1,4 +1,5 @@
 import AWSWire
+import Authorization
 import EventModel
 import Partners
 import Router
@@ -6,40 +7,54 @@ import SansIO
 
 /// Operations on event buses (spec: control §4.1).
 extension EventService {
-    func addBusOperations() {
-        addChange("CreateEventBus") { [unowned self] call, answer throws(AWSError) in try createBus(call, answer) }
-        addChange("UpdateEventBus") { [unowned self] call, answer throws(AWSError) in try updateBus(call, answer) }
-        addChange("DeleteEventBus") { [unowned self] call, answer throws(AWSError) in try deleteBus(call, answer) }
-        addImmediate("DescribeEventBus") { [unowned self] call throws(AWSError) in try describeBus(call) }
-        addImmediate("ListEventBuses") { [unowned self] call throws(AWSError) in try listBuses(call) }
+    private typealias NewBus = (source: String?, attributes: BusAttributes, tags: TagList)
+
+    var busOperations: [DeclaredOperation] {
+        let ignored = [
+            IgnoredField("DeadLetterConfig.Arn", "only the dead-letter queues of targets get events"),
+            IgnoredField("LogConfig", "buses write no logs; use busbar explain or busbar tail") { value, _ in
+                value.object?["Level"]?.string ?? "OFF" != "OFF"
+            },
+        ]
+        let created: AuditMembers = "Name EventSourceName Description KmsKeyIdentifier DeadLetterConfig LogConfig Tags"
+        let updated: AuditMembers = "Name Description KmsKeyIdentifier DeadLetterConfig LogConfig"
+        return [
+            AWSOperation("CreateEventBus", on: ownBus("Name", required: true), audit: .change(created)) {
+                ($0.sourceName("EventSourceName", required: false), BusAttributes(&$0), Self.tags.read(&$0)) as NewBus
+            }
+            .validating(checkBusName)
+            .tagging(as: "events:TagResource") { $0.fields.tags }
+            .checking(
+                .init("events:CreateEventBus", on: ["event-source"], keys: TagList.conditionKeys),
+                step: checkSource
+            )
+            .ignoring(ignored).run(createBus),
+            AWSOperation("UpdateEventBus", on: ownBus("Name"), audit: .change(updated)) { BusAttributes(&$0) }
+                .ignoring(ignored).run(updateBus),
+            AWSOperation("DeleteEventBus", on: ownBus("Name", required: true), audit: .change("Name")).run(deleteBus),
+            AWSOperation("DescribeEventBus", on: anyBus("Name"), audit: .read).returning(describeBus),
+            AWSOperation("ListEventBuses", on: .account, audit: .read) { input throws(AWSError) in
+                (input.string("NamePrefix", length: 1...256, pattern: .busName), try Page(&input))
+            }
+            .returning(listBuses),
+        ]
     }
 
-    private func createBus(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let name = checker.string("Name", required: true, length: 1...256, pattern: .busName) ?? ""
-        let source = checker.sourceName("EventSourceName", required: false)
-        let attributes = BusAttributes(&checker)
-        let tags = TagList(&checker)
-        try checker.finish()
-        try checkBusName(name, source: source)
-        let resolved = resources.bus(call.ownBus(name))
-        let address = try authorize(call, "events:CreateEventBus", on: resolved, context: tags.tags.requestContext)
-        try authorizeTagging(tags, call, on: resolved)
+    private func checkSource(_ request: Request<BusAddress, NewBus>) throws(AWSError) {
+        guard request.fields.source != nil else { return }
+        let source = resources.eventSource(of: request.address).resource
+        try request.access.require("events:CreateEventBus", on: source, conditions: request.fields.tags.conditions)
+    }
+
+    private func createBus(_ request: Request<BusAddress, NewBus>, _ answer: @escaping Respond) {
+        let (call, address, source) = (request.call, request.address, request.fields.source)
         var bus = Bus(created: call.now)
-        attributes.apply(to: &bus)
-        bus.tags = try tags.checked()
+        request.fields.attributes.apply(to: &bus)
+        bus.tags = request.fields.tags.tags
         let output = { (bus: Bus) -> JSONObject? in
             var output: JSONObject = ["EventBusArn": .string(address.arn)]
             bus.putAttributes(into: &output)
             return output
-        }
-        if source != nil {
-            try authorize(
-                call,
-                "events:CreateEventBus",
-                on: resources.eventSource(of: address),
-                context: tags.tags.requestContext
-            )
         }
         binding(address.keyed, on: address, isNew: true, call, answer) { [self] answer in
             guard source != nil else { return catalog.createBus(bus, at: address) { answer($0.answer(output)) } }
@@ -47,8 +62,9 @@ extension EventService {
         }
     }
 
-    private func checkBusName(_ name: String, source: String?) throws(AWSError) {
-        if let source {
+    private func checkBusName(_ request: Request<BusAddress, NewBus>) throws(AWSError) {
+        let name = request.address.name
+        if let source = request.fields.source {
             guard name == source else { throw .validation("Event bus name must match the event source name.") }
         } else if name.utf8.contains(UInt8(ascii: "/")) {
             throw .validation("Event bus name must not contain '/'.")
@@ -57,12 +73,8 @@ extension EventService {
         }
     }
 
-    private func updateBus(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let name = checker.string("Name", length: 1...256, pattern: .busName)
-        let attributes = BusAttributes(&checker)
-        try checker.finish()
-        let address = try authorize(call, "events:UpdateEventBus", on: resources.bus(call.ownBus(name)))
+    private func updateBus(_ request: Request<BusAddress, BusAttributes>, _ answer: @escaping Respond) {
+        let (call, address, attributes) = (request.call, request.address, request.fields)
         let former = catalog.state.bus(address)?.kmsKeyIdentifier
         binding(address.keyed, on: address, isNew: false, former: former, call, answer) { [self] answer in
             catalog.updateBus(address) { bus in
@@ -82,13 +94,10 @@ extension EventService {
         }
     }
 
-    private func deleteBus(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let name = checker.string("Name", required: true, length: 1...256, pattern: .busName) ?? ""
-        try checker.finish()
-        let address = try authorize(call, "events:DeleteEventBus", on: resources.bus(call.ownBus(name)))
+    private func deleteBus(_ request: Request<BusAddress, Void>, _ answer: @escaping Respond) {
+        let address = request.address
         let answer = releasing(address.keyed, answer)
-        guard !SourceName.isWellFormed(name) else {
+        guard !SourceName.isWellFormed(address.name) else {
             return router.partners.customers.deleteBus(address) { answer($0.response { nil }) }
         }
         catalog.deleteBus(address) { result in
@@ -96,11 +105,8 @@ extension EventService {
         }
     }
 
-    private func describeBus(_ call: APICall) throws(AWSError) -> JSONObject? {
-        var checker = ConstraintChecker(call.input)
-        let name = checker.string("Name", length: 1...1_600, pattern: .busNameOrARN)
-        try checker.finish()
-        let address = try authorize(call, "events:DescribeEventBus", on: bus(name, call))
+    private func describeBus(_ request: Request<BusAddress, Void>) throws(AWSError) -> JSONObject? {
+        let address = request.address
         let bus = try asking { () throws(CatalogError) in try catalog.state.existingBus(address) }
         var output: JSONObject = ["Name": .string(address.name), "Arn": .string(address.arn)]
         output.put("CreationTime", bus.created.jsonSeconds)
@@ -110,26 +116,18 @@ extension EventService {
         return output
     }
 
-    private func listBuses(_ call: APICall) throws(AWSError) -> JSONObject? {
-        var checker = ConstraintChecker(call.input)
-        let prefix = checker.string("NamePrefix", length: 1...256, pattern: .busName)
-        let page = try Page(&checker)
-        try checker.finish()
-        try authorizeWithoutResource(call, "events:ListEventBuses")
-        let names = catalog.state.busNames(of: call.caller.account, region: call.region)
-        let (shown, token) = page.cut(names, prefix: prefix)
-        let list = shown.compactMap { name -> JSONValue? in
+    private func listBuses(_ request: Request<AccountID, (String?, Page)>) -> JSONObject? {
+        let (call, (prefix, page)) = (request.call, request.fields)
+        let names = catalog.state.busNames(of: request.address, region: call.region)
+        return page.output("EventBuses", names, prefix: prefix) { name in
             guard let bus = catalog.state.bus(call.ownBus(name)) else { return nil }
             var item: JSONObject = ["Name": .string(name), "Arn": .string(call.ownBus(name).arn)]
             item.put("Description", bus.description)
             item.put("Policy", bus.policy)
             item.put("CreationTime", bus.created.jsonSeconds)
             item.put("LastModifiedTime", bus.modified.jsonSeconds)
-            return .object(item)
+            return item
         }
-        var output: JSONObject = ["EventBuses": .array(list)]
-        output.put("NextToken", token)
-        return output
     }
 }
 

@@ -6,79 +6,83 @@ import ServiceKit
 
 /// Operations on connections (spec: control §4.8). No answer contains a secret.
 extension EventService {
-    func addConnectionOperations() {
-        addChange("CreateConnection") { [unowned self] call, answer throws(AWSError) in
-            let (resolved, change) = try readConnection(call, isCreation: true)
-            let key = try authorize(call, "events:CreateConnection", on: resolved)
-            router.endpoints.createConnection(key, try keyed(change, of: key, call)) {
-                answer($0.answer { $0.outline(key) })
+    private typealias ConnectionRequest = Request<ResourceKey, Endpoints.ConnectionChange>
+
+    var connectionOperations: [DeclaredOperation] {
+        let (connection, named) = (endpoint(.connection, type: "connection"), AuditRule.change("Name"))
+        let states = [
+            "CREATING", "UPDATING", "DELETING", "AUTHORIZED", "DEAUTHORIZED", "AUTHORIZING", "DEAUTHORIZING", "ACTIVE",
+            "FAILED_CONNECTIVITY",
+        ]
+        return [
+            putConnection(isCreation: true), putConnection(isCreation: false),
+            AWSOperation("DeauthorizeConnection", on: connection, audit: named).run { [self] request, answer in
+                router.endpoints.deauthorizeConnection(request.address) { result in
+                    answer(result.answer { $0.outline(request.address, state: "DEAUTHORIZING", withAuthorized: true) })
+                }
+            },
+            AWSOperation("DeleteConnection", on: connection, audit: named).run { [self] request, answer in
+                router.endpoints.deleteConnection(request.address) { result in
+                    answer(result.answer { $0.outline(request.address, state: "DELETING", withAuthorized: true) })
+                }
+            },
+            AWSOperation("DescribeConnection", on: connection, audit: .read).returning {
+                [self] request throws(AWSError) in
+                let key = request.address
+                guard let connection = router.endpoints.connection(key) else {
+                    let text = "Failed to describe the connection(s). Connection '\(key.name)' does not exist."
+                    throw AWSError(.resourceNotFound, text)
+                }
+                return connection.details(key)
+            },
+            AWSOperation("ListConnections", on: .account, audit: .read) { input throws(AWSError) in
+                let prefix = input.string("NamePrefix", length: 1...64, pattern: .name)
+                return (prefix, input.string("ConnectionState", oneOf: states), try Page(&input))
             }
-        }
-        addChange("UpdateConnection") { [unowned self] call, answer throws(AWSError) in
-            let (resolved, change) = try readConnection(call, isCreation: false)
-            let key = try authorize(call, "events:UpdateConnection", on: resolved)
-            router.endpoints.updateConnection(key, try keyed(change, of: key, call)) {
-                answer($0.answer { $0.outline(key, withAuthorized: true) })
-            }
-        }
-        addChange("DeauthorizeConnection") { [unowned self] call, answer throws(AWSError) in
-            let key = try authorize(call, "events:DeauthorizeConnection", on: resourceKey(.connection, call))
-            router.endpoints.deauthorizeConnection(key) { result in
-                answer(result.answer { $0.outline(key, state: "DEAUTHORIZING", withAuthorized: true) })
-            }
-        }
-        addChange("DeleteConnection") { [unowned self] call, answer throws(AWSError) in
-            let key = try authorize(call, "events:DeleteConnection", on: resourceKey(.connection, call))
-            router.endpoints.deleteConnection(key) { result in
-                answer(result.answer { $0.outline(key, state: "DELETING", withAuthorized: true) })
-            }
-        }
-        addImmediate("DescribeConnection") { [unowned self] call throws(AWSError) in
-            let key = try authorize(call, "events:DescribeConnection", on: resourceKey(.connection, call))
-            guard let connection = router.endpoints.connection(key) else {
-                let text = "Failed to describe the connection(s). Connection '\(key.name)' does not exist."
-                throw AWSError(.resourceNotFound, text)
-            }
-            return connection.details(key)
-        }
-        addImmediate("ListConnections") { [unowned self] call throws(AWSError) in try listConnections(call) }
+            .returning(listConnections),
+        ]
     }
 
-    /// Reads the `Name` of a resource of the caller's account.
-    func resourceKey(
-        _ kind: ResourceKey.Kind,
-        _ call: APICall,
-        also: (inout ConstraintChecker) throws(AWSError) -> Void = { _ in }
-    ) throws(AWSError) -> Resolved<ResourceKey> {
-        var checker = ConstraintChecker(call.input)
-        let name = checker.string("Name", required: true, length: 1...64, pattern: .name) ?? ""
-        try also(&checker)
-        try checker.finish()
-        return router.endpoints.resolve(
-            ResourceKey(kind, region: call.region, account: call.caller.account, name: name)
-        )
+    /// The connection or API destination of the caller's account in `Name`.
+    func endpoint(_ kind: ResourceKey.Kind, type: String) -> Resolver<ResourceKey> {
+        Resolver([type], field: "Name", length: 1...64, pattern: .name) { [self] name, call in
+            router.endpoints.resolve(ResourceKey(kind, region: call.region, account: call.caller.account, name: name))
+        }
     }
 
-    private func readConnection(
-        _ call: APICall,
-        isCreation: Bool
-    ) throws(AWSError) -> (Resolved<ResourceKey>, Endpoints.ConnectionChange) {
-        var change = Endpoints.ConnectionChange()
-        let key = try resourceKey(.connection, call) { checker throws(AWSError) in
+    private func putConnection(isCreation: Bool) -> DeclaredOperation {
+        let unused = IgnoredField("AuthParameters", "only the credentials for the AuthorizationType are kept") {
+            Self.hasUnusedCredentials($0, type: $1["AuthorizationType"]?.string)
+        }
+        return AWSOperation(
+            isCreation ? "CreateConnection" : "UpdateConnection",
+            on: endpoint(.connection, type: "connection"),
+            audit: .change("Name Description AuthorizationType KmsKeyIdentifier -AuthParameters")
+        ) { checker -> Endpoints.ConnectionChange in
+            var change = Endpoints.ConnectionChange()
             change.description = checker.string("Description", length: 0...512)
             change.authorization = checker.string(
                 "AuthorizationType",
                 required: isCreation,
                 oneOf: EndpointConstraints.authorizations
             ).flatMap(Connection.Authorization.init(rawValue:))
-            change.parameters = checker.object("AuthParameters") {
+            change.parameters = checker.object("AuthParameters", required: isCreation) {
                 EndpointConstraints.checkParameters(&$0, isCreation: isCreation)
             }
-            if change.parameters == nil, isCreation { _ = checker.object("AuthParameters", required: true) }
             change.keyIdentifier = checker.string("KmsKeyIdentifier", length: 0...2_048)
+            return change
         }
-        guard call.input["InvocationConnectivityParameters"]?.object == nil,
-            change.parameters?["ConnectivityParameters"]?.object == nil
+        .validating(Self.refuseLattice).ignoring([unused])
+        .run { [self] request, answer throws(AWSError) in
+            let (key, change) = (request.address, try keyed(request.fields, of: request.address, request.call))
+            let put = isCreation ? router.endpoints.createConnection : router.endpoints.updateConnection
+            put(key, change) { answer($0.answer { $0.outline(key, withAuthorized: !isCreation) }) }
+        }
+    }
+
+    private static func refuseLattice(_ request: ConnectionRequest) throws(AWSError) {
+        guard request.call.input["InvocationConnectivityParameters"]?.object == nil,
+            request.fields.parameters?["ConnectivityParameters"]?.object == nil
         else {
             throw AWSError(
                 .unsupported,
@@ -86,34 +90,27 @@ extension EventService {
                     + "node's configuration allows their network (endpoints.allowedNetworks)."
             )
         }
-        return (key, change)
     }
 
-    private func listConnections(_ call: APICall) throws(AWSError) -> JSONObject? {
-        var checker = ConstraintChecker(call.input)
-        let prefix = checker.string("NamePrefix", length: 1...64, pattern: .name) ?? ""
-        let states = [
-            "CREATING", "UPDATING", "DELETING", "AUTHORIZED", "DEAUTHORIZED", "AUTHORIZING", "DEAUTHORIZING", "ACTIVE",
-            "FAILED_CONNECTIVITY",
+    private static func hasUnusedCredentials(_ parameters: JSONValue, type: String?) -> Bool {
+        let blocks = [
+            "API_KEY": "ApiKeyAuthParameters", "BASIC": "BasicAuthParameters",
+            "OAUTH_CLIENT_CREDENTIALS": "OAuthParameters",
         ]
-        let state = checker.string("ConnectionState", oneOf: states)
-        let page = try Page(&checker)
-        try checker.finish()
-        try authorizeWithoutResource(call, "events:ListConnections")
-        let key = { (name: String) in
-            ResourceKey(.connection, region: call.region, account: call.caller.account, name: name)
+        let given = blocks.filter { parameters.object?[$0.value]?.object != nil }.keys
+        return given.count > 1 || given.contains { $0 != type ?? $0 }
+    }
+
+    private func listConnections(_ request: Request<AccountID, (String?, String?, Page)>) -> JSONObject? {
+        let (account, region, (prefix, state, page)) = (request.address, request.call.region, request.fields)
+        let names = router.endpoints.names(.connection, of: account, region: region)
+        return page.output("Connections", names, prefix: prefix) { name in
+            let key = ResourceKey(.connection, region: region, account: account, name: name)
+            guard let found = router.endpoints.connection(key), state == nil || found.state.rawValue == state else {
+                return nil
+            }
+            return found.summary(key)
         }
-        let names = router.endpoints.names(.connection, of: call.caller.account, region: call.region).filter { name in
-            name.utf8.starts(with: prefix.utf8)
-                && (state == nil || router.endpoints.connection(key(name))?.state.rawValue == state)
-        }
-        let (shown, token) = page.cut(names)
-        let items = shown.compactMap { name in
-            router.endpoints.connection(key(name)).map { JSONValue.object($0.summary(key(name))) }
-        }
-        var output: JSONObject = ["Connections": .array(items)]
-        output.put("NextToken", token)
-        return output
     }
 }
 

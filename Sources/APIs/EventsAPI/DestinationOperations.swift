@@ -6,40 +6,35 @@ import ServiceKit
 
 /// Operations on API destinations (spec: control §4.9).
 extension EventService {
-    func addDestinationOperations() {
-        addChange("CreateApiDestination") { [unowned self] call, answer throws(AWSError) in
-            let (key, change) = try authorizedDestination(call, isCreation: true)
-            router.endpoints.createDestination(key, change) { [self] in answer($0.answer { outline($0, key) }) }
-        }
-        addChange("UpdateApiDestination") { [unowned self] call, answer throws(AWSError) in
-            let (key, change) = try authorizedDestination(call, isCreation: false)
-            router.endpoints.updateDestination(key, change) { [self] in answer($0.answer { outline($0, key) }) }
-        }
-        addChange("DeleteApiDestination") { [unowned self] call, answer throws(AWSError) in
-            let key = try authorize(call, "events:DeleteApiDestination", on: resourceKey(.apiDestination, call))
-            router.endpoints.deleteDestination(key) { result in answer(result.answer { _ in JSONObject() }) }
-        }
-        addImmediate("DescribeApiDestination") { [unowned self] call throws(AWSError) in
-            let key = try authorize(call, "events:DescribeApiDestination", on: resourceKey(.apiDestination, call))
-            guard let destination = router.endpoints.destination(key) else {
-                throw AWSError(
-                    .resourceNotFound,
-                    "Failed to describe the api-destination(s). An api-destination '\(key.name)' does not exist."
+    private typealias DestinationRequest = Request<ResourceKey, Endpoints.DestinationChange>
+
+    private var destination: Resolver<ResourceKey> { endpoint(.apiDestination, type: "api-destination") }
+
+    var destinationOperations: [DeclaredOperation] {
+        [
+            putDestination(isCreation: true), putDestination(isCreation: false),
+            AWSOperation("DeleteApiDestination", on: destination, audit: .change("Name")).run {
+                [self] request, answer in
+                router.endpoints.deleteDestination(request.address) { answer($0.answer { _ in JSONObject() }) }
+            },
+            AWSOperation("DescribeApiDestination", on: destination, audit: .read).returning(describeDestination),
+            AWSOperation("ListApiDestinations", on: .account, audit: .read) { input throws(AWSError) in
+                let prefix = input.string("NamePrefix", length: 1...64, pattern: .name)
+                return (
+                    prefix, input.string("ConnectionArn", length: 1...1_600, pattern: .connectionARN), try Page(&input)
                 )
             }
-            var output = summary(destination, key)
-            output.put("Description", destination.description)
-            return output
-        }
-        addImmediate("ListApiDestinations") { [unowned self] call throws(AWSError) in try listDestinations(call) }
+            .returning(listDestinations),
+        ]
     }
 
-    private func readDestination(
-        _ call: APICall,
-        isCreation: Bool
-    ) throws(AWSError) -> (Resolved<ResourceKey>, Endpoints.DestinationChange) {
-        var change = Endpoints.DestinationChange()
-        let key = try resourceKey(.apiDestination, call) { checker throws(AWSError) in
+    private func putDestination(isCreation: Bool) -> DeclaredOperation {
+        let name = isCreation ? "CreateApiDestination" : "UpdateApiDestination"
+        // Addresses of webhooks often contain a token.
+        let audited: AuditMembers =
+            "Name Description ConnectionArn -InvocationEndpoint HttpMethod InvocationRateLimitPerSecond"
+        return AWSOperation(name, on: destination, audit: .change(audited)) { checker -> Endpoints.DestinationChange in
+            var change = Endpoints.DestinationChange()
             change.description = checker.string("Description", length: 0...512)
             change.connection = checker.string(
                 "ConnectionArn",
@@ -55,26 +50,38 @@ extension EventService {
             )
             change.method = checker.string("HttpMethod", required: isCreation, oneOf: EndpointConstraints.methods)
             change.rate = checker.integer("InvocationRateLimitPerSecond", range: 1...1_000_000)
+            return change
         }
-        return (key, change)
+        .requiring("events:\(name)", on: "connection") { [self] request throws(AWSError) in
+            guard let arn = request.fields.connection ?? movedConnection(request) else { return nil }
+            return try connection(arn).resource.forIdentityPolicies(of: request.address.account)
+        }
+        .run { [self] request, answer throws(AWSError) in
+            var change = request.fields
+            change.authorizedConnection = movedConnection(request)
+            if let arn = change.connection { change.connection = try connection(arn).address.description }
+            let put = isCreation ? router.endpoints.createDestination : router.endpoints.updateDestination
+            put(request.address, change) { [self] in answer($0.answer { outline($0, request.address) }) }
+        }
     }
 
-    /// Reads a change, and checks the policies for the destination and for the connection whose secrets go to a new place.
-    private func authorizedDestination(
-        _ call: APICall,
-        isCreation: Bool
-    ) throws(AWSError) -> (ResourceKey, Endpoints.DestinationChange) {
-        let action = isCreation ? "events:CreateApiDestination" : "events:UpdateApiDestination"
-        let (resolved, given) = try readDestination(call, isCreation: isCreation)
-        let key = try authorize(call, action, on: resolved)
-        var change = given
-        if let text = given.connection {
-            change.connection = try authorizeOwn(call, action, on: connection(text)).description
-        } else if let present = router.endpoints.destination(key), present.movesSecrets(given) {
-            try authorizeOwn(call, action, on: connection(present.connection))
-            change.authorizedConnection = present.connection
+    /// The present connection, if the request keeps it and sends its secrets to a new place.
+    private func movedConnection(_ request: DestinationRequest) -> String? {
+        guard request.fields.connection == nil, let present = router.endpoints.destination(request.address) else {
+            return nil
         }
-        return (key, change)
+        return present.movesSecrets(request.fields) ? present.connection : nil
+    }
+
+    private func describeDestination(_ request: Request<ResourceKey, Void>) throws(AWSError) -> JSONObject? {
+        let key = request.address
+        guard let destination = router.endpoints.destination(key) else {
+            let text = "Failed to describe the api-destination(s). An api-destination '\(key.name)' does not exist."
+            throw AWSError(.resourceNotFound, text)
+        }
+        var output = summary(destination, key)
+        output.put("Description", destination.description)
+        return output
     }
 
     private func connection(_ arn: String) throws(AWSError) -> Resolved<ARN> {
@@ -84,30 +91,18 @@ extension EventService {
         return connection
     }
 
-    private func listDestinations(_ call: APICall) throws(AWSError) -> JSONObject? {
-        var checker = ConstraintChecker(call.input)
-        let prefix = checker.string("NamePrefix", length: 1...64, pattern: .name) ?? ""
-        let connection = checker.string("ConnectionArn", length: 1...1_600, pattern: .connectionARN)
-        let page = try Page(&checker)
-        try checker.finish()
-        try authorizeWithoutResource(call, "events:ListApiDestinations")
-        let key = { (name: String) in
-            ResourceKey(.apiDestination, region: call.region, account: call.caller.account, name: name)
+    private func listDestinations(_ request: Request<AccountID, (String?, String?, Page)>) -> JSONObject? {
+        let (account, region, (prefix, connection, page)) = (request.address, request.call.region, request.fields)
+        let canonical = { [resources] (arn: String) in resources.connection(arn: arn)?.resource.arn ?? arn }
+        let (wanted, names) = (
+            connection.map(canonical), router.endpoints.names(.apiDestination, of: account, region: region)
+        )
+        return page.output("ApiDestinations", names, prefix: prefix) { name in
+            let key = ResourceKey(.apiDestination, region: region, account: account, name: name)
+            guard let found = router.endpoints.destination(key), wanted == nil || canonical(found.connection) == wanted
+            else { return nil }
+            return summary(found, key)
         }
-        let all = router.endpoints.names(.apiDestination, of: call.caller.account, region: call.region)
-        let canonical = { [resources] (arn: String?) in arn.flatMap(resources.connection)?.resource.arn ?? arn }
-        let wanted = canonical(connection)
-        let names = all.filter { name in
-            name.utf8.starts(with: prefix.utf8)
-                && (wanted == nil || canonical(router.endpoints.destination(key(name))?.connection) == wanted)
-        }
-        let (shown, token) = page.cut(names)
-        let items = shown.compactMap { name in
-            router.endpoints.destination(key(name)).map { JSONValue.object(summary($0, key(name))) }
-        }
-        var output: JSONObject = ["ApiDestinations": .array(items)]
-        output.put("NextToken", token)
-        return output
     }
 
     /// What the answers of changes have.

@@ -9,8 +9,6 @@ import StorePorts
 
 /// The keys of buses, archives and connections.
 extension EventService {
-    typealias Respond = (APIResult) -> Void
-
     /// Runs the creation or the update of a bus or an archive, and binds it to the request's `KmsKeyIdentifier`.
     func binding(
         _ resource: KeyedResource,

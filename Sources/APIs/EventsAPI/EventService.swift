@@ -8,27 +8,10 @@ import SigV4
 public final class EventService: APIService {
     let router: EventRouter
     var catalog: Catalog { router.catalog }
-    private var operations: [String: ServiceOperation] = [:]
+    var resources: ResourceResolver { router.resources }
 
     /// Creates the service in front of a router.
-    public init(router: EventRouter) {
-        self.router = router
-        addBusOperations()
-        addRuleOperations()
-        addTargetOperations()
-        addPermissionOperations()
-        addTagOperations()
-        addConnectionOperations()
-        addDestinationOperations()
-        addArchiveOperations()
-        addReplayOperations()
-        addEventSourceOperations()
-        addPartnerOperations()
-        addChange("PutEvents") { [unowned self] call, answer throws(AWSError) in try putEvents(call, answer) }
-        operations["PutEvents"]?.readBody = { [unowned self] in putEvents(in: $0, $1 as? ParsedEntries) }
-        addChange("TailEvents") { [unowned self] call, answer throws(AWSError) in try tailEvents(call, answer) }
-        addImmediate("TestEventPattern") { [unowned self] call throws(AWSError) in try testEventPattern(call) }
-    }
+    public init(router: EventRouter) { self.router = router }
 
     /// The names and protocols of the service, without its operations.
     public static var outline: ServiceModel {
@@ -44,20 +27,30 @@ public final class EventService: APIService {
 
     /// The service as data.
     public var model: ServiceModel {
-        Self.outline.serving(operations, audit: AuditRule.events, ignoring: IgnoredField.events)
+        let groups: [[DeclaredOperation]] = [
+            busOperations, ruleOperations, targetOperations, permissionOperations, tagOperations, connectionOperations,
+            destinationOperations, archiveOperations, replayOperations, eventSourceOperations, partnerOperations,
+            eventOperations, [tailOperation],
+        ]
+        return Self.outline.serving(groups.flatMap { $0 }, decider: router.decider)
     }
 
-    /// Adds an operation that answers at once or throws.
-    func addImmediate(_ name: String, _ body: @escaping (APICall) throws(AWSError) -> JSONObject?) {
-        addChange(name) { call, answer throws(AWSError) in answer(.success(try body(call))) }
+    /// A bus of the caller's account, by its name in a field.
+    func ownBus(_ field: String, required: Bool = false, pattern: TextPattern = .busName) -> Resolver<BusAddress> {
+        Resolver(["event-bus"]) {
+            $0.string(field, required: required, length: 1...256, pattern: pattern)
+        } resolve: { [self] name, call in
+            resources.bus(call.ownBus(name))
+        }
     }
 
-    /// Adds an operation that either throws, or answers when it is done.
-    func addChange(
-        _ name: String,
-        _ body: @escaping (APICall, @escaping (APIResult) -> Void) throws(AWSError) -> Void
-    ) {
-        operations[name] = ServiceOperation(throwing: body)
+    /// A bus of any account, by its name or ARN in a field.
+    func anyBus(_ field: String = "EventBusName") -> Resolver<BusAddress> {
+        Resolver(["event-bus"]) {
+            $0.string(field, length: 1...1_600, pattern: .busNameOrARN)
+        } resolve: { [self] name, call throws(AWSError) in
+            try bus(name, call)
+        }
     }
 
     /// The bus that a request names, which may belong to another account.

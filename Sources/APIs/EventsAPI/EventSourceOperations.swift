@@ -7,27 +7,32 @@ import SansIO
 
 /// The customer's operations on partner event sources (spec: control §4.11).
 extension EventService {
-    func addEventSourceOperations() {
-        for (name, isActive) in [("ActivateEventSource", true), ("DeactivateEventSource", false)] {
-            addChange(name) { [unowned self] call, answer throws(AWSError) in
-                let bus = try eventSource(call, "events:\(name)")
-                router.partners.customers.setActive(isActive, bus) { answer($0.response { nil }) }
+    var eventSourceOperations: [DeclaredOperation] {
+        [("ActivateEventSource", true), ("DeactivateEventSource", false)].map { name, isActive in
+            AWSOperation(name, on: eventSource(), audit: .change("Name")).run { [self] request, answer in
+                router.partners.customers.setActive(isActive, request.address) { answer($0.response { nil }) }
             }
-        }
-        addImmediate("DescribeEventSource") { [unowned self] call throws(AWSError) in
-            let bus = try eventSource(call, "events:DescribeEventSource")
-            guard let output = describeSource(bus) else { throw AWSError(PartnerError.notFound(bus.name)) }
-            return output
-        }
-        addImmediate("ListEventSources") { [unowned self] call throws(AWSError) in try listEventSources(call) }
+        } + [
+            AWSOperation("DescribeEventSource", on: eventSource(), audit: .read).returning { request throws(AWSError) in
+                guard let output = self.describeSource(request.address) else {
+                    throw AWSError(PartnerError.notFound(request.address.name))
+                }
+                return output
+            },
+            AWSOperation("ListEventSources", on: .account, audit: .read) { input throws(AWSError) in
+                (input.string("NamePrefix", length: 1...256, pattern: .busName), try Page(&input, .sources))
+            }
+            .returning(listEventSources),
+        ]
     }
 
-    /// Authorizes a request whose only field is the name of a source.
-    func eventSource(_ call: APICall, _ action: String) throws(AWSError) -> BusAddress {
-        var checker = ConstraintChecker(call.input)
-        let name = checker.sourceName("Name") ?? ""
-        try checker.finish()
-        return try authorize(call, action, on: resources.eventSource(of: call.ownBus(name)))
+    /// The source whose name is in a field.
+    func eventSource(_ field: String = "Name") -> Resolver<BusAddress> {
+        Resolver(["event-source"]) {
+            $0.sourceName(field) ?? ""
+        } resolve: { [self] name, call in
+            resources.eventSource(of: call.ownBus(name))
+        }
     }
 
     private func describeSource(_ bus: BusAddress) -> JSONObject? {
@@ -37,13 +42,9 @@ extension EventService {
         ])
     }
 
-    private func listEventSources(_ call: APICall) throws(AWSError) -> JSONObject {
-        var checker = ConstraintChecker(call.input)
-        let prefix = checker.string("NamePrefix", length: 1...256, pattern: .busName) ?? ""
-        let page = try Page(&checker)
-        try checker.finish()
-        try authorizeWithoutResource(call, "events:ListEventSources")
-        let names = router.partners.customers.names(of: call.caller.account, region: call.region)
-        return page.list("EventSources", of: names, prefix: prefix) { describeSource(call.ownBus($0)) }
+    private func listEventSources(_ request: Request<AccountID, (String?, Page)>) -> JSONObject? {
+        let (call, (prefix, page)) = (request.call, request.fields)
+        let names = router.partners.customers.names(of: request.address, region: call.region)
+        return page.output("EventSources", names, prefix: prefix) { describeSource(call.ownBus($0)) }
     }
 }

@@ -22,25 +22,9 @@ extension SourceDescription {
     }
 }
 
-extension Page {
-    /// Lists the names for which `item` returns a value. A page ends early after many others.
-    func list(_ field: String, of names: [String], prefix: String, item: (String) -> JSONObject?) -> JSONObject {
-        let start = cut(names, prefix: prefix).names.startIndex
-        var items: [JSONValue] = []
-        var token: String?
-        for index in start..<names.count {
-            guard names[index].hasPrefix(prefix) else { break }
-            let found = item(names[index])
-            if found != nil && items.count == limit || index - start == 2_000 {
-                token = Self.token(names[index - 1])
-                break
-            }
-            if let found { items.append(.object(found)) }
-        }
-        var output: JSONObject = [field: .array(items)]
-        output.put("NextToken", token)
-        return output
-    }
+extension PageDialect {
+    /// Many names may be of sources that are not shown.
+    static let sources: PageDialect = PageDialect { $0.maximumScanned = 2_000 }
 }
 
 extension AWSError {

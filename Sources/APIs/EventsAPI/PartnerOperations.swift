@@ -9,40 +9,49 @@ import ServiceKit
 extension EventService {
     private var sources: PartnerSources { router.partners.sources }
 
-    func addPartnerOperations() {
-        addChange("CreatePartnerEventSource") { [unowned self] call, answer throws(AWSError) in
-            let (key, customer) = try offer(call, "events:CreatePartnerEventSource")
-            let output: JSONObject = ["EventSourceArn": .string(call.ownBus(key.name).eventSourceARN)]
-            sources.create(key, for: customer) { answer($0.response { output }) }
-        }
-        addChange("DeletePartnerEventSource") { [unowned self] call, answer throws(AWSError) in
-            let (key, customer) = try offer(call, "events:DeletePartnerEventSource")
-            sources.delete(key, for: customer) { answer($0.response { nil }) }
-        }
-        addImmediate("DescribePartnerEventSource") { [unowned self] call throws(AWSError) in
-            let bus = try eventSource(call, "events:DescribePartnerEventSource")
-            guard let output = summary(try ownSource(bus.name, call), call) else {
-                throw AWSError(PartnerError.notFound(bus.name))
+    private typealias PartnerPut = Request<AccountID, [PutEventsEntry]>
+
+    var partnerOperations: [DeclaredOperation] {
+        [
+            offer("CreatePartnerEventSource").run { [self] request, answer throws(AWSError) in
+                let output: JSONObject = ["EventSourceArn": .string(request.address.eventSourceARN)]
+                let key = try ownSource(request.address.name, request.call)
+                sources.create(key, for: request.fields) { answer($0.response { output }) }
+            },
+            offer("DeletePartnerEventSource").run { [self] request, answer throws(AWSError) in
+                let key = try ownSource(request.address.name, request.call)
+                sources.delete(key, for: request.fields) { answer($0.response { nil }) }
+            },
+            AWSOperation("DescribePartnerEventSource", on: eventSource(), audit: .read).returning {
+                [self] request throws(AWSError) in
+                guard let output = summary(try ownSource(request.address.name, request.call), request.call) else {
+                    throw AWSError(PartnerError.notFound(request.address.name))
+                }
+                return output
+            },
+            AWSOperation("ListPartnerEventSources", on: .account, audit: .read) { input throws(AWSError) in
+                let prefix = input.string("NamePrefix", required: true, length: 1...256, pattern: .sourcePrefix)
+                return (prefix ?? "", try Page(&input, .sources))
             }
-            return output
-        }
-        addImmediate("ListPartnerEventSources") { [unowned self] call throws(AWSError) in try listOwnSources(call) }
-        addChange("ListPartnerEventSourceAccounts") { [unowned self] call, answer throws(AWSError) in
-            try listCustomers(call, answer)
-        }
-        addChange("PutPartnerEvents") { [unowned self] call, answer throws(AWSError) in
-            try putPartnerEvents(call, answer)
-        }
+            .returning(listOwnSources),
+            AWSOperation("ListPartnerEventSourceAccounts", on: eventSource("EventSourceName"), audit: .read) {
+                input throws(AWSError) in
+                // A source has one customer, so there is no second page.
+                guard try Page(&input).after == nil else { throw PageDialect.sources.foreignToken }
+            }
+            .run(listCustomers),
+            AWSOperation("PutPartnerEvents", on: .account, audit: .data, decode: readPartnerEntries)
+                .checking(step: requirePartner).runLater(putPartnerEvents),
+        ]
     }
 
-    private func offer(_ call: APICall, _ action: String) throws(AWSError) -> (ResourceKey, AccountID) {
-        var checker = ConstraintChecker(call.input)
-        let name = checker.sourceName("Name") ?? ""
-        let account = checker.string("Account", required: true, length: 12...12, pattern: .accountID) ?? ""
-        try checker.finish()
-        guard let customer = AccountID(account) else { throw .validation("Parameter Account is not valid.") }
-        let bus = try authorize(call, action, on: resources.eventSource(of: call.ownBus(name)))
-        return (try ownSource(bus.name, call), customer)
+    private func offer(_ name: String) -> AWSOperation<BusAddress, AccountID> {
+        AWSOperation(name, on: eventSource(), audit: .change("Name Account")) { input throws(AWSError) in
+            let account = input.string("Account", required: true, length: 12...12, pattern: .accountID) ?? ""
+            try input.finish()
+            guard let customer = AccountID(account) else { throw .validation("Parameter Account is not valid.") }
+            return customer
+        }
     }
 
     /// Refuses unless the caller's account is registered for the domain in a name.
@@ -62,27 +71,16 @@ extension EventService {
         sources.exists(key) ? ["Arn": .string(call.ownBus(key.name).eventSourceARN), "Name": .string(key.name)] : nil
     }
 
-    private func listOwnSources(_ call: APICall) throws(AWSError) -> JSONObject {
-        var checker = ConstraintChecker(call.input)
-        let prefix = checker.string("NamePrefix", required: true, length: 1...256, pattern: .sourcePrefix) ?? ""
-        let page = try Page(&checker)
-        try checker.finish()
-        try authorizeWithoutResource(call, "events:ListPartnerEventSources")
+    private func listOwnSources(_ request: Request<AccountID, (String, Page)>) throws(AWSError) -> JSONObject? {
+        let (call, (prefix, page)) = (request.call, request.fields)
         let partner = try ownSource(prefix, call).account
-        return page.list("PartnerEventSources", of: sources.names(of: partner, region: call.region), prefix: prefix) {
+        return page.output("PartnerEventSources", sources.names(of: partner, region: call.region), prefix: prefix) {
             summary(sources.key($0, of: partner, region: call.region), call)
         }
     }
 
-    private func listCustomers(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let name = checker.sourceName("EventSourceName") ?? ""
-        let page = try Page(&checker)
-        try checker.finish()
-        // A source has one customer, so there is no second page.
-        guard page.after == nil else { throw Page.foreignToken }
-        try authorize(call, "events:ListPartnerEventSourceAccounts", on: resources.eventSource(of: call.ownBus(name)))
-        sources.describe(try ownSource(name, call)) { result in
+    private func listCustomers(_ request: Request<BusAddress, Void>, _ answer: @escaping Respond) throws(AWSError) {
+        sources.describe(try ownSource(request.address.name, request.call)) { result in
             answer(
                 result.response { source in
                     let item = source.output(after: ["Account": .string(source.customer.description)])
@@ -92,23 +90,34 @@ extension EventService {
         }
     }
 
-    private func putPartnerEvents(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        let entries = try readPartnerEntries(call)
+    private func requirePartner(_ request: PartnerPut) throws(AWSError) {
+        guard router.partners.registry.owners.values.contains(request.address) else {
+            throw Self.notRegistered(request.call, as: "a partner")
+        }
+        guard !router.isDraining else { throw AWSError(.throttling, PutEventsFailure.draining.text) }
+    }
+
+    /// Runs the pipeline itself, because the partner's metrics count refusals too.
+    private func putPartnerEvents(
+        _ call: APICall,
+        _ authorized: () throws(AWSError) -> PartnerPut,
+        _ answer: @escaping Respond
+    ) {
         let count = {
             [router, account = call.caller.account, region = call.region, start = call.now]
             (outcome: PartnerCallOutcome) in
             router.countPartnerCall(outcome, by: account, in: region, since: start)
         }
+        var entries: [PutEventsEntry]
         do throws(AWSError) {
-            try authorizeWithoutResource(call, "events:PutPartnerEvents")
-            guard router.partners.registry.owners.values.contains(call.caller.account) else {
-                throw Self.notRegistered(call, as: "a partner")
-            }
-            guard !router.isDraining else { throw AWSError(.throttling, PutEventsFailure.draining.text) }
+            entries = try authorized().fields
         } catch {
-            count(.refused(isThrottled: error.kind == .throttling))
-            throw error
+            let isThrottled = error.kind == .throttling
+            if isThrottled || error.kind == .accessDenied { count(.refused(isThrottled: isThrottled)) }
+            return answer(.failure(error))
         }
+        let trace = TraceHeader(call)
+        for index in entries.indices { entries[index].traceHeader = trace.ofEvent(nil) }
         router.partners.events.put(entries, by: call.caller.account, region: call.region) { results in
             let throttles = results.compactMap { result -> String? in
                 if case .refused(EntryCode.throttled, let message) = result { message } else { nil }
@@ -123,19 +132,16 @@ extension EventService {
         }
     }
 
-    private func readPartnerEntries(_ call: APICall) throws(AWSError) -> [PutEventsEntry] {
-        var checker = ConstraintChecker(call.input)
+    private func readPartnerEntries(_ checker: inout ConstraintChecker) throws(AWSError) -> [PutEventsEntry] {
         let elements = checker.list("Entries", required: true, length: 1...PartnerEvents.maximumEntries) ?? []
         var entries: [PutEventsEntry] = []
-        let trace = TraceHeader(call)
         checker.objects(elements.prefix(PartnerEvents.maximumEntries), of: "Entries") { checker in
             let entry = PutEventsEntry(
                 source: checker.sourceName("Source", required: false) ?? "",
                 detailType: checker.string("DetailType") ?? "",
                 detail: Array((checker.string("Detail") ?? "").utf8),
                 resources: checker.strings("Resources", element: 0...2_048) ?? [],
-                time: checker.time("Time"),
-                traceHeader: trace.ofEvent(nil)
+                time: checker.time("Time")
             )
             entries.append(entry)
         }

@@ -4,23 +4,40 @@ import Router
 
 /// Permissions of a bus: its resource policy, statement by statement or whole (spec: control §7.1, §7.2).
 extension EventService {
-    func addPermissionOperations() {
-        addChange("PutPermission") { [unowned self] call, answer throws(AWSError) in try putPermission(call, answer) }
-        addChange("RemovePermission") { [unowned self] call, answer throws(AWSError) in
-            try removePermission(call, answer)
+    private typealias Permission = (
+        policy: String?, sid: String?, action: String?, principal: String?, condition: JSONObject?
+    )
+
+    var permissionOperations: [DeclaredOperation] {
+        let bus = ownBus("EventBusName", pattern: .name)
+        let put: AuditMembers = "EventBusName Action Principal StatementId Condition{} Policy"
+        let ignored = ["Action", "Condition", "Principal", "StatementId"].map { name in
+            IgnoredField(name, "only Policy applies") { $1["Policy"]?.string != nil }
         }
+        return [
+            AWSOperation("PutPermission", on: bus, audit: .change(put)) { input -> Permission in
+                (
+                    input.string("Policy"), input.string("StatementId", length: 1...64, pattern: .statementID),
+                    input.string("Action", length: 1...64, pattern: .eventsAction),
+                    input.string("Principal", length: 1...12, pattern: .permissionPrincipal), input.object("Condition")
+                )
+            }
+            .ignoring(ignored).run(putPermission),
+            AWSOperation("RemovePermission", on: bus, audit: .change("StatementId RemoveAllPermissions EventBusName")) {
+                ($0.string("StatementId", length: 1...64, pattern: .statementID), $0.bool("RemoveAllPermissions"))
+            }
+            .run { [self] request, answer throws(AWSError) in
+                let (sid, all) = request.fields
+                guard all != true else { return router.removePolicy(of: request.address) { answer($0.emptyAnswer) } }
+                guard let sid else { throw .validation("Parameter StatementId is required.") }
+                router.removeStatement(sid, of: request.address) { answer($0.emptyAnswer) }
+            },
+        ]
     }
 
-    private func putPermission(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let name = checker.string("EventBusName", length: 1...256, pattern: .name)
-        let policy = checker.string("Policy")
-        let sid = checker.string("StatementId", length: 1...64, pattern: .statementID)
-        let action = checker.string("Action", length: 1...64, pattern: .eventsAction)
-        let principal = checker.string("Principal", length: 1...12, pattern: .permissionPrincipal)
-        let condition = checker.object("Condition")
-        try checker.finish()
-        let address = try authorize(call, "events:PutPermission", on: resources.bus(call.ownBus(name)))
+    private func putPermission(_ request: Request<BusAddress, Permission>, _ answer: @escaping Respond) throws(AWSError)
+    {
+        let (address, (policy, sid, action, principal, condition)) = (request.address, request.fields)
         if let policy {
             router.putPolicy(policy, on: address) { answer($0.emptyAnswer) }
             return
@@ -57,20 +74,5 @@ extension EventService {
             throw .validation("Value of the parameter 'principal' must be '*' when the parameter 'condition' is set.")
         }
         return value
-    }
-
-    private func removePermission(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let name = checker.string("EventBusName", length: 1...256, pattern: .name)
-        let sid = checker.string("StatementId", length: 1...64, pattern: .statementID)
-        let all = checker.bool("RemoveAllPermissions") ?? false
-        try checker.finish()
-        let address = try authorize(call, "events:RemovePermission", on: resources.bus(call.ownBus(name)))
-        if all {
-            router.removePolicy(of: address) { answer($0.emptyAnswer) }
-            return
-        }
-        guard let sid else { throw .validation("Parameter StatementId is required.") }
-        router.removeStatement(sid, of: address) { answer($0.emptyAnswer) }
     }
 }

@@ -6,8 +6,21 @@ import Router
 
 /// PutEvents and TestEventPattern (spec: patterns §1.4-§1.9, §3.5).
 extension EventService {
-    func putEvents(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        try put(readEntries(call), call, answer)
+    var eventOperations: [DeclaredOperation] {
+        let buses = Resolver.exempt(
+            ["event-bus"],
+            keys: ["events:source", "events:detail-type", "events:eventBusInvocation"],
+            because: "The entries name the buses, so the policies are asked for each bus and event."
+        )
+        var putEvents = AWSOperation("PutEvents", on: buses, audit: .data)
+            .run { [self] request, answer throws(AWSError) in try put(readEntries(request.call), request.call, answer) }
+        putEvents.operation.readBody = { [self] in self.putEvents(in: $0, $1 as? ParsedEntries) }
+        let test = AWSOperation("TestEventPattern", on: .account, audit: .read) { [self] input in
+            let limit = catalog.state.quotas.eventPatternCharacters
+            let pattern = input.string("EventPattern", required: true, length: 0...limit) ?? ""
+            return (pattern, input.string("Event", required: true) ?? "")
+        }
+        return [putEvents, test.returning(testEventPattern)]
     }
 
     /// Reads the entries of a call from its body; nil if the call needs its members.
@@ -15,16 +28,15 @@ extension EventService {
         let limit = catalog.state.quotas.entriesPerPutEvents
         guard var entries = parsed?.entries ?? EntryReader.entries(in: body, limit: limit), entries.count <= limit
         else { return nil }
-        let operation = ServiceOperation(throwing: { [self] call, answer throws(AWSError) in
+        return { [self] call, answer in
             let trace = TraceHeader(call)
             for index in entries.indices where trace.ofCall != nil || entries[index].traceHeader != nil {
                 entries[index].traceHeader = trace.ofEvent(entries[index].traceHeader)
             }
-            try put(entries, call, answer)
+            do throws(AWSError) { try put(entries, call, answer) } catch { answer(.failure(error)) }
             // The operation stays in memory until the answer.
             entries = []
-        })
-        return operation.run
+        }
     }
 
     private func put(
@@ -94,13 +106,8 @@ extension EventService {
         return entries
     }
 
-    func testEventPattern(_ call: APICall) throws(AWSError) -> JSONObject? {
-        var checker = ConstraintChecker(call.input)
-        let limit = catalog.state.quotas.eventPatternCharacters
-        let text = checker.string("EventPattern", required: true, length: 0...limit) ?? ""
-        let event = checker.string("Event", required: true) ?? ""
-        try checker.finish()
-        try authorizeWithoutResource(call, "events:TestEventPattern")
+    private func testEventPattern(_ request: Request<AccountID, (String, String)>) throws(AWSError) -> JSONObject? {
+        let (text, event) = request.fields
         try checkPattern(text)
         let bytes = Array(event.utf8)
         if router.isStrict, let fault = EventValidation.check(bytes) { throw .validation(fault.message) }

@@ -7,26 +7,39 @@ import SansIO
 
 /// Operations on replays (spec: control §4.7, patterns §7.4, §7.5).
 extension EventService {
-    func addReplayOperations() {
-        addChange("StartReplay") { [unowned self] call, answer throws(AWSError) in try startReplay(call, answer) }
-        addChange("CancelReplay") { [unowned self] call, answer throws(AWSError) in try cancelReplay(call, answer) }
-        addImmediate("DescribeReplay") { [unowned self] call throws(AWSError) in
-            let address = try authorize(call, "events:DescribeReplay", on: replayReference(call))
-            return try existingReplay(address).details(address)
-        }
-        addImmediate("ListReplays") { [unowned self] call throws(AWSError) in try listReplays(call) }
-    }
+    private typealias ReplayFilter = (prefix: String?, state: String?, source: String?, page: Page)
 
-    /// Reads `ReplayName`; replays belong to the caller's account.
-    private func replayReference(
-        _ call: APICall,
-        also: (inout ConstraintChecker) throws(AWSError) -> Void = { _ in }
-    ) throws(AWSError) -> Resolved<ReplayAddress> {
-        var checker = ConstraintChecker(call.input)
-        let name = checker.string("ReplayName", required: true, length: 1...64, pattern: .name) ?? ""
-        try also(&checker)
-        try checker.finish()
-        return resources.replay(ReplayAddress(region: call.region, account: call.caller.account, name: name))
+    var replayOperations: [DeclaredOperation] {
+        let replay = Resolver(["replay"], field: "ReplayName", length: 1...64, pattern: .name) { [self] name, call in
+            resources.replay(ReplayAddress(region: call.region, account: call.caller.account, name: name))
+        }
+        let started: AuditMembers = "ReplayName Description EventSourceArn EventStartTime EventEndTime Destination"
+        let states = ["STARTING", "RUNNING", "CANCELLING", "COMPLETED", "CANCELLED", "FAILED"]
+        return [
+            AWSOperation("StartReplay", on: replay, audit: .change(started)) { ReplayMembers(&$0) }
+                .requiring("events:StartReplay", on: "archive") { [self] request throws(AWSError) in
+                    try resources.archive(request.fields.archive()).resource
+                        .forIdentityPolicies(of: request.address.account)
+                }
+                .requiring("events:StartReplay", on: "event-bus") { [self] request in
+                    // The policy of another account's bus is asked about each event, and not about the caller.
+                    guard let bus = BusAddress(arn: request.fields.bus) else { return nil }
+                    let (resource, account) = (resources.bus(bus).resource, request.address.account)
+                    return bus.account == account ? resource : resource.forIdentityPolicies(of: account)
+                }
+                .run(startReplay),
+            AWSOperation("CancelReplay", on: replay, audit: .change("ReplayName")).run(cancelReplay),
+            AWSOperation("DescribeReplay", on: replay, audit: .read).returning { [self] request throws(AWSError) in
+                try existingReplay(request.address).details(request.address)
+            },
+            AWSOperation("ListReplays", on: .account, audit: .read) { input throws(AWSError) -> ReplayFilter in
+                (
+                    input.string("NamePrefix", length: 1...64, pattern: .name), input.string("State", oneOf: states),
+                    input.string("EventSourceArn", length: 1...1_600, pattern: .eventSourceARN), try Page(&input)
+                )
+            }
+            .returning(listReplays),
+        ]
     }
 
     private func existingReplay(_ address: ReplayAddress) throws(AWSError) -> Replay {
@@ -36,12 +49,10 @@ extension EventService {
         return replay
     }
 
-    private func startReplay(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var members = ReplayMembers()
-        let resolved = try replayReference(call) { checker throws(AWSError) in members = ReplayMembers(&checker) }
-        let address = try authorize(call, "events:StartReplay", on: resolved)
-        let archive = try authorizeOwn(call, "events:StartReplay", on: resources.archive(members.archive()))
-        if let bus = BusAddress(arn: members.bus) { try authorizeReplay(call, to: bus) }
+    private func startReplay(_ request: Request<ReplayAddress, ReplayMembers>, _ answer: @escaping Respond)
+        throws(AWSError)
+    {
+        let (address, members, archive) = (request.address, request.fields, try request.fields.archive())
         guard router.replays[address] == nil else {
             throw AWSError(.resourceAlreadyExists, "Replay \(address.name) already exists.")
         }
@@ -59,18 +70,8 @@ extension EventService {
         }
     }
 
-    /// The policy of another account's bus is asked about each event, and not about the caller.
-    private func authorizeReplay(_ call: APICall, to bus: BusAddress) throws(AWSError) {
-        let action = "events:StartReplay"
-        if bus.account == call.caller.account {
-            try authorize(call, action, on: resources.bus(bus))
-        } else {
-            try authorizeOwn(call, action, on: resources.bus(bus))
-        }
-    }
-
-    private func cancelReplay(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        let address = try authorize(call, "events:CancelReplay", on: replayReference(call))
+    private func cancelReplay(_ request: Request<ReplayAddress, Void>, _ answer: @escaping Respond) throws(AWSError) {
+        let address = request.address
         guard try existingReplay(address).state.isActive else {
             throw AWSError(.illegalStatus, "Replay \(address.name) is not in a valid state for this operation.")
         }
@@ -86,36 +87,19 @@ extension EventService {
         }
     }
 
-    private func listReplays(_ call: APICall) throws(AWSError) -> JSONObject? {
-        var checker = ConstraintChecker(call.input)
-        let prefix = checker.string("NamePrefix", length: 1...64, pattern: .name)
-        let states = ["STARTING", "RUNNING", "CANCELLING", "COMPLETED", "CANCELLED", "FAILED"]
-        let state = checker.string("State", oneOf: states)
-        let source = checker.string("EventSourceArn", length: 1...1_600, pattern: .eventSourceARN)
-        let page = try Page(&checker)
-        try checker.finish()
-        try authorizeWithoutResource(call, "events:ListReplays")
+    private func listReplays(_ request: Request<AccountID, ReplayFilter>) throws(AWSError) -> JSONObject? {
+        let (account, region, (prefix, state, source, page)) = (request.address, request.call.region, request.fields)
         guard [prefix, state, source].count(where: { $0 != nil }) <= 1 else {
             throw .validation(
                 "At most one filter is allowed for ListReplays. Use either : State, EventSourceArn, or NamePrefix."
             )
         }
-        let replay = { [router] (name: String) -> Replay? in
-            router.replays[ReplayAddress(region: call.region, account: call.caller.account, name: name)]
+        return page.output("Replays", router.replays.names(of: account, region: region), prefix: prefix) { name in
+            guard let found = router.replays[ReplayAddress(region: region, account: account, name: name)],
+                state == nil || found.state.rawValue == state, source == nil || found.request.archive.arn == source
+            else { return nil }
+            return found.summary(name)
         }
-        var names = router.replays.names(of: call.caller.account, region: call.region)
-        if state != nil || source != nil {
-            names = names.filter { name in
-                let found = replay(name)
-                return found?.state.rawValue == state ?? found?.state.rawValue
-                    && found?.request.archive.arn == source ?? found?.request.archive.arn
-            }
-        }
-        let (shown, token) = page.cut(names, prefix: prefix)
-        let items = shown.compactMap { name in replay(name).map { JSONValue.object($0.summary(name)) } }
-        var output: JSONObject = ["Replays": .array(items)]
-        output.put("NextToken", token)
-        return output
     }
 }
 
@@ -127,8 +111,6 @@ private struct ReplayMembers {
     private var description: String?
     private var from = Timestamp.zero
     private var before = Timestamp.zero
-
-    init() {}
 
     init(_ checker: inout ConstraintChecker) {
         description = checker.string("Description", length: 0...512)

@@ -7,72 +7,85 @@ import Schedules
 
 /// Operations on rules (spec: control §4.2).
 extension EventService {
-    func addRuleOperations() {
-        addChange("PutRule") { [unowned self] call, answer throws(AWSError) in try putRule(call, answer) }
-        addChange("DeleteRule") { [unowned self] call, answer throws(AWSError) in try deleteRule(call, answer) }
-        addChange("EnableRule") { [unowned self] call, answer throws(AWSError) in
-            try setState(.enabled, "events:EnableRule", call, answer)
-        }
-        addChange("DisableRule") { [unowned self] call, answer throws(AWSError) in
-            try setState(.disabled, "events:DisableRule", call, answer)
-        }
-        addImmediate("DescribeRule") { [unowned self] call throws(AWSError) in try describeRule(call) }
-        addImmediate("ListRules") { [unowned self] call throws(AWSError) in try listRules(call) }
-        addImmediate("ListRuleNamesByTarget") { [unowned self] call throws(AWSError) in try listRuleNames(call) }
+    typealias RuleAddress = (name: String, bus: BusAddress)
+
+    var ruleOperations: [DeclaredOperation] {
+        let put: AuditMembers = "Name ScheduleExpression EventPattern State Description RoleArn Tags EventBusName"
+        let state: AuditRule = .change("Name EventBusName")
+        let ignored = [
+            IgnoredField("RoleArn", "deliveries use only the RoleArn of their target"),
+            IgnoredField("State", "the rule matches the same events as an ENABLED one") { value, _ in
+                value.string == Rule.State.enabledWithAllManagementEvents.rawValue
+            },
+        ]
+        return [
+            AWSOperation("PutRule", on: rule(), audit: .change(put)) { [self] in RuleFields(&$0, catalog.state.quotas) }
+                .costlyConditions(Self.patternPaths.map { "events:\($0)" }) { Self.conditions(of: $0.fields.pattern) }
+                .tagging(as: "events:TagResource") { $0.fields.tags }
+                .passing(roleUser) { [$0.fields.role] }
+                .ignoring(ignored).run(putRule),
+            AWSOperation("DeleteRule", on: rule(), audit: .change("Name EventBusName Force")) { $0.bool("Force") }
+                .run { [self] request, answer in
+                    let ((name, bus), isForced) = (request.address, request.fields ?? false)
+                    catalog.deleteRule(name, on: bus, isForced: isForced) { answer($0.emptyAnswer) }
+                },
+            AWSOperation("EnableRule", on: rule(), audit: state).run { self.set(.enabled, of: $0.address, $1) },
+            AWSOperation("DisableRule", on: rule(), audit: state).run { self.set(.disabled, of: $0.address, $1) },
+            AWSOperation("DescribeRule", on: rule(), audit: .read).returning(describeRule),
+            AWSOperation("ListRules", on: anyBus(), audit: .read) { input throws(AWSError) in
+                (input.string("NamePrefix", length: 1...64, pattern: .name), try Page(&input))
+            }
+            .returning(listRules),
+            AWSOperation("ListRuleNamesByTarget", on: anyBus(), audit: .read) { input throws(AWSError) in
+                (input.string("TargetArn", required: true, length: 1...1_600) ?? "", try Page(&input))
+            }
+            .returning(listRuleNames),
+        ]
     }
 
-    /// Reads `Name` and `EventBusName`, the way most operations on a rule name it.
-    func ruleReference(
-        _ call: APICall,
-        nameMember: String = "Name",
-        also: (inout ConstraintChecker) throws(AWSError) -> Void = { _ in }
-    ) throws(AWSError) -> Resolved<(name: String, bus: BusAddress)> {
-        var checker = ConstraintChecker(call.input)
-        let name = checker.string(nameMember, required: true, length: 1...64, pattern: .name) ?? ""
-        let busName = checker.string("EventBusName", length: 1...1_600, pattern: .busNameOrARN)
-        try also(&checker)
-        try checker.finish()
-        return resources.rule(name, on: try bus(busName, call).address, caller: call.caller.account)
+    static let ruleKeys: [String] = ["events:creatorAccount", "events:ManagedBy"]
+
+    /// The rule that a field and `EventBusName` name.
+    func rule(_ field: String = "Name") -> Resolver<RuleAddress> {
+        Resolver(["rule"], keys: Self.ruleKeys) { input in
+            let name = input.string(field, required: true, length: 1...64, pattern: .name) ?? ""
+            return (rule: name, bus: input.string("EventBusName", length: 1...1_600, pattern: .busNameOrARN))
+        } resolve: { [self] name, call throws(AWSError) in
+            resources.rule(name.rule, on: try bus(name.bus, call).address, caller: call.caller.account)
+        }
     }
 
-    private func putRule(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var pattern: String?
-        var schedule: String?
-        var state = Rule.State.enabled
-        var description: String?
-        var role: String?
-        var tagList: TagList?
-        let resolved = try ruleReference(call) { checker throws(AWSError) in
-            pattern = checker.string("EventPattern", length: 0...catalog.state.quotas.eventPatternCharacters)
-            schedule = checker.string("ScheduleExpression", length: 0...256)
-            let states = ["ENABLED", "DISABLED", "ENABLED_WITH_ALL_CLOUDTRAIL_MANAGEMENT_EVENTS"]
-            state = checker.string("State", oneOf: states).flatMap(Rule.State.init(rawValue:)) ?? .enabled
-            description = checker.string("Description", length: 0...512)
-            role = checker.string("RoleArn", length: 1...1_600)
-            tagList = TagList(&checker)
+    var roleUser: RoleUser<RuleAddress> {
+        RoleUser("events.amazonaws.com", resolve: resources.role) {
+            ($0.bus.ruleARN($0.name), $0.bus.ruleARN($0.name))
+        } refusal: { role, reason in
+            .validation(reason ?? "Provided role '\(role)' cannot be assumed by principal 'events.amazonaws.com'.")
         }
-        let arn = resolved.resource.arn
-        let context = patternContext(pattern) + (tagList?.tags.requestContext ?? [])
-        let (name, address) = try authorize(call, "events:PutRule", on: resolved, context: context)
-        try authorizeTagging(tagList, call, on: resolved)
-        try authorizeRole(role, call, rule: name, bus: address)
-        try checkSchedule(schedule, state, isDefaultBus: address.name == BusAddress.defaultName)
-        if pattern?.isEmpty ?? true, schedule?.isEmpty ?? true {
+    }
+
+    /// The fields of a pattern that are condition keys (spec: control §8.7).
+    private static let patternPaths: [String] = [
+        "source", "detail-type", "detail.userIdentity.principalId", "detail.service", "detail.eventTypeCode",
+    ]
+
+    private static func conditions(of pattern: String?) -> ConditionValues {
+        guard let pattern, let parsed = try? Pattern.parse(pattern) else { return [] }
+        return patternPaths.map { ("events:\($0)", parsed.literalStrings(at: $0)) }.filter { !$0.values.isEmpty }
+    }
+
+    private func putRule(_ request: Request<RuleAddress, RuleFields>, _ answer: @escaping Respond) throws(AWSError) {
+        let ((name, address), fields) = (request.address, request.fields)
+        try checkSchedule(fields.schedule, fields.state, isDefaultBus: address.name == BusAddress.defaultName)
+        var rule = Rule(name: name, createdBy: request.call.caller.account)
+        rule.pattern = fields.pattern.flatMap { $0.isEmpty ? nil : $0 }
+        rule.schedule = fields.schedule.flatMap { $0.isEmpty ? nil : $0 }
+        if rule.pattern == nil, rule.schedule == nil {
             throw .validation("Parameter(s) EventPattern or ScheduleExpression must be specified.")
         }
-        var rule = Rule(name: name, createdBy: call.caller.account)
-        if let pattern, !pattern.isEmpty {
-            try checkPattern(pattern)
-            rule.pattern = pattern
-        }
-        rule.schedule = schedule.flatMap { $0.isEmpty ? nil : $0 }
-        rule.state = state
-        rule.description = description
-        rule.roleARN = role
-        rule.tags = try tagList?.checked() ?? []
-        catalog.putRule(rule, on: address) { result in
-            answer(result.answer { _ in ["RuleArn": .string(arn)] })
-        }
+        if let pattern = rule.pattern { try checkPattern(pattern) }
+        (rule.state, rule.description, rule.roleARN) = (fields.state, fields.description, fields.role)
+        rule.tags = fields.tags.tags
+        catalog.putRule(rule, on: address) { answer($0.answer { _ in ["RuleArn": .string(address.ruleARN(name))] }) }
     }
 
     /// Checks the schedule of a rule (spec: patterns §8.1).
@@ -98,23 +111,8 @@ extension EventService {
         }
     }
 
-    private func deleteRule(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var isForced = false
-        let resolved = try ruleReference(call) { checker throws(AWSError) in
-            isForced = checker.bool("Force") ?? false
-        }
-        let (name, address) = try authorize(call, "events:DeleteRule", on: resolved)
-        catalog.deleteRule(name, on: address, isForced: isForced) { answer($0.emptyAnswer) }
-    }
-
-    private func setState(
-        _ state: Rule.State,
-        _ action: String,
-        _ call: APICall,
-        _ answer: @escaping (APIResult) -> Void
-    ) throws(AWSError) {
-        let (name, address) = try authorize(call, action, on: ruleReference(call))
-        catalog.updateRule(name, on: address) { rule in
+    private func set(_ state: Rule.State, of address: RuleAddress, _ answer: @escaping Respond) {
+        catalog.updateRule(address.name, on: address.bus) { rule in
             var rule = rule
             rule.state = state
             return rule
@@ -123,43 +121,50 @@ extension EventService {
         }
     }
 
-    private func describeRule(_ call: APICall) throws(AWSError) -> JSONObject? {
-        let (name, address) = try authorize(call, "events:DescribeRule", on: ruleReference(call))
-        let rule = try asking { () throws(CatalogError) in try catalog.state.existingRule(name, on: address) }
-        var output = rule.summary(on: address)
+    func existingRule(_ address: RuleAddress) throws(AWSError) -> Rule {
+        try asking { () throws(CatalogError) in try catalog.state.existingRule(address.name, on: address.bus) }
+    }
+
+    private func describeRule(_ request: Request<RuleAddress, Void>) throws(AWSError) -> JSONObject? {
+        let rule = try existingRule(request.address)
+        var output = rule.summary(on: request.address.bus)
         output.put("CreatedBy", rule.createdBy.description)
         return output
     }
 
-    private func listRules(_ call: APICall) throws(AWSError) -> JSONObject? {
-        var checker = ConstraintChecker(call.input)
-        let prefix = checker.string("NamePrefix", length: 1...64, pattern: .name)
-        let busName = checker.string("EventBusName", length: 1...1_600, pattern: .busNameOrARN)
-        let page = try Page(&checker)
-        try checker.finish()
-        let address = try authorize(call, "events:ListRules", on: bus(busName, call))
+    private func listRules(_ request: Request<BusAddress, (String?, Page)>) throws(AWSError) -> JSONObject? {
+        let (address, (prefix, page)) = (request.address, request.fields)
         _ = try asking { () throws(CatalogError) in try catalog.state.existingBus(address) }
-        let (shown, token) = page.cut(catalog.state.ruleNames(on: address), prefix: prefix)
-        let rules = shown.compactMap { name in
-            (try? catalog.state.existingRule(name, on: address)).map { JSONValue.object($0.summary(on: address)) }
+        return page.output("Rules", catalog.state.ruleNames(on: address), prefix: prefix) { name in
+            try? catalog.state.existingRule(name, on: address).summary(on: address)
         }
-        var output: JSONObject = ["Rules": .array(rules)]
-        output.put("NextToken", token)
-        return output
     }
 
-    private func listRuleNames(_ call: APICall) throws(AWSError) -> JSONObject? {
-        var checker = ConstraintChecker(call.input)
-        let target = checker.string("TargetArn", required: true, length: 1...1_600) ?? ""
-        let busName = checker.string("EventBusName", length: 1...1_600, pattern: .busNameOrARN)
-        let page = try Page(&checker)
-        try checker.finish()
-        let address = try authorize(call, "events:ListRuleNamesByTarget", on: bus(busName, call))
+    private func listRuleNames(_ request: Request<BusAddress, (String, Page)>) throws(AWSError) -> JSONObject? {
+        let (address, (target, page)) = (request.address, request.fields)
         _ = try asking { () throws(CatalogError) in try catalog.state.existingBus(address) }
-        let (shown, token) = page.cut(catalog.state.ruleNames(on: address, withTarget: target))
-        var output: JSONObject = ["RuleNames": .array(shown.map(JSONValue.string))]
-        output.put("NextToken", token)
-        return output
+        let (names, last) = page.cut(catalog.state.ruleNames(on: address, withTarget: target), item: JSONValue.string)
+        return page.output("RuleNames", names, continuingAfter: last)
+    }
+}
+
+/// The fields of PutRule besides the names.
+private struct RuleFields {
+    let pattern: String?
+    let schedule: String?
+    let state: Rule.State
+    let description: String?
+    let role: String?
+    let tags: TagList
+
+    init(_ input: inout ConstraintChecker, _ quotas: Quotas) {
+        pattern = input.string("EventPattern", length: 0...quotas.eventPatternCharacters)
+        schedule = input.string("ScheduleExpression", length: 0...256)
+        let states = ["ENABLED", "DISABLED", "ENABLED_WITH_ALL_CLOUDTRAIL_MANAGEMENT_EVENTS"]
+        state = input.string("State", oneOf: states).flatMap(Rule.State.init(rawValue:)) ?? .enabled
+        description = input.string("Description", length: 0...512)
+        role = input.string("RoleArn", length: 1...1_600)
+        tags = EventService.tags.read(&input)
     }
 }
 

@@ -7,26 +7,31 @@ import Router
 /// `TailEvents`, which AWS does not have: `busbar tail` calls it, with the signature of `events`.
 extension EventService {
     private static let action = "busbar:TailEvents"
-    /// The condition key with the path of a member, such as `detail.customer`.
-    private static let memberKey = "busbar:Member"
     private static let longestWait = 20
+
+    private typealias Tail = Request<BusAddress, (pattern: String?, name: String?, wait: Int)>
+
+    var tailOperation: DeclaredOperation {
+        AWSOperation("TailEvents", action: Self.action, on: anyBus(), audit: .data) { [self] input in
+            (
+                pattern: input.string("EventPattern", length: 0...catalog.state.quotas.eventPatternCharacters),
+                name: input.string("Tail", length: 1...20),
+                wait: input.integer("WaitSeconds", range: 0...Self.longestWait) ?? 0
+            )
+        }
+        .checking(DeclaredAction(Self.action, on: ["event-bus"], keys: [FieldFilter.key])).run(tailEvents)
+    }
 
     /// Waits for events of a bus, and answers without any when none come.
     ///
     /// The first call begins a tail, and gets its name. The policies are asked each time, so a change of them counts at once.
-    func tailEvents(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let name = checker.string("EventBusName", length: 1...1_600, pattern: .busNameOrARN)
-        let pattern = checker.string("EventPattern", length: 0...catalog.state.quotas.eventPatternCharacters)
-        let tail = checker.string("Tail", length: 1...20)
-        let wait = checker.integer("WaitSeconds", range: 0...Self.longestWait) ?? 0
-        try checker.finish()
-        let resolved = try bus(name, call)
-        let bus = try authorize(call, Self.action, on: resolved)
+    private func tailEvents(_ request: Tail, _ answer: @escaping Respond) throws(AWSError) {
+        let (call, bus, (pattern, tail, wait)) = (request.call, request.address, request.fields)
+        let fieldFilter = { [self] in FieldFilter(request.access, Self.action, on: resources.bus(bus).resource) }
         guard catalog.state.bus(bus) != nil else {
             throw AWSError(.resourceNotFound, "Event bus \(bus.name) does not exist.")
         }
-        let view = fieldFilter(call, on: resolved)
+        let view = fieldFilter()
         let id: UInt64
         if let tail {
             id = try known(tail, on: bus)
@@ -35,34 +40,15 @@ extension EventService {
             try requireVisible(pattern, view)
             id = try begin(on: bus, pattern)
         }
-        router.tails.next(id, wait: .seconds(wait)) { [self] page in
+        router.tails.next(id, wait: .seconds(wait)) { page in
             // The policies may have changed while the call waited.
-            let filter = fieldFilter(call, on: resolved)
+            let filter = fieldFilter()
             let shown = filter.map { page.events.compactMap($0.visible) } ?? page.events.map { Array($0) }
             let events = shown.map { JSONValue.string(String(decoding: $0, as: UTF8.self)) }
             let lost = page.lost + page.events.count - shown.count
             answer(.success(["Tail": .string(String(id)), "Events": .array(events), "Lost": .integer(lost)]))
         }
         call.onCancel { [router] in router.tails.end(id) }
-    }
-
-    /// Nil if the caller may see every field.
-    private func fieldFilter(_ call: APICall, on bus: Resolved<BusAddress>) -> FieldFilter? {
-        let request = { (context: ConditionValues) in
-            AccessRequest(
-                subject: call.caller.subject,
-                action: Self.action,
-                resource: bus.resource,
-                context: context + call.conditionContext
-            )
-        }
-        let (decider, plain) = (router.decider, request([]))
-        let policyBytes = decider.policyBytes(ifUsing: Self.memberKey, for: plain)
-        if policyBytes == nil, decider.decide(plain).isAllowed { return nil }
-        let requestBytes = plain.context.flatMap(\.values).reduce(0) { $0 + $1.utf8.count }
-        return FieldFilter(policyBytes: policyBytes ?? 0, requestBytes: requestBytes) { path in
-            decider.decide(request([(Self.memberKey, [path])])).isAllowed
-        }
     }
 
     private func known(_ text: String, on bus: BusAddress) throws(AWSError) -> UInt64 {

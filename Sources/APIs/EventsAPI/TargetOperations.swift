@@ -6,60 +6,88 @@ import Router
 
 /// Operations on targets (spec: control §4.3, patterns §4.7).
 extension EventService {
-    func addTargetOperations() {
-        addChange("PutTargets") { [unowned self] call, answer throws(AWSError) in try putTargets(call, answer) }
-        addChange("RemoveTargets") { [unowned self] call, answer throws(AWSError) in try removeTargets(call, answer) }
-        addImmediate("ListTargetsByRule") { [unowned self] call throws(AWSError) in try listTargets(call) }
+    private typealias NewTargets = Request<RuleAddress, [JSONObject]>
+
+    private static let auditedTargets: AuditMembers = """
+        Rule EventBusName Targets.Id Targets.Arn Targets.RoleArn -Targets.Input Targets.InputPath \
+        -Targets.InputTransformer -Targets.HttpParameters Targets.SqsParameters Targets.KinesisParameters \
+        Targets.DeadLetterConfig Targets.RetryPolicy
+        """
+    private static let ignoredParameters: [IgnoredField] =
+        [
+            .targetParameters("Targets.HttpParameters") { $0.resource.hasPrefix("api-destination/") },
+            .targetParameters("Targets.KinesisParameters") { $0.service == "kinesis" },
+            .targetParameters("Targets.SqsParameters") { $0.service == "sqs" || $0.service == "sns" },
+        ]
+        + ["AppSync", "Batch", "Ecs", "RedshiftData", "RunCommand", "SageMakerPipeline"].map {
+            .targetParameters("Targets.\($0)Parameters")
+        }
+
+    var targetOperations: [DeclaredOperation] {
+        let key = "events:TargetArn"
+        let names = { [self] (request: NewTargets) in
+            resources.targetNames(request.fields.compactMap { $0["Arn"]?.string }, caller: request.call.caller.account)
+        }
+        return [
+            AWSOperation("PutTargets", on: rule("Rule"), audit: .change(Self.auditedTargets)) { input -> [JSONObject] in
+                let elements = input.list("Targets", required: true, length: 1...100) ?? []
+                input.objects(elements[...], of: "Targets", read: TargetConstraints.check)
+                return elements.compactMap(\.object)
+            }
+            .conditions([key], aliases: { [(key, names($0).aliases)] }, { [(key, names($0).arns)] })
+            .checking(step: checkDefinitions)
+            .passing(roleUser) { $0.fields.map { $0["RoleArn"]?.string } }
+            .checking(DeclaredAction("events:PutEvents", on: ["event-bus"]), step: checkForeignCaller)
+            .ignoring(Self.ignoredParameters).run(putTargets),
+            AWSOperation("RemoveTargets", on: rule("Rule"), audit: .change("Rule EventBusName Ids Force")) {
+                ($0.strings("Ids", required: true, length: 1...100, element: 1...64) ?? [], $0.bool("Force") ?? false)
+            }
+            .run(removeTargets),
+            AWSOperation("ListTargetsByRule", on: rule("Rule"), audit: .read) { input throws(AWSError) in
+                try Page(&input)
+            }
+            .returning { [self] request throws(AWSError) in
+                let targets = try existingRule(request.address).targets
+                return request.fields.output("Targets", targets, by: \.id) { .object($0.definition) }
+            },
+        ]
     }
 
-    private func putTargets(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var elements: [JSONValue] = []
-        let resolved = try ruleReference(call, nameMember: "Rule") { checker throws(AWSError) in
-            elements = checker.list("Targets", required: true, length: 1...100) ?? []
-            checker.objects(elements[...], of: "Targets", read: TargetConstraints.check)
+    private func checkDefinitions(_ request: NewTargets) throws(AWSError) {
+        _ = try existingRule(request.address)
+        for definition in request.fields {
+            let (id, arn) = (definition["Id"]?.string ?? "", definition["Arn"]?.string ?? "")
+            try TargetRules.check(definition, id: id, arn: arn, bus: request.address.bus, router: router)
         }
-        let definitions = elements.compactMap(\.object)
-        let names = resources.targetNames(definitions.compactMap { $0["Arn"]?.string }, caller: call.caller.account)
-        let (name, address) = try authorize(
-            call,
-            "events:PutTargets",
-            on: resolved,
-            context: [("events:TargetArn", names.arns)],
-            aliases: [("events:TargetArn", names.aliases)]
-        )
-        _ = try asking { () throws(CatalogError) in try catalog.state.existingRule(name, on: address) }
-        var targets: [(id: String, arn: String, definition: JSONObject)] = []
-        for definition in definitions {
-            let id = definition["Id"]?.string ?? ""
-            let arn = definition["Arn"]?.string ?? ""
-            try TargetRules.check(definition, id: id, arn: arn, bus: address, router: router)
-            let role = definition["RoleArn"]?.string
-            try authorizeRole(role, call, rule: name, bus: address)
-            try checkForeignCaller(definition, arn, call, bus: address)
-            try checkBusTarget(arn, role: role, call, bus: address, rule: name)
-            targets.append((id, arn, definition))
+    }
+
+    private func putTargets(_ request: NewTargets, _ answer: @escaping Respond) throws(AWSError) {
+        let (name, bus) = request.address
+        let targets = request.fields.map { (id: $0["Id"]?.string ?? "", arn: $0["Arn"]?.string ?? "", definition: $0) }
+        for target in targets {
+            try checkBusTarget(
+                target.arn,
+                role: target.definition["RoleArn"]?.string,
+                request.call,
+                bus: bus,
+                rule: name
+            )
         }
-        router.putTargets(targets, rule: name, on: address) { result in
-            answer(result.answer { _ in JSONObject.nothingFailed })
-        }
+        router.putTargets(targets, rule: name, on: bus) { answer($0.answer { _ in JSONObject.nothingFailed }) }
     }
 
     /// A caller from another account may attach nothing but buses (spec: patterns §6.2), and only buses that would take its
     /// own events: the rule's owner must not deliver for it where it may not go itself. Dead letters would be such a way too.
-    private func checkForeignCaller(
-        _ definition: JSONObject,
-        _ arn: String,
-        _ call: APICall,
-        bus: BusAddress
-    ) throws(AWSError) {
-        guard bus.account != call.caller.account else { return }
-        guard let destination = BusAddress(arn: arn) else {
-            throw .validation("Only EventBus targets are allowed on cross-account PutTargets calls.")
+    private func checkForeignCaller(_ request: NewTargets) throws(AWSError) {
+        for definition in request.fields where request.address.bus.account != request.call.caller.account {
+            guard let destination = BusAddress(arn: definition["Arn"]?.string ?? "") else {
+                throw .validation("Only EventBus targets are allowed on cross-account PutTargets calls.")
+            }
+            guard definition["DeadLetterConfig"]?.object == nil else {
+                throw .validation("DeadLetterConfig is not allowed on cross-account PutTargets calls.")
+            }
+            try request.access.require("events:PutEvents", on: resources.bus(destination).resource)
         }
-        guard definition["DeadLetterConfig"]?.object == nil else {
-            throw .validation("DeadLetterConfig is not allowed on cross-account PutTargets calls.")
-        }
-        try authorize(call, "events:PutEvents", on: resources.bus(destination))
     }
 
     /// A foreign bus must let the rule's account in already when it becomes a target (spec: control §7.5). What another cell
@@ -96,34 +124,13 @@ extension EventService {
         }
     }
 
-    private func removeTargets(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var ids: [String] = []
-        var isForced = false
-        let resolved = try ruleReference(call, nameMember: "Rule") { checker throws(AWSError) in
-            ids = checker.strings("Ids", required: true, length: 1...100, element: 1...64) ?? []
-            isForced = checker.bool("Force") ?? false
-        }
-        let (name, address) = try authorize(call, "events:RemoveTargets", on: resolved)
+    private func removeTargets(_ request: Request<RuleAddress, ([String], Bool)>, _ answer: @escaping Respond) {
+        let ((name, address), (ids, isForced)) = (request.address, request.fields)
         router.removeTargets(ids, rule: name, on: address, isForced: isForced) { result in
             // Removing an id that is not there succeeds: Terraform takes any failed entry for an error
             // (spec: control §4.3, §16 point 2).
             answer(result.answer { _ in JSONObject.nothingFailed })
         }
-    }
-
-    private func listTargets(_ call: APICall) throws(AWSError) -> JSONObject? {
-        var page: Page?
-        let resolved = try ruleReference(call, nameMember: "Rule") { checker throws(AWSError) in
-            page = try Page(&checker)
-        }
-        let (name, address) = try authorize(call, "events:ListTargetsByRule", on: resolved)
-        let rule = try asking { () throws(CatalogError) in try catalog.state.existingRule(name, on: address) }
-        let sorted = rule.targets.sorted { $0.id.utf8.lexicographicallyPrecedes($1.id.utf8) }
-        guard let (shown, token) = page?.cut(sorted.map(\.id)) else { return nil }
-        let targets = sorted[shown.startIndex..<shown.endIndex].map { JSONValue.object($0.definition) }
-        var output: JSONObject = ["Targets": .array(Array(targets))]
-        output.put("NextToken", token)
-        return output
     }
 }
 

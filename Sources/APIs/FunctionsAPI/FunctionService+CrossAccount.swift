@@ -2,7 +2,7 @@ import AWSWire
 import Authorization
 import EventModel
 
-extension FunctionService: CrossAccountService {
+extension FunctionService {
     package var accessDenied: AWSErrorKind { .functionAccessDenied }
 
     /// Workers belong to the function's own account.

@@ -46,6 +46,7 @@ public final class FunctionService: APIService {
             model.audit.merge(part.audit) { own, _ in own }
             model.ignoredFields += part.ignoredFields
         }
+        model.addLegacyForeignAccess(router.decider, accessDenied, foreignAccess)
         return model
     }
 

@@ -3,7 +3,7 @@ import Authorization
 import EventModel
 import Queues
 
-extension QueueService: CrossAccountService {
+extension QueueService {
     package var accessDenied: AWSErrorKind { .queueAccessDenied }
 
     private static let actionsWithoutURL: Set<QueueAction> = [

@@ -23,7 +23,9 @@ extension QueueService {
         var model: ServiceModel = Self.outline
         model.protocols = Self.protocols(isStrict: isStrict)
         let operations = catalogOperations.merging(messageOperations) { $1 }
-        return model.serving(operations, audit: AuditRule.queues, ignoring: IgnoredField.queues)
+        model = model.serving(operations, audit: AuditRule.queues, ignoring: IgnoredField.queues)
+        model.addLegacyForeignAccess(access, accessDenied, foreignAccess)
+        return model
     }
 
     private var catalogOperations: [String: ServiceOperation] {

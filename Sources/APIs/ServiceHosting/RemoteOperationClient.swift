@@ -13,13 +13,14 @@ final class RemoteOperationClient: APIService {
     /// Ten messages of the largest size, in which JSON escapes every byte.
     private static let maximumResultBytes: Int = 32 << 20
 
-    private let service: any CrossAccountService
+    /// Keeps the service alive, which its operations need not do.
+    private let service: any APIService
     private let router: EventRouter
     private let local: ServiceModel
     private let methods: RemoteOperation.Methods
     private var absent: AbsentAccounts
 
-    init(_ service: any CrossAccountService, router: EventRouter) {
+    init(_ service: any APIService, router: EventRouter) {
         self.service = service
         self.router = router
         local = service.model
@@ -30,8 +31,9 @@ final class RemoteOperationClient: APIService {
     var model: ServiceModel {
         var model = local
         for (name, operation) in local.operations {
+            guard let foreignAccess = operation.foreignAccess else { continue }
             model.operations[name]?.run = { [self] call, answer in
-                guard let forwarder = router.forwarder, let access = service.foreignAccess(of: name, call),
+                guard let forwarder = router.forwarder, let access = foreignAccess(call),
                     router.context.isRemote(access.resource.account)
                 else { return operation.run(call, answer) }
                 run(RemoteOperation(name: name, call: call), operation, access, forwarder, answer)
@@ -48,7 +50,7 @@ final class RemoteOperationClient: APIService {
         _ answer: @escaping (APIResult) -> Void
     ) {
         let (call, owner) = (request.call, access.resource.account)
-        if let error = refusal(of: call, access) { return answer(.failure(error)) }
+        if let error = access.refusal(access.resource.inRemoteCell) { return answer(.failure(error)) }
         let (source, id) = (call.caller.account, Array(call.requestID.utf8))
         let frame = { (method: String, body: [UInt8]) in
             CallFrame(method: method, account: owner, source: source, body: body)
@@ -105,18 +107,6 @@ final class RemoteOperationClient: APIService {
             return answer(.failure(AWSError(.requestTooLarge, text)))
         }
         forwarder.call(frame(methods.run, body), timeout: Self.timeout + access.wait, completion: receive)
-    }
-
-    /// Why the caller's own policies refuse the call; nil if they allow it.
-    private func refusal(of call: APICall, _ access: ForeignAccess) -> AWSError? {
-        let check = AccessRequest(
-            subject: call.caller.subject,
-            action: access.action,
-            resource: access.resource.inRemoteCell,
-            context: call.conditionContext
-        )
-        guard case .denied(let text) = router.decider.decide(check) else { return nil }
-        return AWSError(service.accessDenied, text)
     }
 
     private static func error(_ failure: CallFailure, _ owner: AccountID) -> AWSError {

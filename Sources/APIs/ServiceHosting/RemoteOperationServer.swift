@@ -19,7 +19,6 @@ final class RemoteOperationServer {
     /// Fewer than an account's share of calls, so that its consumers can still delete while they poll.
     private static let waitsPerAccount: Int = 160
 
-    private weak var service: (any CrossAccountService)?
     private weak var front: APIFront?
     private weak var router: EventRouter?
     private let signingName: String
@@ -30,9 +29,7 @@ final class RemoteOperationServer {
 
     /// Registers the handlers, which keep the server alive.
     @discardableResult
-    init(_ service: any CrossAccountService, front: APIFront, router: EventRouter) {
-        let model = service.model
-        self.service = service
+    init(_ model: ServiceModel, front: APIFront, router: EventRouter) {
         self.front = front
         self.router = router
         signingName = model.signingName
@@ -54,7 +51,7 @@ final class RemoteOperationServer {
     }
 
     private func run(_ incoming: IncomingCall, respond: @escaping (CallResponse) -> Void) {
-        guard let front, let router, let service, let served = front.services[signingName] else {
+        guard let front, let router, let served = front.services[signingName] else {
             return respond(.unsupported)
         }
         guard let request = RemoteOperation(incoming, now: clock.now) else {
@@ -62,7 +59,7 @@ final class RemoteOperationServer {
         }
         guard let operation = served.model.operations[request.name] else { return respond(.unsupported) }
         var call = request.call
-        guard let access = service.foreignAccess(of: request.name, call), access.resource.account == incoming.account
+        guard let access = operation.foreignAccess?(call), access.resource.account == incoming.account
         else { return respond(.rejected("The request names no resource of account \(incoming.account).")) }
         if let check = RemoteKeyCheck(for: call, access, router: router), check.key != request.checkedKey {
             return respond(.success(check.encoded))

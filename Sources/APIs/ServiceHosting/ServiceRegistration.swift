@@ -62,12 +62,13 @@ extension [ServiceRegistration] {
             router?.notice(.service(ServiceNotice(kind: "ignored \(warning.field)", .warning, message, fields: fields)))
         }
         for api in compactMap({ $0.makeAPI(environment) }) {
-            guard let shared = api as? any CrossAccountService else {
+            let model = api.model
+            guard model.operations.values.contains(where: { $0.foreignAccess != nil }) else {
                 front.serve(api)
                 continue
             }
-            front.serve(RemoteOperationClient(shared, router: router))
-            RemoteOperationServer(shared, front: front, router: router)
+            front.serve(RemoteOperationClient(api, router: router))
+            RemoteOperationServer(model, front: front, router: router)
         }
     }
 }

@@ -1,9 +1,10 @@
+import Authorization
 import EventModel
 
 /// Removes the fields that a caller may not see from the events of one response.
 ///
 /// The policies are asked once for each distinct path. Events choose the number and the length of paths, so both are limited.
-final class FieldFilter {
+package final class FieldFilter {
     /// A path and its decision.
     private struct Node {
         var path: [UInt8]
@@ -13,6 +14,8 @@ final class FieldFilter {
 
     private struct LimitExceeded: Error {}
 
+    /// The condition key with the path of a field, such as `detail.customer`.
+    package static let key: String = "busbar:Member"
     private static let maximumPathBytes: Int = 2_048
     private static let dot: UInt8 = UInt8(ascii: ".")
 
@@ -23,23 +26,23 @@ final class FieldFilter {
     /// How many more bytes may be compared with the policies.
     private var budget: Int
 
-    /// - Parameters:
-    ///   - policyBytes: the size of the policies that decide.
-    ///   - requestBytes: the size of the other condition values that the caller chooses.
-    ///   - isVisible: asks the policies about a path.
-    init(policyBytes: Int, requestBytes: Int, isVisible: @escaping (String) -> Bool) {
-        budget = (1 << 30) / (policyBytes + 1_024)
-        self.requestBytes = requestBytes + 64
-        self.isVisible = isVisible
+    /// The filter for an action that shows the events of a bus; nil if the caller may see every field.
+    package init?(_ access: CallAuthorizer, _ action: String, on bus: PolicyResource) {
+        let (decider, plain) = (access.policies.decider, access.question(action, on: bus))
+        let policyBytes = decider.policyBytes(ifUsing: Self.key, for: plain)
+        if policyBytes == nil, decider.decide(plain).isAllowed { return nil }
+        budget = (1 << 30) / ((policyBytes ?? 0) + 1_024)
+        requestBytes = plain.context.flatMap(\.values).reduce(64) { $0 + $1.utf8.count }
+        isVisible = { access.refusal(of: action, on: bus, conditions: [(Self.key, [$0])]) == nil }
     }
 
     /// The event without hidden fields; nil if it cannot be read or exceeds a limit.
-    func visible(_ event: ArraySlice<UInt8>) -> [UInt8]? {
+    package func visible(_ event: ArraySlice<UInt8>) -> [UInt8]? {
         try? filter(JSONValue(parsing: Array(event)), below: 0).bytes
     }
 
     /// Whether the caller may see a path and all fields that contain it.
-    func allows(path: [UInt8]) -> Bool { (try? descend(path, from: 0)) != nil }
+    package func allows(path: [UInt8]) -> Bool { (try? descend(path, from: 0)) != nil }
 
     /// Parsing has bounded the recursion.
     private func filter(_ value: JSONValue, below node: Int) throws -> JSONValue {

@@ -1,0 +1,251 @@
+import Authorization
+import EventModel
+
+/// Takes the result of an operation, exactly once.
+package typealias Respond = (APIResult) -> Void
+
+/// A decoded call with its resolved resource. Only the pipeline makes one, and a handler gets it only if the policies allow it.
+package struct Request<Address: Sendable, Fields> {
+    package let call: APICall
+    /// What the handler acts on.
+    package let address: Address
+    /// The same as policies see it.
+    package let resource: PolicyResource
+    package let fields: Fields
+    fileprivate let policies: OperationPolicies
+
+    /// Asks about the further actions that the operation declares.
+    package var access: CallAuthorizer { CallAuthorizer(call, policies) }
+}
+
+/// Everything that there is to say about an operation (architecture §13), and the pipeline that runs it.
+///
+/// The pipeline decodes the fields, resolves the resource, asks the policies about the operation's action, makes the further checks
+/// in the order of their declaration, and only then runs the handler.
+package struct AWSOperation<Address: Sendable, Fields> {
+    package typealias Decoded = Request<Address, Fields>
+    package typealias Values = (Decoded) throws(AWSError) -> ConditionValues
+    package typealias Step = (Decoded) throws(AWSError) -> Void
+
+    private let name: String
+    private let resolver: Resolver<Address>
+    private let decode: (inout ConstraintChecker) throws(AWSError) -> Fields
+    private var operation: ServiceOperation
+    private var conditions: [Values] = []
+    private var aliases: [Values] = []
+    private var validations: [Step] = []
+    private var checks: [Step] = []
+    private var foreignWait: ((APICall) -> Duration)?
+
+    /// Declares an operation.
+    ///
+    /// - Parameters:
+    ///   - name: the operation, such as `PutRule`.
+    ///   - action: the IAM action, if it is not the service's name and the operation's.
+    ///   - resolver: finds the resource.
+    ///   - audit: what the audit log records.
+    ///   - rest: see ``ServiceOperation/rest``.
+    ///   - input: see ``ServiceOperation/input``.
+    ///   - output: see ``ServiceOperation/output``.
+    ///   - decode: reads the fields besides the resource's name. It runs before authorization, so it must be cheap.
+    package init(
+        _ name: String,
+        action: String? = nil,
+        on resolver: Resolver<Address>,
+        audit: AuditRule,
+        rest: RESTBinding? = nil,
+        input: [WireMember] = [],
+        output: [WireMember] = [],
+        decode: @escaping (inout ConstraintChecker) throws(AWSError) -> Fields = { (_: inout ConstraintChecker) in () }
+    ) {
+        (self.name, self.resolver, self.decode) = (name, resolver, decode)
+        operation = ServiceOperation(input: input, output: output, rest: rest) { _, _ in }
+        operation.audit = audit
+        operation.exemption = resolver.exemption
+        operation.actions = [DeclaredAction(action ?? name, on: resolver.types, keys: resolver.keys)]
+    }
+
+    private func with(_ change: (inout Self) -> Void) -> Self {
+        var changed = self
+        change(&changed)
+        return changed
+    }
+
+    /// Supplies condition keys of the operation's action. `aliases` are other values, which can only restrict access.
+    package func conditions(_ keys: [String], aliases: Values? = nil, _ values: @escaping Values) -> Self {
+        with {
+            $0.operation.actions[0].conditionKeys += keys
+            $0.conditions.append(values)
+            if let aliases { $0.aliases.append(aliases) }
+        }
+    }
+
+    /// Supplies one condition key, which is absent if its value is nil.
+    package func condition(_ key: String, _ value: @escaping (Decoded) -> String?) -> Self {
+        conditions([key]) { value($0).map { [(key, [$0])] } ?? [] }
+    }
+
+    /// Supplies keys whose values take real work, only if a policy uses one. So a caller without permissions causes none.
+    package func costlyConditions(_ keys: [String], _ values: @escaping Values) -> Self {
+        conditions(keys) { request throws(AWSError) in
+            let question = request.access.question(request.policies.actions[0].name, on: request.resource)
+            let isUsed = keys.contains { (request.policies.decider.policyBytes(ifUsing: $0, for: question) ?? 0) > 0 }
+            return isUsed ? try values(request) : []
+        }
+    }
+
+    /// Refuses a request before the policies are asked, as AWS does for some. Any caller can see these errors.
+    package func validating(_ step: @escaping Step) -> Self { with { $0.validations.append(step) } }
+
+    /// Makes a check after the earlier ones. It and the handler may ask ``Request/access`` about `actions`.
+    package func checking(_ actions: DeclaredAction..., step: @escaping Step = { _ in }) -> Self {
+        with {
+            $0.operation.actions += actions
+            $0.checks.append(step)
+        }
+    }
+
+    /// Requires a further action on a resource, if there is one. Without `needsAllow`, only an explicit Deny refuses it.
+    package func requiring(
+        _ action: String,
+        on type: String,
+        needsAllow: Bool = true,
+        _ resource: @escaping (Decoded) throws(AWSError) -> PolicyResource?
+    ) -> Self {
+        checking(DeclaredAction(action, on: [type])) { request throws(AWSError) in
+            guard let resource = try resource(request) else { return }
+            try request.access.require(action, on: resource, needsAllow: needsAllow)
+        }
+    }
+
+    /// For an operation that creates a resource with tags. Tags can grant access, so they need the action that adds tags.
+    package func tagging(as action: String, _ tags: @escaping (Decoded) -> TagList) -> Self {
+        let further = DeclaredAction(action, on: resolver.types, keys: TagList.conditionKeys)
+        return conditions(TagList.conditionKeys) { tags($0).conditions }
+            .checking(further) { request throws(AWSError) in
+                let list = tags(request)
+                if !list.tags.isEmpty {
+                    try request.access.require(action, on: request.resource, conditions: list.conditions)
+                }
+                try list.check()
+            }
+    }
+
+    /// Requires that the caller may pass each role, and that the service may assume it.
+    package func passing(_ user: RoleUser<Address>, _ roles: @escaping (Decoded) -> [String?]) -> Self {
+        checking(RoleUser<Address>.action) { request throws(AWSError) in
+            for case let role? in roles(request) { try user.check(role, request) }
+        }
+    }
+
+    /// Declares fields that are accepted and have no effect.
+    package func ignoring(_ fields: [IgnoredField]) -> Self { with { $0.operation.ignoredFields += fields } }
+
+    /// Runs calls for a resource of another cell there. `wait` is how long the handler may wait, for a message or a function.
+    package func acrossCells(wait: @escaping (APICall) -> Duration = { _ in .zero }) -> Self {
+        with { $0.foreignWait = wait }
+    }
+
+    /// Completes the declaration with a handler that either throws or responds once.
+    package func run(
+        _ handler: @escaping (Decoded, @escaping Respond) throws(AWSError) -> Void
+    ) -> DeclaredOperation {
+        declared { policies in
+            { call, respond in
+                do throws(AWSError) { try handler(authorized(call, policies), respond) } catch {
+                    respond(.failure(error))
+                }
+            }
+        }
+    }
+
+    /// Completes the declaration with a handler that responds at once.
+    package func returning(_ handler: @escaping (Decoded) throws(AWSError) -> JSONObject?) -> DeclaredOperation {
+        run { request, respond throws(AWSError) in respond(.success(try handler(request))) }
+    }
+
+    /// Completes the declaration with a handler that runs the pipeline itself, when it is the turn of its transaction.
+    package func runLater(
+        _ handler:
+            @escaping (APICall, _ authorized: @escaping () throws(AWSError) -> Decoded, @escaping Respond) -> Void
+    ) -> DeclaredOperation {
+        declared { policies in
+            { call, respond in handler(call, { () throws(AWSError) in try authorized(call, policies) }, respond) }
+        }
+    }
+
+    private func decoded(_ call: APICall, _ policies: OperationPolicies) throws(AWSError) -> Decoded {
+        var input = ConstraintChecker(call.input)
+        let resolve = resolver.read(&input)
+        let fields = try decode(&input)
+        try input.finish()
+        let found = try resolve(call)
+        return Request(call: call, address: found.address, resource: found.resource, fields: fields, policies: policies)
+    }
+
+    private func authorized(_ call: APICall, _ policies: OperationPolicies) throws(AWSError) -> Decoded {
+        let request = try decoded(call, policies)
+        for validate in validations { try validate(request) }
+        if resolver.exemption == nil { try authorize(request, on: request.resource) }
+        for check in checks { try check(request) }
+        return request
+    }
+
+    private func authorize(_ request: Decoded, on resource: PolicyResource) throws(AWSError) {
+        var (values, others): (ConditionValues, ConditionValues) = ([], [])
+        for supply in conditions { values += try supply(request) }
+        for supply in aliases { others += try supply(request) }
+        try request.access.require(request.policies.actions[0].name, on: resource, conditions: values, aliases: others)
+    }
+
+    private func foreignAccess(_ call: APICall, _ policies: OperationPolicies) -> ForeignAccess? {
+        guard let foreignWait, let request = try? decoded(call, policies),
+            request.resource.account != call.caller.account
+        else { return nil }
+        return ForeignAccess(action: policies.actions[0].name, resource: request.resource, wait: foreignWait(call)) {
+            resource in
+            do throws(AWSError) { try authorize(request, on: resource) } catch { return error }
+            return nil
+        }
+    }
+
+    private func declared(_ pipeline: @escaping (OperationPolicies) -> APIOperation) -> DeclaredOperation {
+        DeclaredOperation(name: name, operation: operation) { operation, policies in
+            operation.run = pipeline(policies)
+            if foreignWait != nil { operation.foreignAccess = { foreignAccess($0, policies) } }
+        }
+    }
+}
+
+/// A complete declaration, which a service lists in ``ServiceModel/serving(_:decider:)``.
+package struct DeclaredOperation {
+    fileprivate let name: String
+    package var operation: ServiceOperation
+    fileprivate let bind: (inout ServiceOperation, OperationPolicies) -> Void
+}
+
+/// What a call does to a resource of another account than the caller's.
+package struct ForeignAccess {
+    package let action: String
+    package let resource: PolicyResource
+    /// How long the operation itself may wait.
+    package let wait: Duration
+    /// Why the policies of this cell refuse the call on the resource as this cell sees it; nil if they allow it.
+    package let refusal: (PolicyResource) -> AWSError?
+}
+
+extension ServiceModel {
+    /// This model with operations that `decider` guards.
+    package func serving(_ declarations: [DeclaredOperation], decider: any AccessDecider) -> ServiceModel {
+        var model: ServiceModel = self
+        for declaration in declarations {
+            precondition(model.operations[declaration.name] == nil, "\(declaration.name) is declared twice")
+            var operation = declaration.operation
+            let action = operation.actions[0].name
+            if !action.contains(":") { operation.actions[0].name = "\(name):\(action)" }
+            declaration.bind(&operation, .init(decider: decider, denied: accessDenied, actions: operation.actions))
+            model.operations[declaration.name] = operation
+        }
+        return model
+    }
+}

@@ -1,0 +1,99 @@
+import Authorization
+import EventModel
+
+/// An action that an operation asks the policies about.
+package struct DeclaredAction: Sendable {
+    /// The IAM action, such as `events:PutRule`.
+    package var name: String
+    /// The resource types of AWS's authorization reference; none for `*`.
+    package var resourceTypes: [String]
+    /// The condition keys besides the global ones. One that ends in `/` or `:` is a prefix.
+    package var conditionKeys: [String]
+
+    package init(_ name: String, on resourceTypes: [String], keys conditionKeys: [String] = []) {
+        (self.name, self.resourceTypes, self.conditionKeys) = (name, resourceTypes, conditionKeys)
+    }
+
+    func declares(_ key: String) -> Bool {
+        conditionKeys.contains { $0 == key || ($0.last == "/" || $0.last == ":") && key.hasPrefix($0) }
+    }
+}
+
+/// The policies of one operation: who decides, which actions it may ask about, and its error for a refusal.
+final class OperationPolicies {
+    let decider: any AccessDecider
+    let denied: AWSErrorKind
+    /// The operation's own action comes first.
+    let actions: [DeclaredAction]
+
+    init(decider: any AccessDecider, denied: AWSErrorKind, actions: [DeclaredAction]) {
+        (self.decider, self.denied, self.actions) = (decider, denied, actions)
+    }
+}
+
+/// Asks the policies for the caller of one call. It does not keep the call's input, so it can outlive the call.
+package struct CallAuthorizer {
+    let policies: OperationPolicies
+    private let subject: AccessRequest.Subject
+    private let context: ConditionValues
+
+    init(_ call: APICall, _ policies: OperationPolicies) {
+        (self.policies, subject, context) = (policies, call.caller.subject, call.conditionContext)
+    }
+
+    /// The question about an action, for callers that need more of the decider than its verdict.
+    package func question(
+        _ action: String,
+        on resource: PolicyResource,
+        conditions: ConditionValues = []
+    ) -> AccessRequest {
+        AccessRequest(subject: subject, action: action, resource: resource, context: conditions + context)
+    }
+
+    /// Why the caller may not do an action; nil if it may.
+    ///
+    /// - Parameters:
+    ///   - action: one of the actions that the operation declares.
+    ///   - resource: what it is done to.
+    ///   - conditions: the values of the action's condition keys.
+    ///   - aliases: other values of these keys, which can only restrict access.
+    ///   - needsAllow: if false, only an explicit Deny refuses the action.
+    /// - Returns: the text for the client.
+    package func refusal(
+        of action: String,
+        on resource: PolicyResource,
+        conditions: ConditionValues = [],
+        aliases: ConditionValues = [],
+        needsAllow: Bool = true
+    ) -> String? {
+        assert(
+            policies.actions.contains { known in
+                known.name == action && conditions.allSatisfy { known.declares($0.key) }
+            },
+            "\(policies.actions[0].name) does not declare \(action) with \(conditions.map(\.key))"
+        )
+        let all = conditions + context
+        for var request in AccessRequest.checks(subject: subject, action: action, resource: resource, context: all) {
+            if !needsAllow { request.needsAllow = false }
+            // Names that differ only in case share a condition key, and must not hide each other.
+            request.contextAliases += aliases
+            request.contextAliases += conditions.filter {
+                $0.key.hasPrefix("aws:RequestTag/") || $0.key.hasPrefix("kms:EncryptionContext:")
+            }
+            if case .denied(let text) = policies.decider.decide(request) { return text }
+        }
+        return nil
+    }
+
+    /// Throws the service's error for a ``refusal(of:on:conditions:aliases:needsAllow:)``.
+    package func require(
+        _ action: String,
+        on resource: PolicyResource,
+        conditions: ConditionValues = [],
+        aliases: ConditionValues = [],
+        needsAllow: Bool = true
+    ) throws(AWSError) {
+        let text = refusal(of: action, on: resource, conditions: conditions, aliases: aliases, needsAllow: needsAllow)
+        if let text { throw AWSError(policies.denied, text) }
+    }
+}
