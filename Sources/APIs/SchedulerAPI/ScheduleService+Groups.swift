@@ -9,65 +9,66 @@ import Scheduler
 extension ScheduleService {
     private static let place = "/schedule-groups/{Name}"
 
-    func addGroupOperations() {
-        add("CreateScheduleGroup", RESTBinding("POST", Self.place)) { [unowned self] call, answer throws(AWSError) in
-            try createGroup(call, answer)
-        }
-        add("GetScheduleGroup", RESTBinding("GET", Self.place)) { [unowned self] call, answer throws(AWSError) in
-            var checker = ConstraintChecker(call.input)
-            let address = try authorise(call, "scheduler:GetScheduleGroup", on: group(call, &checker))
-            let found = try existingGroup(address.group, region: address.region, of: address.account)
-            answer(.success(found.description(at: address, epoch: router.catalog.state.epoch)))
-        }
-        let token = [WireMember("ClientToken", as: "clientToken")]
-        add("DeleteScheduleGroup", RESTBinding("DELETE", Self.place, query: token)) {
-            [unowned self] call, answer throws(AWSError) in
-            var checker = ConstraintChecker(call.input)
-            _ = Self.token(&checker)
-            let address = try authorise(call, "scheduler:DeleteScheduleGroup", on: group(call, &checker))
-            // The schedules of the group go, too.
-            let members = ScheduleAddress(
-                region: address.region,
-                account: address.account,
-                group: address.group,
-                name: "*"
+    private static let tags: TagDialect = {
+        var dialect = TagDialect(tooMany: .tooManyGroupTags)
+        dialect.maximumKeys = 200
+        return dialect
+    }()
+
+    var groupOperations: [DeclaredOperation] {
+        // A group is the address of a schedule without a name.
+        let group = Resolver(["schedule-group"], field: "Name", length: 1...64, pattern: .schedule) {
+            [router] name, call in
+            router.resources.scheduleGroup(
+                ScheduleAddress(region: call.region, account: call.caller.account, group: name, name: "")
             )
-            try authorise(call, "scheduler:DeleteSchedule", on: router.resources.schedule(members))
-            driver.deleteGroup(address.group, region: address.region, account: address.account) { result in
-                answer(result.answer { [:] })
-            }
         }
+        let deletion = RESTBinding("DELETE", Self.place, query: [WireMember("ClientToken", as: "clientToken")])
         let page = [WireMember("NamePrefix"), WireMember("MaxResults", .literal), WireMember("NextToken")]
-        add("ListScheduleGroups", RESTBinding("GET", "/schedule-groups", query: page)) {
-            [unowned self] call, answer throws(AWSError) in answer(.success(try listGroups(call)))
-        }
+        let listing = RESTBinding("GET", "/schedule-groups", query: page)
+        return [
+            AWSOperation("CreateScheduleGroup", on: group, audit: .change("Name Tags"), rest: .init("POST", Self.place))
+            {
+                (Self.tags.read(&$0), Self.token(&$0))
+            }
+            .tagging(as: "scheduler:TagResource") { $0.fields.0 }.run(createGroup),
+            AWSOperation("GetScheduleGroup", on: group, audit: .read, rest: RESTBinding("GET", Self.place))
+                .returning { [self] request throws(AWSError) in
+                    try existingGroup(request.address).description(
+                        at: request.address,
+                        epoch: router.catalog.state.epoch
+                    )
+                },
+            AWSOperation("DeleteScheduleGroup", on: group, audit: .change("Name"), rest: deletion, decode: Self.token)
+                .requiring("scheduler:DeleteSchedule", on: "schedule") { [router] request in
+                    // The schedules of the group go, too.
+                    var members = request.address
+                    members.name = "*"
+                    return router.resources.schedule(members).resource
+                }
+                .run { [self] request, answer in
+                    let address = request.address
+                    driver.deleteGroup(address.group, region: address.region, account: address.account) {
+                        answer($0.answer { [:] })
+                    }
+                },
+            AWSOperation("ListScheduleGroups", on: .account, audit: .read, rest: listing) { input throws(AWSError) in
+                (input.string("NamePrefix", length: 1...64, pattern: .schedule), try Page(&input, Self.pages))
+            }
+            .returning(listGroups),
+        ]
     }
 
-    /// The group that a request names, as the address of a schedule without a name.
-    private func group(
-        _ call: APICall,
-        _ checker: inout ConstraintChecker
-    ) throws(AWSError) -> Resolved<ScheduleAddress> {
-        let name = checker.string("Name", required: true, length: 1...64, pattern: .schedule) ?? ""
-        try checker.finish()
-        let address = ScheduleAddress(region: call.region, account: call.caller.account, group: name, name: "")
-        return router.resources.scheduleGroup(address)
-    }
-
-    func existingGroup(_ name: String, region: String, of account: AccountID) throws(AWSError) -> ScheduleGroup {
-        guard let group = driver.group(name, region: region, account: account) else { throw .missingGroup(name) }
+    func existingGroup(_ address: ScheduleAddress) throws(AWSError) -> ScheduleGroup {
+        let group = driver.group(address.group, region: address.region, account: address.account)
+        guard let group else { throw .missingGroup(address.group) }
         return group
     }
 
-    private func createGroup(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let list = TagList(&checker, tooMany: .tooManyGroupTags)
-        let token = Self.token(&checker)
-        let resolved = try group(call, &checker)
-        let context = list.tags.requestContext
-        let address = try authorise(call, "scheduler:CreateScheduleGroup", on: resolved, context: context)
-        if !list.tags.isEmpty { try authorise(call, "scheduler:TagResource", on: resolved, context: context) }
-        let tags = try list.checked()
+    private func createGroup(_ request: Request<ScheduleAddress, (TagList, String?)>, _ answer: @escaping Respond)
+        throws(AWSError)
+    {
+        let (address, tags, token) = (request.address, request.fields.0.tags, request.fields.1)
         guard address.group != ScheduleAddress.defaultGroup else {
             throw AWSError(ScheduleFault.groupExists(address.group))
         }
@@ -82,59 +83,43 @@ extension ScheduleService {
         }
     }
 
-    private func listGroups(_ call: APICall) throws(AWSError) -> JSONObject {
-        var checker = ConstraintChecker(call.input)
-        let prefix = checker.string("NamePrefix", length: 1...64, pattern: .schedule)
-        let page = try Page(&checker, limit: "MaxResults")
-        try checker.finish()
-        try authorise(call, "scheduler:ListScheduleGroups")
-        let account = call.caller.account
-        let (names, token) = page.cut(driver.groupNames(region: call.region, account: account), prefix: prefix)
-        let groups = names.compactMap { name -> JSONValue? in
-            let address = ScheduleAddress(region: call.region, account: account, group: name, name: "")
-            let group = driver.group(name, region: call.region, account: account)
-            return group.map { .object($0.description(at: address, epoch: router.catalog.state.epoch)) }
+    private func listGroups(_ request: Request<AccountID, (String?, Page)>) -> JSONObject? {
+        let (account, region, (prefix, page)) = (request.address, request.call.region, request.fields)
+        return page.output("ScheduleGroups", driver.groupNames(region: region, account: account), prefix: prefix) {
+            name in
+            let address = ScheduleAddress(region: region, account: account, group: name, name: "")
+            return try? existingGroup(address).description(at: address, epoch: router.catalog.state.epoch)
         }
-        var output: JSONObject = ["ScheduleGroups": .array(groups)]
-        output.put("NextToken", token)
-        return output
     }
 }
 
 /// Tags, which only groups have (spec: control §3.5, §5.2).
 extension ScheduleService {
-    func addTagOperations() {
-        let place = "/tags/{ResourceArn}"
-        add("TagResource", RESTBinding("POST", place)) { [unowned self] call, answer throws(AWSError) in
-            var checker = ConstraintChecker(call.input)
-            let list = TagList(&checker, required: true, tooMany: .tooManyGroupTags)
-            let resolved = try taggedGroup(&checker)
-            let context = list.tags.requestContext
-            let address = try authorise(call, "scheduler:TagResource", on: resolved, context: context)
-            try changeTags(of: address, set: try list.checked(), remove: [], answer)
-        }
-        let keys = [WireMember("TagKeys", .list(.text))]
-        add("UntagResource", RESTBinding("DELETE", place, query: keys)) {
-            [unowned self] call, answer throws(AWSError) in
-            var checker = ConstraintChecker(call.input)
-            let keys = checker.strings("TagKeys", required: true, length: 0...200, element: 1...128) ?? []
-            let resolved = try taggedGroup(&checker)
-            let context = [("aws:TagKeys", keys)]
-            let address = try authorise(call, "scheduler:UntagResource", on: resolved, context: context)
-            try changeTags(of: address, set: [], remove: keys, answer)
-        }
-        add("ListTagsForResource", RESTBinding("GET", place)) { [unowned self] call, answer throws(AWSError) in
-            var checker = ConstraintChecker(call.input)
-            let address = try authorise(call, "scheduler:ListTagsForResource", on: taggedGroup(&checker))
-            let group = try existingGroup(address.group, region: address.region, of: address.account)
-            let tags = group.tags.map { JSONValue.object(["Key": .string($0.key), "Value": .string($0.value)]) }
-            answer(.success(["Tags": .array(tags)]))
-        }
+    var tagOperations: [DeclaredOperation] {
+        let (path, tags) = ("/tags/{ResourceArn}", Self.tags)
+        let (adding, listing) = (RESTBinding("POST", path), RESTBinding("GET", path))
+        let removal = RESTBinding("DELETE", path, query: [WireMember("TagKeys", .list(.text))])
+        let group = Resolver(
+            ["schedule-group"],
+            field: "ResourceArn",
+            length: 1...1_011,
+            pattern: .scheduleGroupARN,
+            resolve: taggedGroup
+        )
+        let audit = AuditRule.change("ResourceArn Tags TagKeys")
+        return [
+            AWSOperation("TagResource", on: group, audit: audit, rest: adding, decode: tags.additions)
+                .addingTags().run(changeTags),
+            AWSOperation("UntagResource", on: group, audit: audit, rest: removal, decode: tags.removals)
+                .removingTags().run(changeTags),
+            AWSOperation("ListTagsForResource", on: group, audit: .read, rest: listing)
+                .returning { request throws(AWSError) in
+                    ["Tags": tags.json(try self.existingGroup(request.address).tags)]
+                },
+        ]
     }
 
-    private func taggedGroup(_ checker: inout ConstraintChecker) throws(AWSError) -> Resolved<ScheduleAddress> {
-        let text = checker.string("ResourceArn", required: true, length: 1...1_011, pattern: .scheduleGroupARN) ?? ""
-        try checker.finish()
+    private func taggedGroup(_ text: String, _: APICall) throws(AWSError) -> Resolved<ScheduleAddress> {
         guard let arn = ARN(text), let account = AccountID(arn.account) else {
             throw .validation("Provided Arn is not in correct format.")
         }
@@ -143,20 +128,16 @@ extension ScheduleService {
         return router.resources.scheduleGroup(address)
     }
 
-    private func changeTags(
-        of address: ScheduleAddress,
-        set: [Tag],
-        remove: [String],
-        _ answer: @escaping (APIResult) -> Void
-    ) throws(AWSError) {
-        let group = try existingGroup(address.group, region: address.region, of: address.account)
-        guard group.tags.merging(set, removing: remove).count <= TagList.maximumTags else {
+    private func changeTags(_ request: Request<ScheduleAddress, TagEdit>, _ answer: @escaping Respond) throws(AWSError)
+    {
+        let (address, edit) = (request.address, request.fields)
+        guard edit.apply(to: try existingGroup(address).tags).count <= TagList.maximumTags else {
             throw .tooManyGroupTags
         }
-        driver.changeTags(of: address.group, region: address.region, account: address.account) { tags in
-            tags.merging(set, removing: remove)
-        } completion: { result in
-            answer(result.answer { [:] })
+        driver.changeTags(of: address.group, region: address.region, account: address.account) {
+            edit.apply(to: $0)
+        } completion: {
+            answer($0.answer { [:] })
         }
     }
 }

@@ -7,67 +7,86 @@ import Scheduler
 /// Operations on schedules (spec: control §5.2).
 extension ScheduleService {
     private static let place = "/schedules/{Name}"
-    private static let group = WireMember("GroupName", as: "groupName")
+    private typealias Definition = Request<ScheduleAddress, (body: ScheduleBody, token: String?)>
 
-    func addScheduleOperations() {
-        add("CreateSchedule", RESTBinding("POST", Self.place)) { [unowned self] call, answer throws(AWSError) in
-            try createSchedule(call, answer)
-        }
-        add("GetSchedule", RESTBinding("GET", Self.place, query: [Self.group])) {
-            [unowned self] call, answer throws(AWSError) in
-            var checker = ConstraintChecker(call.input)
-            let address = try authorise(call, "scheduler:GetSchedule", on: address(call, &checker))
-            driver.read(address) { [self] result in
-                answer(result.mapError { AWSError($0) }.flatMap { describe($0, at: address, call) })
-            }
-        }
-        add("UpdateSchedule", RESTBinding("PUT", Self.place)) { [unowned self] call, answer throws(AWSError) in
-            try updateSchedule(call, answer)
-        }
-        let token = WireMember("ClientToken", as: "clientToken")
-        add("DeleteSchedule", RESTBinding("DELETE", Self.place, query: [Self.group, token])) {
-            [unowned self] call, answer throws(AWSError) in
-            var checker = ConstraintChecker(call.input)
-            let token = Self.token(&checker)
-            let address = try authorise(call, "scheduler:DeleteSchedule", on: address(call, &checker))
-            driver.delete(address, token: token) { result in answer(result.answer { [:] }) }
-        }
+    var scheduleOperations: [DeclaredOperation] {
+        let (group, token) = (WireMember("GroupName", as: "groupName"), WireMember("ClientToken", as: "clientToken"))
+        let reading = RESTBinding("GET", Self.place, query: [group])
+        let deletion = RESTBinding("DELETE", Self.place, query: [group, token])
         let selection = [
             WireMember("GroupName", as: "ScheduleGroup"), WireMember("NamePrefix"), WireMember("State"),
             WireMember("MaxResults", .literal), WireMember("NextToken"),
         ]
-        add("ListSchedules", RESTBinding("GET", "/schedules", query: selection)) {
-            [unowned self] call, answer throws(AWSError) in try listSchedules(call, answer)
+        let listing = RESTBinding("GET", "/schedules", query: selection)
+        return [
+            definition("CreateSchedule", "POST").run(createSchedule),
+            definition("UpdateSchedule", "PUT").run(updateSchedule),
+            AWSOperation("GetSchedule", on: schedule, audit: .read, rest: reading).run { [self] request, answer in
+                driver.read(request.address) { [self] result in
+                    answer(result.mapError { AWSError($0) }.flatMap { describe($0, at: request.address, request.call) })
+                }
+            },
+            AWSOperation(
+                "DeleteSchedule",
+                on: schedule,
+                audit: .change("Name GroupName"),
+                rest: deletion,
+                decode: Self.token
+            )
+            .run { [self] request, answer in
+                driver.delete(request.address, token: request.fields) { answer($0.answer { [:] }) }
+            },
+            AWSOperation("ListSchedules", on: .account, audit: .read, rest: listing, decode: Self.selection)
+                .run(listSchedules),
+        ]
+    }
+
+    private func definition(_ name: String, _ method: String)
+        -> AWSOperation<ScheduleAddress, (body: ScheduleBody, token: String?)>
+    {
+        let audited: AuditMembers = """
+            Name GroupName ScheduleExpression ScheduleExpressionTimezone StartDate EndDate Description State KmsKeyArn \
+            FlexibleTimeWindow ActionAfterCompletion Target.Arn Target.RoleArn -Target.Input Target.DeadLetterConfig \
+            Target.RetryPolicy Target.SqsParameters Target.EventBridgeParameters Target.KinesisParameters
+            """
+        // The service assumes the role for the group (spec: patterns §8.6).
+        let user = RoleUser<ScheduleAddress>("scheduler.amazonaws.com", resolve: router.resources.role) {
+            ($0.arn, $0.groupARN)
+        } refusal: { _, reason in
+            let text = "The execution role you provide must allow AWS EventBridge Scheduler to assume the role."
+            var error = AWSError.validation(reason == nil ? "RoleArn is not the ARN of a role." : text)
+            error.reason = reason
+            return error
         }
+        return AWSOperation(name, on: schedule, audit: .change(audited), rest: RESTBinding(method, Self.place)) {
+            [router] in (ScheduleBody(&$0, now: router.now), Self.token(&$0))
+        }
+        .passing(user) { [$0.fields.body.target["RoleArn"]?.string ?? ""] }
+        .ignoring([
+            .targetParameters("Target.EcsParameters"), .targetParameters("Target.SageMakerPipelineParameters"),
+            .targetParameters("Target.EventBridgeParameters") { $0.service == "events" },
+            .targetParameters("Target.KinesisParameters") { $0.service == "kinesis" },
+            .targetParameters("Target.SqsParameters") { $0.service == "sqs" || $0.service == "sns" },
+        ])
     }
 
     static func token(_ checker: inout ConstraintChecker) -> String? {
         checker.string("ClientToken", length: 1...64, pattern: .clientToken)
     }
 
-    /// The schedule that a request names, once the checker has found nothing wrong.
-    private func address(
-        _ call: APICall,
-        _ checker: inout ConstraintChecker
-    ) throws(AWSError) -> Resolved<ScheduleAddress> {
-        let name = checker.string("Name", required: true, length: 1...64, pattern: .schedule) ?? ""
-        let group = checker.string("GroupName", length: 1...64, pattern: .schedule)
-        try checker.finish()
-        let address = ScheduleAddress(
-            region: call.region,
-            account: call.caller.account,
-            group: group ?? ScheduleAddress.defaultGroup,
-            name: name
-        )
-        return router.resources.schedule(address)
+    private var schedule: Resolver<ScheduleAddress> {
+        Resolver(["schedule"]) { input in
+            let name = input.string("Name", required: true, length: 1...64, pattern: .schedule) ?? ""
+            return (name, input.string("GroupName", length: 1...64, pattern: .schedule) ?? ScheduleAddress.defaultGroup)
+        } resolve: { [router] names, call in
+            router.resources.schedule(
+                ScheduleAddress(region: call.region, account: call.caller.account, group: names.1, name: names.0)
+            )
+        }
     }
 
-    private func createSchedule(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let body = ScheduleBody(&checker, now: call.now)
-        let token = Self.token(&checker)
-        let address = try authorise(call, "scheduler:CreateSchedule", on: address(call, &checker))
-        try authoriseRole(body.target, call, address)
+    private func createSchedule(_ request: Definition, _ answer: @escaping Respond) throws(AWSError) {
+        let (call, address, (body, token)) = (request.call, request.address, request.fields)
         try body.check(zones, now: call.now)
         try check(body.target, of: address)
         let schedule = try sealed(body.schedule, at: address, replacing: nil, call)
@@ -76,12 +95,8 @@ extension ScheduleService {
         }
     }
 
-    private func updateSchedule(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let body = ScheduleBody(&checker, now: call.now)
-        let token = Self.token(&checker)
-        let address = try authorise(call, "scheduler:UpdateSchedule", on: address(call, &checker))
-        try authoriseRole(body.target, call, address)
+    private func updateSchedule(_ request: Definition, _ answer: @escaping Respond) throws(AWSError) {
+        let (call, address, (body, token)) = (request.call, request.address, request.fields)
         try check(body.target, of: address)
         driver.read(address) { [self] result in
             let schedule: Schedule
@@ -102,26 +117,6 @@ extension ScheduleService {
         }
     }
 
-    /// Refuses unless the caller may pass the role, and the service may assume it for the group (spec: patterns §8.6).
-    private func authoriseRole(_ target: JSONObject, _ call: APICall, _ address: ScheduleAddress) throws(AWSError) {
-        guard let resolved = router.resources.role(target["RoleArn"]?.string ?? "", in: address.region) else {
-            throw .validation("RoleArn is not the ARN of a role.")
-        }
-        let context = [("iam:PassedToService", [Self.principal]), ("iam:AssociatedResourceArn", [address.arn])]
-        let role = try authorise(call, "iam:PassRole", on: resolved, context: context).description
-        let verdict = router.decider.assume(
-            role: role,
-            of: address.account,
-            by: Self.principal,
-            for: address.groupARN
-        )
-        guard case .denied(let reason) = verdict else { return }
-        let text = "The execution role you provide must allow AWS EventBridge Scheduler to assume the role."
-        var error = AWSError.validation(text)
-        error.reason = reason
-        throw error
-    }
-
     /// Refuses a target to which nothing can be delivered (spec: patterns §8.7).
     private func check(_ target: JSONObject, of address: ScheduleAddress) throws(AWSError) {
         do throws(TargetFault) {
@@ -133,33 +128,39 @@ extension ScheduleService {
         }
     }
 
-    private func listSchedules(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        var selection = ScheduleDriver.Selection(region: call.region, account: call.caller.account)
-        selection.group = checker.string("GroupName", length: 1...64, pattern: .schedule)
-        selection.prefix = checker.string("NamePrefix", length: 1...64, pattern: .schedule)
-        selection.isEnabled = checker.string("State", oneOf: ["ENABLED", "DISABLED"]).map { $0 == "ENABLED" }
-        let page = try Page(&checker, limit: "MaxResults")
+    private typealias Selection = (group: String?, prefix: String?, state: String?, page: Page)
+
+    private static func selection(_ checker: inout ConstraintChecker) throws(AWSError) -> Selection {
+        let group = checker.string("GroupName", length: 1...64, pattern: .schedule)
+        let prefix = checker.string("NamePrefix", length: 1...64, pattern: .schedule)
+        let state = checker.string("State", oneOf: ["ENABLED", "DISABLED"])
+        let page = try Page(&checker, pages)
         try checker.finish()
         // The token names the last schedule of a page by its group and its name.
         let last = page.after?.split(separator: "/", omittingEmptySubsequences: false)
         guard last.map({ $0.count == 2 && $0.allSatisfy { TextPattern.schedule.matches(String($0)) } }) ?? true else {
-            throw Page.foreignToken
+            throw pages.foreignToken
         }
-        try authorise(call, "scheduler:ListSchedules")
-        if let name = selection.group { _ = try existingGroup(name, region: call.region, of: call.caller.account) }
+        return (group, prefix, state, page)
+    }
+
+    private func listSchedules(_ request: Request<AccountID, Selection>, _ answer: @escaping Respond) throws(AWSError) {
+        let (call, (group, prefix, state, page)) = (request.call, request.fields)
+        var selection = ScheduleDriver.Selection(region: call.region, account: request.address)
+        (selection.group, selection.prefix, selection.isEnabled) = (group, prefix, state.map { $0 == "ENABLED" })
+        if let group, driver.group(group, region: call.region, account: request.address) == nil {
+            throw .missingGroup(group)
+        }
         driver.list(selection, after: page.after, limit: page.limit) { result in
             answer(
-                result.answer { page in
-                    let list = page.schedules.map { address, schedule -> JSONValue in
+                result.answer { found in
+                    let list = found.schedules.map { address, schedule -> JSONValue in
                         var summary = schedule.summary(at: address)
                         let target: JSONObject = ["Arn": schedule.members["Target"]?.object?["Arn"] ?? ""]
                         summary.put("Target", JSONValue.object(target))
                         return .object(summary)
                     }
-                    var output: JSONObject = ["Schedules": .array(list)]
-                    output.put("NextToken", page.next.map(Page.token))
-                    return output
+                    return page.output("Schedules", list, continuingAfter: found.next)
                 }
             )
         }
