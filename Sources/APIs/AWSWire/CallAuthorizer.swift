@@ -3,6 +3,9 @@ import EventModel
 
 /// An action that an operation asks the policies about.
 package struct DeclaredAction: Sendable {
+    /// Stands for the action of a delivery, which depends on the kind of its target.
+    package static let ofTarget: String = "the action of the target"
+
     /// The IAM action, such as `events:PutRule`.
     package var name: String
     /// The resource types of AWS's authorization reference; none for `*`.
@@ -68,7 +71,8 @@ package struct CallAuthorizer {
     ) -> String? {
         assert(
             policies.actions.contains { known in
-                known.name == action && conditions.allSatisfy { known.declares($0.key) }
+                [action, DeclaredAction.ofTarget].contains(known.name)
+                    && conditions.allSatisfy { known.declares($0.key) }
             },
             "\(policies.actions[0].name) does not declare \(action) with \(conditions.map(\.key))"
         )

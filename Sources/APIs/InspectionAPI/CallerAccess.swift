@@ -9,23 +9,21 @@ import StorePorts
 /// What a caller may do besides the operation itself.
 struct CallerAccess {
     let call: APICall
+    let policies: CallAuthorizer
     let router: EventRouter
 
     func allows(_ action: String, on resource: PolicyResource) -> Bool {
-        requests(action, resource).allSatisfy { router.decider.decide($0).isAllowed }
+        policies.refusal(of: action, on: resource) == nil
     }
 
     func require(_ action: String, on resource: PolicyResource) throws(AWSError) {
-        for request in requests(action, resource) {
-            if case .denied(let text) = router.decider.decide(request) { throw AWSError(.accessDenied, text) }
-        }
+        try policies.require(action, on: resource)
     }
 
     /// Whether the caller's policies, or that of a bus, hide fields of events from it.
     func hidesFields(on resource: PolicyResource) -> Bool {
-        requests("busbar:TailEvents", resource).contains {
-            router.decider.policyBytes(ifUsing: "busbar:Member", for: $0) != nil
-        }
+        router.decider.policyBytes(ifUsing: FieldFilter.key, for: policies.question("busbar:TailEvents", on: resource))
+            != nil
     }
 
     /// Only `TailEvents` can leave out fields, so the other views of events refuse such a caller.
@@ -47,23 +45,7 @@ struct CallerAccess {
         throw AWSError(.illegalStatus, fault.message)
     }
 
-    /// The same caller in the region of a resource. Policies may confine it to some regions.
-    func inRegion(of arn: String) -> CallerAccess {
-        var there = call
-        there.region = ARN(arn)?.region ?? call.region
-        return CallerAccess(call: there, router: router)
-    }
-
     func resource(_ arn: String) -> PolicyResource {
         router.resources.resource(named: arn, caller: call.caller.account, region: call.region)
-    }
-
-    private func requests(_ action: String, _ resource: PolicyResource) -> [AccessRequest] {
-        AccessRequest.checks(
-            subject: call.caller.subject,
-            action: action,
-            resource: resource,
-            context: call.conditionContext
-        )
     }
 }

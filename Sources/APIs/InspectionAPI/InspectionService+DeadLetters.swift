@@ -9,13 +9,50 @@ import SansIO
 
 /// The dead letters of an account's own rules and schedules, in its own queues.
 extension InspectionService {
-    func listDeadLetterQueues(_ account: AccountID, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
-        try requireListing(call)
+    var letterOperations: [DeclaredOperation] {
+        let fields = ["queue", "reason", "rule", "target", "before", "after", "end", "limit"]
+        return [listing("ListDeadLetterQueues", fields: []).run(listDeadLetterQueues)]
+            + [LetterRequest.Action.count, .peek, .plan, .redrive, .purge].map { action in
+                let needed = action == .plan || action == .redrive ? Self.redriveActions : []
+                let declared = onQueue(action.operation, action.audit, fields: fields, needing: action.queueActions)
+                return needed.reduce(declared) { $0.checking($1) }.run { request, respond throws(AWSError) in
+                    try self.pageOfLetters(action, request, respond: respond)
+                }
+            }
+    }
+
+    private static let redrive: String = "busbar:RedriveDeadLetters"
+    private static let redriveActions: [DeclaredAction] = [
+        .init(redrive, on: ["queue", "event-bus", "rule", "schedule"]), .init("iam:PassRole", on: ["role"]),
+        .init(DeclaredAction.ofTarget, on: [], keys: ["aws:SourceArn", "aws:SourceAccount"]),
+    ]
+
+    /// Why the caller may not set a delivery in motion; nil if it may.
+    ///
+    /// Its own policies must let it do what the delivery does. The policy of the target has let the rule in, so it need not allow the
+    /// caller too, but its Deny holds. A target without one action does whatever its role may, so the caller must be able to pass that.
+    private func refusal(of route: LetterRoute, _ access: CallerAccess) -> String? {
+        let (account, policies) = (access.call.caller.account, access.policies)
+        let sources = [BusAddress.rule(arn: route.source)?.bus.arn, route.source].compactMap { $0 }
+        for source in sources.map(access.resource) {
+            if let text = policies.refusal(of: Self.redrive, on: source, needsAllow: false) { return text }
+        }
+        guard let action = route.action else {
+            return route.role.flatMap { policies.refusal(of: "iam:PassRole", on: access.resource($0)) }
+        }
+        let target = access.resource(route.target)
+        let source = [("aws:SourceArn", [route.sourceARN]), ("aws:SourceAccount", [account.description])]
+        return policies.refusal(of: action, on: target.forIdentityPolicies(of: account))
+            ?? policies.refusal(of: action, on: target, conditions: source, needsAllow: false)
+    }
+
+    private func listDeadLetterQueues(_ request: Call<AccountID>, respond: @escaping Respond) {
+        let (account, call, access) = (request.address, request.call, access(of: request))
         let end = router.deadLetters.end
         router.deadLetters.queues(of: account, isForOwner: true) { [self] found in
             var queues: [JSONValue] = []
             router.clock.inPieces(found.prefix(DeadLetters.mostQueues), of: 64) { [self] in
-                if $0.queue.region == call.region { queues.append(size(of: $0.queue, call)) }
+                if $0.queue.region == call.region { queues.append(size(of: $0.queue, access)) }
             } then: {
                 let isCut = found.count > DeadLetters.mostQueues
                 respond(.success(["queues": .array(queues), "isCut": .bool(isCut), "end": .string(end.text)]))
@@ -23,9 +60,10 @@ extension InspectionService {
         }
     }
 
-    func pageOfLetters(_ action: LetterRequest.Action, _ queue: QueueKey, _ call: APICall, respond: @escaping Respond)
+    private func pageOfLetters(_ action: LetterRequest.Action, _ asked: Call<QueueKey>, respond: @escaping Respond)
         throws(AWSError)
     {
+        let (queue, call, access) = (asked.address, asked.call, access(of: asked))
         var input = ConstraintChecker(call.input)
         var request = LetterRequest(action, of: queue, limit: input.integer("limit", range: 1...100) ?? 100)
         let end = try input.cursor("end") ?? router.deadLetters.end
@@ -37,21 +75,23 @@ extension InspectionService {
         request.choice.rule = input.string("rule", length: 1...1_600)
         request.choice.before = input.time("before")
         try input.finish()
-        for needed in action.queueActions { try require(needed, onExisting: queue, call) }
-        let access = access(of: call)
         if action == .peek { try access.requireWholeEvents(on: call.anyResource) }
         if action == .peek || action == .redrive {
             try access.requireKey(of: KeyedResource(queue), for: .queue(queue.description))
         }
-        router.deadLetters.page(request) { [router] result in
+        // A caller who cannot redrive at all sees what would happen for one who can.
+        let isChecked = action == .redrive || action == .plan && access.allows(Self.redrive, on: asked.resource)
+        router.deadLetters.page(request, refusal: { [self] in isChecked ? refusal(of: $0, access) : nil }) {
+            [router] result in
             switch result {
             case .failure(let fault): respond(.failure(AWSError(.illegalStatus, fault.text)))
-            case .success(var page):
-                for (index, letter) in page.letters.enumerated() {
-                    guard let bus = BusAddress.rule(arn: letter.rule)?.bus else { continue }
-                    if access.hidesFields(on: router.resources.bus(bus).resource) { page.letters[index].event = nil }
+            case .success(let page):
+                var output = page.json { letter in
+                    BusAddress.rule(arn: letter.rule).map {
+                        !access.hidesFields(on: router.resources.bus($0.bus).resource)
+                    }
+                        ?? true
                 }
-                var output = page.json
                 output.put("end", end.text)
                 // A tenant's queue is in this cell, and requests have no such field.
                 output["remoteEnd"] = nil
@@ -75,19 +115,19 @@ extension LetterRequest.Action {
 
     var audit: AuditRule {
         switch self {
-        case .count, .plan: AuditRule(.read)
+        case .count, .plan: .read
         case .peek: .data
-        case .redrive, .purge: AuditRule(.change, "queue reason target rule before limit")
+        case .redrive, .purge: .change("queue reason target rule before after end limit")
         }
     }
 
     /// The actions of SQS that the caller needs too.
     fileprivate var queueActions: [String] {
         switch self {
-        case .count, .plan: ["sqs:GetQueueAttributes"]
-        case .peek: ["sqs:ReceiveMessage"]
-        case .redrive: ["sqs:ReceiveMessage", "sqs:DeleteMessage"]
-        case .purge: ["sqs:DeleteMessage"]
+        case .count, .plan: ["GetQueueAttributes"]
+        case .peek: ["ReceiveMessage"]
+        case .redrive: ["ReceiveMessage", "DeleteMessage"]
+        case .purge: ["DeleteMessage"]
         }
     }
 }

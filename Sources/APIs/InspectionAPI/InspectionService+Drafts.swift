@@ -1,5 +1,4 @@
 import AWSWire
-import Authorization
 import EventModel
 import EventPattern
 import EventTransform
@@ -8,7 +7,15 @@ import SansIO
 
 /// Tests of patterns and transformers on events that the caller supplies. An invalid draft is a result, `problem`, and not an error.
 extension InspectionService {
-    func testPattern(_: AccountID, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+    var draftOperations: [DeclaredOperation] {
+        [
+            operation("TestPattern", on: .account, fields: ["pattern", "events"]).run(testPattern),
+            operation("TestTransformer", on: .account, fields: ["bus", "rule", "target", "event"]).run(testTransformer),
+        ]
+    }
+
+    private func testPattern(_ request: Call<AccountID>, respond: @escaping Respond) throws(AWSError) {
+        let call = request.call
         var input = ConstraintChecker(call.input)
         let limit = router.catalog.state.quotas.eventPatternCharacters
         let text = input.string("pattern", required: true, length: 0...limit) ?? ""
@@ -44,12 +51,14 @@ extension InspectionService {
         }
     }
 
-    func testTransformer(_: AccountID, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+    private func testTransformer(_ request: Call<AccountID>, respond: @escaping Respond) throws(AWSError) {
+        let call = request.call
         var input = ConstraintChecker(call.input)
         let target = input.object("target", required: true) ?? [:]
         let event = Array((input.string("event", required: true, length: 0...Quotas.maximumEventBytes) ?? "").utf8)
+        let (busName, name) = Self.ruleName(&input)
         try input.finish()
-        let (name, bus) = try rule(call).address
+        let bus = BusAddress(region: call.region, account: request.address, name: busName)
         guard (try? JSONValue(parsing: event))?.object != nil else {
             throw .validation("The event is not a JSON object.")
         }

@@ -13,17 +13,32 @@ extension InspectionService {
     /// All accounts share the thread that reads the history.
     private static let maximumSearches: Int = 4
 
-    func explainEvent(_ account: AccountID, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+    var eventOperations: [DeclaredOperation] {
+        let readers: [DeclaredAction] = [
+            .init("busbar:ExplainEvent", on: ["event-bus"]), .listRules, .listTargets,
+            .init("events:DescribeRule", on: ["event-bus"]), .queue("GetQueueAttributes"),
+        ]
+        let archive = Resolver(["archive"], field: "archive", length: 1...48, pattern: .name) { [router] name, call in
+            router.resources.archive(ArchiveAddress(region: call.region, account: call.caller.account, name: name))
+        }
+        return [
+            operation("ExplainEvent", .data, on: .account, fields: ["id"], asking: readers).run(explainEvent),
+            operation("SampleArchive", .data, on: archive, fields: ["archive", "from", "limit"])
+                .requiring("events:DescribeArchive", on: "archive") { $0.resource }.run(sampleArchive),
+        ]
+    }
+
+    private func explainEvent(_ request: Call<AccountID>, respond: @escaping Respond) throws(AWSError) {
+        let (account, call) = (request.address, request.call)
         var input = ConstraintChecker(call.input)
         let id = input.string("id", required: true) ?? ""
         try input.finish()
         guard EventStory.isID(id) else {
             throw .validation("An event ID looks like 5c8a3f0e-0a5c-4e1b-9d53-0f4a3c2b1a00. PutEvents returns it.")
         }
-        let access = access(of: call)
+        let access = access(of: request)
         try access.requireWholeEvents(on: call.anyResource)
         let reader = StoryReader(account: account, principal: call.caller.arn) { place in
-            let access = access.inRegion(of: place)
             let resource = access.resource(place)
             guard BusAddress(arn: place) != nil else { return access.allows("sqs:GetQueueAttributes", on: resource) }
             let actions =
@@ -50,35 +65,27 @@ extension InspectionService {
     }
 
     /// The cause, the advice and later hops all name targets, so a story cannot be shown without them.
-    private static func requireTargets(in story: EventStory, _ caller: CallerAccess) throws(AWSError) {
+    private static func requireTargets(in story: EventStory, _ access: CallerAccess) throws(AWSError) {
         for arrival in story.arrivals {
-            guard let bus = BusAddress(arn: arrival.bus), bus.account == caller.call.caller.account else { continue }
-            let access = caller.inRegion(of: arrival.bus)
+            guard let bus = BusAddress(arn: arrival.bus), bus.account == access.call.caller.account else { continue }
             for rule in arrival.rules where !rule.targets.isEmpty {
                 try access.require("events:ListTargetsByRule", on: access.resource(bus.ruleARN(rule.name)))
             }
         }
     }
 
-    func archive(_ call: APICall) throws(AWSError) -> Resolved<ArchiveAddress> {
-        var input = ConstraintChecker(call.input)
-        let name = input.string("archive", required: true, length: 1...48, pattern: .name) ?? ""
-        try input.finish()
-        return router.resources.archive(ArchiveAddress(region: call.region, account: call.caller.account, name: name))
-    }
-
     /// Reads one page from a time on, and returns its last events.
-    func sampleArchive(_ address: ArchiveAddress, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+    private func sampleArchive(_ request: Call<ArchiveAddress>, respond: @escaping Respond) throws(AWSError) {
+        let (address, call) = (request.address, request.call)
         var input = ConstraintChecker(call.input)
         let from = input.time("from") ?? Timestamp(milliseconds: .min)
         let limit = input.integer("limit", range: 1...100) ?? 100
         try input.finish()
-        try access(of: call).require("events:DescribeArchive", on: router.resources.archive(address).resource)
         guard let archive = router.catalog.state.archive(address) else {
             throw AWSError(.resourceNotFound, "Archive \(address.name) does not exist.")
         }
-        try access(of: call).requireWholeEvents(on: router.resources.bus(archive.bus).resource)
-        try access(of: call).requireKey(of: address.keyed, for: .bus(archive.bus.arn))
+        try access(of: request).requireWholeEvents(on: router.resources.bus(archive.bus).resource)
+        try access(of: request).requireKey(of: address.keyed, for: .bus(archive.bus.arn))
         router.exportEvents(of: archive, from: from, before: .distantFuture, after: nil) { result in
             switch result {
             case .failure(let error):

@@ -13,28 +13,36 @@ extension InspectionService {
         "iam": "iam:GetRolePolicy",
     ]
 
-    func rule(_ call: APICall) throws(AWSError) -> Resolved<(name: String, bus: BusAddress)> {
-        var input = ConstraintChecker(call.input)
-        let bus = input.string("bus", length: 1...256, pattern: .busName) ?? BusAddress.defaultName
-        let name = input.string("rule", required: true, length: 1...64, pattern: .name) ?? ""
-        try input.finish()
-        let address = BusAddress(region: call.region, account: call.caller.account, name: bus)
-        return router.resources.rule(name, on: address, caller: call.caller.account)
+    var linkOperation: DeclaredOperation {
+        let rule = Resolver(["rule"], name: Self.ruleName) { [router] name, call in
+            let bus = BusAddress(region: call.region, account: call.caller.account, name: name.bus)
+            return router.resources.rule(name.rule, on: bus, caller: call.caller.account)
+        }
+        let readers: [DeclaredAction] = [
+            .queue("GetQueueAttributes"), .describeBus, .init("lambda:GetPolicy", on: ["function"]),
+            .init("iam:GetRolePolicy", on: ["role"]),
+        ]
+        return operation("GetLinkPolicy", on: rule, fields: ["bus", "rule", "target"], asking: readers)
+            .requiring("events:ListTargetsByRule", on: "rule") { $0.resource }.run(getLinkPolicy)
     }
 
-    func getLinkPolicy(_ rule: (name: String, bus: BusAddress), _ call: APICall, respond: @escaping Respond)
+    static func ruleName(_ input: inout ConstraintChecker) -> (bus: String, rule: String) {
+        let bus = input.string("bus", length: 1...256, pattern: .busName) ?? BusAddress.defaultName
+        return (bus, input.string("rule", required: true, length: 1...64, pattern: .name) ?? "")
+    }
+
+    private func getLinkPolicy(_ request: Call<(name: String, bus: BusAddress)>, respond: @escaping Respond)
         throws(AWSError)
     {
+        let (rule, call) = (request.address, request.call)
         var input = ConstraintChecker(call.input)
         let id = input.string("target", required: true, length: 1...256) ?? ""
         try input.finish()
-        let access = access(of: call)
-        try access.require("events:ListTargetsByRule", on: access.resource(rule.bus.ruleARN(rule.name)))
         let targets = (try? router.catalog.state.existingRule(rule.name, on: rule.bus))?.targets
         guard let target = targets?.first(where: { $0.id == id }) else {
             throw AWSError(.resourceNotFound, "Rule \(rule.name) has no target \(id).")
         }
-        respond(.success(link(to: target, from: rule.name, on: rule.bus, access)))
+        respond(.success(link(to: target, from: rule.name, on: rule.bus, access(of: request))))
     }
 
     private func link(to target: Target, from rule: String, on bus: BusAddress, _ access: CallerAccess) -> JSONObject {

@@ -5,12 +5,22 @@ import Router
 import SansIO
 
 extension InspectionService {
-    func listPollers(_ account: AccountID, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+    static let pollerReaders: [DeclaredAction] = [
+        .init("pipes:ListPipes", on: []), .init("pipes:DescribePipe", on: ["pipe"]),
+        .init("lambda:ListEventSourceMappings", on: []),
+    ]
+
+    var pollerOperation: DeclaredOperation {
+        operation("ListPollers", on: .account, fields: ["after", "limit"], asking: Self.pollerReaders).run(listPollers)
+    }
+
+    private func listPollers(_ request: Call<AccountID>, respond: @escaping Respond) throws(AWSError) {
+        let (account, call) = (request.address, request.call)
         var input = ConstraintChecker(call.input)
         let after = input.string("after", length: 1...256) ?? ""
         let limit = input.integer("limit", range: 1...100) ?? 100
         try input.finish()
-        let access = access(of: call)
+        let access = access(of: request)
         let kinds = PollerDefinition.Kind.allCases.filter(access.lists)
         let arns = router.pollers.arns(of: account)
         var page: [QueuePoller] = []

@@ -10,13 +10,41 @@ import StorePorts
 
 /// Queues and their messages, without receiving them.
 extension InspectionService {
-    func listQueueSizes(_ account: AccountID, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+    var queueOperations: [DeclaredOperation] {
+        [
+            listing("ListQueueSizes", fields: ["prefix", "after", "limit"]).run(listQueueSizes),
+            onQueue("PeekMessages", .data, fields: ["queue", "after", "limit"], needing: ["ReceiveMessage"])
+                .run(peekMessages),
+        ]
+    }
+
+    /// An operation that lists queues with their sizes.
+    func listing(_ name: String, fields: [String]) -> AWSOperation<AccountID, Void> {
+        operation(name, on: .account, fields: fields, asking: [.queue("GetQueueAttributes")])
+            .requiring("sqs:ListQueues", on: "queue") { [router] in
+                Resolved(QueueKey(region: $0.call.region, account: $0.address, name: "*"), in: router.queues).resource
+            }
+    }
+
+    /// An operation on a queue that exists, which needs actions of SQS too.
+    func onQueue(_ name: String, _ audit: AuditRule, fields: [String], needing actions: [String])
+        -> AWSOperation<QueueKey, Void>
+    {
+        let declared = operation(name, audit, on: queue, fields: fields)
+        return actions.reduce(declared) { $0.requiring("sqs:\($1)", on: "queue") { $0.resource } }
+            .checking { [router] request throws(AWSError) in
+                guard router.queues.queue(request.address) == nil else { return }
+                throw AWSError(.resourceNotFound, "Queue \(request.address.name) does not exist.")
+            }
+    }
+
+    private func listQueueSizes(_ request: Call<AccountID>, respond: @escaping Respond) throws(AWSError) {
+        let (account, call) = (request.address, request.call)
         var input = ConstraintChecker(call.input)
         let prefix = input.string("prefix", length: 0...80) ?? ""
         let after = input.string("after", length: 1...80)
         let limit = input.integer("limit", range: 1...100) ?? 100
         try input.finish()
-        try requireListing(call)
         let keys = router.queues.list(
             region: call.region,
             account: account,
@@ -24,16 +52,16 @@ extension InspectionService {
             after: after,
             limit: limit + 1
         )
-        var output: JSONObject = ["queues": .array(keys.prefix(limit).map { size(of: $0, call) })]
+        var output: JSONObject = ["queues": .array(keys.prefix(limit).map { size(of: $0, access(of: request)) })]
         if keys.count > limit { output.put("cursor", keys[limit - 1].name) }
         respond(.success(output))
     }
 
     /// The ARN of a queue, with its size if the caller may read its attributes.
-    func size(of queue: QueueKey, _ call: APICall) -> JSONValue {
+    func size(of queue: QueueKey, _ access: CallerAccess) -> JSONValue {
         var object: JSONObject = ["queue": .string(queue.description)]
         if let size = router.queues.size(of: queue),
-            access(of: call).allows("sqs:GetQueueAttributes", on: Resolved(queue, in: router.queues).resource)
+            access.allows("sqs:GetQueueAttributes", on: Resolved(queue, in: router.queues).resource)
         {
             object["messages"] = .integer(size.count)
             object["bytes"] = .integer(size.bytes)
@@ -44,13 +72,13 @@ extension InspectionService {
         return .object(object)
     }
 
-    func peekMessages(_ queue: QueueKey, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+    private func peekMessages(_ request: Call<QueueKey>, respond: @escaping Respond) throws(AWSError) {
+        let (queue, call) = (request.address, request.call)
         var input = ConstraintChecker(call.input)
         let limit = input.integer("limit", range: 1...100) ?? 10
         let after = try input.cursor("after")
         try input.finish()
-        try require("sqs:ReceiveMessage", onExisting: queue, call)
-        try access(of: call).requireKey(of: KeyedResource(queue), for: .queue(queue.description))
+        try access(of: request).requireKey(of: KeyedResource(queue), for: .queue(queue.description))
         router.queues.look(into: queue, after: after, limit: limit, bytes: 512 << 10) { result in
             switch result {
             case .failure(let fault): respond(.failure(AWSError(.illegalStatus, LetterFault(fault, queue).text)))
@@ -59,18 +87,6 @@ extension InspectionService {
                 output.put("cursor", messages.last?.key.text)
                 respond(.success(output))
             }
-        }
-    }
-
-    func requireListing(_ call: APICall) throws(AWSError) {
-        let all = QueueKey(region: call.region, account: call.caller.account, name: "*")
-        try access(of: call).require("sqs:ListQueues", on: Resolved(all, in: router.queues).resource)
-    }
-
-    func require(_ action: String, onExisting queue: QueueKey, _ call: APICall) throws(AWSError) {
-        try access(of: call).require(action, on: Resolved(queue, in: router.queues).resource)
-        guard router.queues.queue(queue) != nil else {
-            throw AWSError(.resourceNotFound, "Queue \(queue.name) does not exist.")
         }
     }
 }

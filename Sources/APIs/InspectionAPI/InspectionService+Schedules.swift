@@ -6,18 +6,21 @@ import SansIO
 import Scheduler
 
 extension InspectionService {
-    func schedule(_ call: APICall) throws(AWSError) -> Resolved<ScheduleAddress> {
-        var input = ConstraintChecker(call.input)
-        let group = input.string("group", length: 1...64, pattern: .name) ?? ScheduleAddress.defaultGroup
-        let name = input.string("schedule", required: true, length: 1...64, pattern: .name) ?? ""
-        try input.finish()
-        return router.resources.schedule(
-            ScheduleAddress(region: call.region, account: call.caller.account, group: group, name: name)
-        )
+    var scheduleOperation: DeclaredOperation {
+        let schedule = Resolver(["schedule"]) { input in
+            let group = input.string("group", length: 1...64, pattern: .name) ?? ScheduleAddress.defaultGroup
+            return (group, input.string("schedule", required: true, length: 1...64, pattern: .name) ?? "")
+        } resolve: { [router] names, call in
+            router.resources.schedule(
+                ScheduleAddress(region: call.region, account: call.caller.account, group: names.0, name: names.1)
+            )
+        }
+        return operation("GetScheduleTimes", on: schedule, fields: ["group", "schedule"])
+            .requiring("scheduler:GetSchedule", on: "schedule") { $0.resource }.run(getScheduleTimes)
     }
 
-    func getScheduleTimes(_ address: ScheduleAddress, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
-        try access(of: call).require("scheduler:GetSchedule", on: router.resources.schedule(address).resource)
+    private func getScheduleTimes(_ request: Call<ScheduleAddress>, respond: @escaping Respond) {
+        let (address, call) = (request.address, request.call)
         router.schedules.forecast(address, after: call.now, count: 5) { result in
             switch result {
             case .success(let (schedule, times)):

@@ -20,7 +20,7 @@ package final class InspectionService: APIService {
         ServiceModel(name: name, protocols: [.json(version: "1.1", targetPrefix: targetPrefix)])
     }
 
-    typealias Respond = (APIResult) -> Void
+    typealias Call<Address: Sendable> = Request<Address, Void>
 
     let router: EventRouter
     /// The searches of the history that each account has in flight.
@@ -29,43 +29,24 @@ package final class InspectionService: APIService {
     private init(router: EventRouter) { self.router = router }
 
     package var model: ServiceModel {
-        var operations: [String: AuthorizedOperation] = [:]
-        func add<Address>(
-            _ name: String,
-            _ audit: AuditRule = AuditRule(.read),
-            on resource: @escaping (APICall) throws(AWSError) -> Resolved<Address>,
-            fields: [String],
-            _ run: @escaping (Address, APICall, @escaping Respond) throws(AWSError) -> Void
-        ) {
-            operations[name] = AuthorizedOperation(
-                action: "busbar:\(name)",
-                audit: audit,
-                resource: resource,
-                run: { address, call, respond throws(AWSError) in
-                    try Self.refuseUnknownFields(of: call.input, known: fields)
-                    try run(address, call, respond)
-                }
-            )
-        }
-        add("GetMap", on: account, fields: ["bus", "limit"], getMap)
-        add("GetLinkPolicy", on: rule, fields: ["bus", "rule", "target"], getLinkPolicy)
-        add("GetScheduleTimes", on: schedule, fields: ["group", "schedule"], getScheduleTimes)
-        add("ListQueueSizes", on: account, fields: ["prefix", "after", "limit"], listQueueSizes)
-        add("ListPollers", on: account, fields: ["after", "limit"], listPollers)
-        add("ListDeadLetterQueues", on: account, fields: [], listDeadLetterQueues)
-        add("TestPattern", on: account, fields: ["pattern", "events"], testPattern)
-        add("TestTransformer", on: account, fields: ["bus", "rule", "target", "event"], testTransformer)
-        add("ExplainEvent", .data, on: account, fields: ["id"], explainEvent)
-        add("SampleArchive", .data, on: archive, fields: ["archive", "from", "limit"], sampleArchive)
-        add("PeekMessages", .data, on: queue, fields: ["queue", "after", "limit"], peekMessages)
-        let fields = ["queue", "reason", "rule", "target", "before", "after", "end", "limit"]
-        for action in [LetterRequest.Action.count, .peek, .plan, .redrive, .purge] {
-            add(action.operation, action.audit, on: queue, fields: fields) {
-                [self] queue, call, respond throws(AWSError) in
-                try pageOfLetters(action, queue, call, respond: respond)
+        let groups: [[DeclaredOperation]] = [
+            [mapOperation, linkOperation, scheduleOperation, pollerOperation], queueOperations, draftOperations,
+            eventOperations, letterOperations,
+        ]
+        return Self.outline.serving(groups.flatMap { $0 }, decider: router.decider)
+    }
+
+    /// Declares an operation with all its fields, and the actions of AWS that it needs or that widen its view.
+    func operation<Address>(
+        _ name: String,
+        _ audit: AuditRule = .read,
+        on resolver: Resolver<Address>,
+        fields: [String],
+        asking actions: [DeclaredAction] = []
+    ) -> AWSOperation<Address, Void> {
+        actions.reduce(AWSOperation(name, action: "busbar:\(name)", on: resolver, audit: audit)) { $0.checking($1) }
+            .checking { request throws(AWSError) in try Self.refuseUnknownFields(of: request.call.input, known: fields)
             }
-        }
-        return Self.outline.serving(operations, decider: router.decider)
     }
 
     /// Ignoring a misspelled filter would widen a purge or a redrive to the whole queue.
@@ -75,22 +56,29 @@ package final class InspectionService: APIService {
         throw .validation("Unknown field '\(unknown.key.prefix(64))'. This operation takes \(choice).")
     }
 
-    func access(of call: APICall) -> CallerAccess { CallerAccess(call: call, router: router) }
-
-    private func account(_ call: APICall) -> Resolved<AccountID> {
-        router.resources.everything(of: call.caller.account, in: call.region)
+    func access<Address>(of request: Call<Address>) -> CallerAccess {
+        CallerAccess(call: request.call, policies: request.access, router: router)
     }
 
     /// A queue of the caller's account and region, by name or ARN.
-    private func queue(_ call: APICall) throws(AWSError) -> Resolved<QueueKey> {
-        var input = ConstraintChecker(call.input)
-        let text = input.string("queue", required: true, length: 1...256) ?? ""
-        try input.finish()
-        let given = ARN(text).flatMap { QueueKey($0) }
-        let key = QueueKey(region: call.region, account: call.caller.account, name: given?.name ?? text)
-        guard given == nil || given == key, TextPattern.name.matches(key.name) else {
-            throw .validation("Name a queue of your account in \(call.region).")
+    var queue: Resolver<QueueKey> {
+        Resolver(["queue"], field: "queue", length: 1...256) { [router] text, call throws(AWSError) in
+            let given = ARN(text).flatMap { QueueKey($0) }
+            let key = QueueKey(region: call.region, account: call.caller.account, name: given?.name ?? text)
+            guard given == nil || given == key, TextPattern.name.matches(key.name) else {
+                throw .validation("Name a queue of your account in \(call.region).")
+            }
+            return Resolved(key, in: router.queues)
         }
-        return Resolved(key, in: router.queues)
     }
+}
+
+extension DeclaredAction {
+    static let listRules: Self = Self("events:ListRules", on: ["event-bus"])
+    static let listTargets: Self = Self("events:ListTargetsByRule", on: ["rule"])
+    static let describeBus: Self = Self("events:DescribeEventBus", on: ["event-bus"])
+    static let describeArchive: Self = Self("events:DescribeArchive", on: ["archive"])
+    static let getSchedule: Self = Self("scheduler:GetSchedule", on: ["schedule"])
+
+    static func queue(_ action: String) -> Self { Self("sqs:\(action)", on: ["queue"]) }
 }

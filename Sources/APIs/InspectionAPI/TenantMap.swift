@@ -8,21 +8,32 @@ import Router
 import SansIO
 
 extension InspectionService {
-    func getMap(_ account: AccountID, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+    var mapOperation: DeclaredOperation {
+        let readers: [DeclaredAction] = [
+            .init("busbar:GetMap", on: ["event-bus"]), .listRules, .listTargets, .describeBus, .describeArchive,
+            .getSchedule, .init("scheduler:ListSchedules", on: []), .queue("GetQueueAttributes"),
+        ]
+        return operation("GetMap", on: .account, fields: ["bus", "limit"], asking: readers + Self.pollerReaders).run(
+            getMap
+        )
+    }
+
+    private func getMap(_ request: Call<AccountID>, respond: @escaping Respond) throws(AWSError) {
+        let (account, call) = (request.address, request.call)
         var input = ConstraintChecker(call.input)
         let bus = input.string("bus", length: 1...256, pattern: .busName)
         let limit = input.integer("limit", range: 1...100) ?? 100
         try input.finish()
         if let bus {
             let address = BusAddress(region: call.region, account: account, name: bus)
-            try access(of: call).require("events:ListRules", on: router.resources.bus(address).resource)
+            try access(of: request).require("events:ListRules", on: router.resources.bus(address).resource)
             guard router.catalog.state.bus(address) != nil else {
                 throw AWSError(.resourceNotFound, "Event bus \(bus) does not exist.")
             }
         }
         router.overview(of: account) { [self] overview in
             router.metrics.activity(of: account, region: call.region, bus: bus, limit: limit) { [self] activity in
-                let map = TenantMap(access: access(of: call), bus: bus, overview: overview, activity: activity)
+                let map = TenantMap(access: access(of: request), bus: bus, overview: overview, activity: activity)
                 respond(.success(map.json(limit: limit)))
             }
         }

@@ -49,6 +49,15 @@ extension DeadLetters {
 
     /// Why no letter of the page's queue may go to a target, as far as this cell knows.
     func obstacle(of target: RuleTarget, schedule: String?, _ work: inout LetterWork) -> String? {
+        let arn = target.revision.target.arn
+        let route = LetterRoute(
+            source: schedule ?? target.rule,
+            sourceARN: target.rule,
+            target: arn,
+            action: targets.kinds.deliveryAction(to: arn),
+            role: target.roleARN
+        )
+        if let refusal = work.refusal(route) { return refusal }
         // Another cell can write any letter, so only the targets that have chosen its queue trust it.
         if isRemote(work.queue), target.deadLetterQueue != work.queue.description {
             return "the queue is in another cell, and is not the dead-letter queue of the target"

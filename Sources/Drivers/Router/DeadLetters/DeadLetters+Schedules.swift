@@ -30,6 +30,7 @@ extension DeadLetters {
         guard let schedule = work.schedules[letter.rule], let address = ScheduleAddress(arn: letter.rule) else {
             return refuse("the schedule does not exist any more")
         }
+        guard schedule.isEnabled else { return refuse("the schedule is disabled") }
         // A second failure would lose the event.
         let obstacle: String? =
             work.obstaclesOfSchedules[letter.rule] ?? letterObstacle(of: schedule, at: address, &work)

@@ -84,8 +84,12 @@ public final class DeadLetters {
         goOn()
     }
 
-    /// Does something with the next letters of a queue.
-    public func page(_ request: LetterRequest, completion: @escaping (Result<LetterPage, LetterFault>) -> Void) {
+    /// Does something with the next letters of a queue. `refusal` says why the caller may not send a letter its way.
+    public func page(
+        _ request: LetterRequest,
+        refusal: @escaping (LetterRoute) -> String? = { _ in nil },
+        completion: @escaping (Result<LetterPage, LetterFault>) -> Void
+    ) {
         let changes = request.action == .redrive || request.action == .purge
         // Otherwise, deliveries would begin whose letters cannot be removed.
         guard !changes || !context.queues.paused.contains(request.queue.account) else {
@@ -113,7 +117,12 @@ public final class DeadLetters {
                 let isPlan = request.action == .plan || request.action == .redrive
                 let planned = isPlan ? letters.compactMap(\.1) : []
                 readSchedules(of: planned) { [self] schedules in
-                    let work = LetterWork(queue: request.queue, schedules: schedules, now: context.clock.now)
+                    let work = LetterWork(
+                        queue: request.queue,
+                        schedules: schedules,
+                        now: context.clock.now,
+                        refusal: refusal
+                    )
                     askRemoteQueues(of: planned, work) { [self] work in
                         take(letters, work, request, end: end, completion: finish)
                     }
@@ -292,6 +301,7 @@ enum RepeatedDelivery {
 /// What a page changes.
 struct LetterWork {
     let queue: QueueKey
+    let refusal: (LetterRoute) -> String?
     /// The targets of the letters whose dead-letter queues other cells have, by key or by the ARN of their schedule.
     var remoteTargets: [(schedule: String?, target: RuleTarget)] = []
     /// The schedules of letters, by ARN.
@@ -311,8 +321,9 @@ struct LetterWork {
 
     var count: Int { keys.count + occurrences.count }
 
-    init(queue: QueueKey, schedules: [String: Schedule], now: Timestamp) {
+    init(queue: QueueKey, schedules: [String: Schedule], now: Timestamp, refusal: @escaping (LetterRoute) -> String?) {
         self.queue = queue
+        self.refusal = refusal
         self.schedules = schedules
         batch = IntakeBatch(now: now, capacity: 0)
     }

@@ -45,6 +45,18 @@ public struct LetterRequest: Sendable {
     }
 }
 
+/// Where a letter would go, by the present definition of its target.
+public struct LetterRoute {
+    /// The ARN of the rule or schedule.
+    package let source: String
+    /// What policies see as `aws:SourceArn`: the rule, or the group of the schedule.
+    package let sourceARN: String
+    package let target: String
+    /// The IAM action of the delivery; nil if the target has no single one.
+    package let action: String?
+    package let role: String?
+}
+
 /// Dead letters with the same reason, rule and target.
 public struct LetterGroup: Sendable, Equatable {
     /// The `ERROR_CODE`.

@@ -16,6 +16,9 @@ package protocol TargetKind: AnyObject {
     static var name: String { get }
     /// The IAM action that the sender needs on the target.
     static var action: String { get }
+
+    /// The action for one target, if ``action`` is `*` because it depends on the ARN.
+    static func action(on arn: ARN) -> String?
     /// Whether deliveries end on this cell's own disk.
     static var isLocal: Bool { get }
     /// Whether the targets are outside the cluster, and check their own resource policies. Such a kind is asked before the
@@ -85,6 +88,8 @@ package protocol TargetKind: AnyObject {
 }
 
 extension TargetKind {
+    package static func action(on arn: ARN) -> String? { nil }
+
     package static var isLocal: Bool { true }
 
     package static var isExternal: Bool { false }

@@ -39,6 +39,11 @@ package final class TargetRegistry {
         ARN(arn).flatMap(entry).flatMap { $0.kind.action.contains(":") ? $0.kind.action : nil }
     }
 
+    /// The same, also for a kind whose action depends on the ARN.
+    func deliveryAction(to arn: String) -> String? {
+        action(for: arn) ?? ARN(arn).flatMap { entry(for: $0)?.kind.action(on: $0) }
+    }
+
     package func prepare(_ revision: TargetRevision) -> any TargetKind {
         let target = RuleTarget(revision)
         return ARN(revision.target.arn).flatMap(entry)?.prepare(target)
