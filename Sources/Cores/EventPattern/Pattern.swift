@@ -85,9 +85,11 @@ public struct Pattern: Hashable, Sendable {
         guard let index = paths.firstIndex(where: { $0.elementsEqual(path.utf8) }) else { return [] }
         var values: [String] = []
         var seen: Set<[UInt8]> = []
+        var visited: Set<Int32> = []
         for branch in branches {
-            guard let condition = condition(of: branch, at: index) else { return [] }
-            for alternative in condition.alternatives {
+            guard let number = branch.conditions.first(where: { conditions[Int($0)].path == index }) else { return [] }
+            guard visited.insert(number).inserted else { continue }
+            for alternative in conditions[Int(number)].alternatives {
                 switch alternative {
                 case .string(let value), .address(_, let value):
                     if seen.insert(value).inserted { values.append(String(decoding: value, as: UTF8.self)) }
@@ -97,12 +99,5 @@ public struct Pattern: Hashable, Sendable {
             }
         }
         return values
-    }
-
-    private func condition(of branch: Branch, at path: Int) -> Condition? {
-        for index in branch.conditions where conditions[Int(index)].path == path {
-            return conditions[Int(index)]
-        }
-        return nil
     }
 }

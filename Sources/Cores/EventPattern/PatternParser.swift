@@ -1,13 +1,11 @@
-/// Parses the objects of a pattern, and expands `$or` meanwhile (spec: patterns §2.16). Uses its own stack, not recursion.
+/// Parses the objects of a pattern, and expands `$or` (spec: patterns §2.16). Uses its own stack, not recursion.
+///
+/// While it reads, its memory is linear in the text. Branches and paths are written out only when the text is known to be valid.
 struct PatternParser {
-    /// An unfinished branch: conditions by path.
-    private typealias Draft = [Int32: Int32]
-
     private enum Frame {
-        /// An object. After it, the path is reduced to `pathLength` again.
-        case object(pathLength: Int, isRoot: Bool, isEmpty: Bool, insideOr: Bool)
-        /// A `$or` array: the branches before it, the branches of its alternatives so far, and the number of alternatives.
-        case alternatives(before: [Draft], result: [Draft], count: Int)
+        case object(path: Int32, isEmpty: Bool, insideOr: Bool)
+        /// A `$or` array: the node before it, the last node of each alternative so far, and the number of their branches.
+        case alternatives(path: Int32, before: Int, ends: [Int], branches: Int)
     }
 
     private static let reservedNames: Set<[UInt8]> = Set(
@@ -23,11 +21,9 @@ struct PatternParser {
     private var tokens: PatternTokenizer
     private let limits: Pattern.Limits
     private var frames: [Frame] = []
-    private var path: [UInt8] = []
-    private var paths: [[UInt8]] = []
-    private var pathNumbers: [[UInt8]: Int32] = [:]
+    private(set) var paths: PatternPaths = PatternPaths()
     private var conditions: [(path: Int32, alternatives: [ValueMatcher])] = []
-    private var branches: [Draft] = [[:]]
+    private(set) var graph: BranchGraph = BranchGraph()
 
     init(_ text: [UInt8], limits: Pattern.Limits) {
         tokens = PatternTokenizer(text)
@@ -36,24 +32,36 @@ struct PatternParser {
 
     mutating func parse() throws(PatternError) -> Pattern {
         guard try tokens.next() == .objectStart else { throw tokens.error("Filter is not an object") }
-        try push(.object(pathLength: 0, isRoot: true, isEmpty: true, insideOr: false))
+        try push(.object(path: PatternPaths.root, isEmpty: true, insideOr: false))
         while let frame = frames.popLast() {
             switch frame {
-            case .object(let pathLength, let isRoot, let isEmpty, let insideOr):
+            case .object(let path, let isEmpty, let insideOr):
                 let token = try tokens.next()
                 guard token == .name else {
                     guard !isEmpty else { throw tokens.error("Empty objects are not allowed") }
-                    path.removeLast(path.count - pathLength)
                     try endAlternative()
                     continue
                 }
-                frames.append(.object(pathLength: pathLength, isRoot: isRoot, isEmpty: false, insideOr: insideOr))
-                try member(isRoot: isRoot, insideOr: insideOr)
-            case .alternatives(let before, let result, let count):
-                try alternative(before: before, result: result, count: count)
+                frames.append(.object(path: path, isEmpty: false, insideOr: insideOr))
+                try member(of: path, insideOr: insideOr)
+            case .alternatives(let path, let before, let ends, _):
+                switch try tokens.next() {
+                case .arrayEnd:
+                    guard ends.count >= 2 else {
+                        throw tokens.error("There must have at least 2 Objects in $or relationship.")
+                    }
+                    graph.addNode(after: ends)
+                case .objectStart:
+                    frames.append(frame)
+                    graph.addNode(after: [before])
+                    // A member of an alternative extends the same path as a member next to the `$or`.
+                    try push(.object(path: path, isEmpty: true, insideOr: true))
+                default:
+                    throw tokens.error("Only JSON object is allowed in array of $or relationship.")
+                }
             }
         }
-        return finish()
+        return try finish()
     }
 
     private mutating func push(_ frame: Frame) throws(PatternError) {
@@ -62,11 +70,11 @@ struct PatternParser {
     }
 
     /// Parses one member of an object. The current token is its name.
-    private mutating func member(isRoot: Bool, insideOr: Bool) throws(PatternError) {
+    private mutating func member(of outer: Int32, insideOr: Bool) throws(PatternError) {
         let name = tokens.name
         if name.elementsEqual("$or".utf8) {
             guard try tokens.next() == .arrayStart else { throw tokens.error("It must be an Array followed with $or.") }
-            try push(.alternatives(before: branches, result: [], count: 0))
+            try push(.alternatives(path: outer, before: graph.current, ends: [], branches: 0))
             return
         }
         let shown = String(decoding: name, as: UTF8.self)
@@ -74,84 +82,42 @@ struct PatternParser {
             throw tokens.error("\(shown) is Ruler reserved fieldName which cannot be used inside $or.")
         }
         let token = try tokens.next()
-        let outer = path.count
-        if !isRoot { path.append(UInt8(ascii: ".")) }
-        path.append(contentsOf: name)
+        let path = paths.number(of: name, in: outer)
         switch token {
         case .objectStart:
-            try push(.object(pathLength: outer, isRoot: false, isEmpty: true, insideOr: insideOr))
+            try push(.object(path: path, isEmpty: true, insideOr: insideOr))
         case .arrayStart:
-            try add(try MatcherParser.alternatives(&tokens))
-            path.removeLast(path.count - outer)
+            conditions.append((path, try MatcherParser.alternatives(&tokens)))
+            try graph.set(Int32(conditions.count - 1), at: path, maximumFields: limits.fieldsPerBranch)
         default:
             throw tokens.error("\"\(shown)\" must be an object or an array")
         }
     }
 
-    /// Gives every current branch a condition at the current path, which replaces an earlier one.
-    private mutating func add(_ alternatives: [ValueMatcher]) throws(PatternError) {
-        let number: Int32
-        if let known = pathNumbers[path] {
-            number = known
-        } else {
-            number = Int32(paths.count)
-            pathNumbers[path] = number
-            paths.append(path)
-        }
-        conditions.append((number, alternatives))
-        for index in branches.indices {
-            branches[index][number] = Int32(conditions.count - 1)
-            guard branches[index].count <= limits.fieldsPerBranch else {
-                throw PatternError("A branch of the pattern has more than \(limits.fieldsPerBranch) fields")
-            }
-        }
-    }
-
-    /// Parses the next part of a `$or` array.
-    private mutating func alternative(before: [Draft], result: [Draft], count: Int) throws(PatternError) {
-        switch try tokens.next() {
-        case .arrayEnd:
-            guard count >= 2 else {
-                throw tokens.error("There must have at least 2 Objects in $or relationship.")
-            }
-            branches = result
-        case .objectStart:
-            frames.append(.alternatives(before: before, result: result, count: count + 1))
-            branches = before
-            // A member of an alternative extends the same path as a member next to the `$or`.
-            let isRoot = enclosingObjectIsRoot
-            try push(.object(pathLength: path.count, isRoot: isRoot, isEmpty: true, insideOr: true))
-        default:
-            throw tokens.error("Only JSON object is allowed in array of $or relationship.")
-        }
-    }
-
-    private var enclosingObjectIsRoot: Bool {
-        for frame in frames.reversed() {
-            if case .object(_, let isRoot, _, _) = frame { return isRoot }
-        }
-        return true
-    }
-
-    /// Adds the branches of the alternative that has just ended, if it is in a `$or` array.
+    /// Counts the branches of the alternative that has just ended, if it is in a `$or` array.
     private mutating func endAlternative() throws(PatternError) {
-        guard case .alternatives(let before, var result, let count)? = frames.last else { return }
+        guard case .alternatives(let path, let before, var ends, var branches)? = frames.last else { return }
         frames.removeLast()
-        result.append(contentsOf: branches)
-        guard result.count <= limits.branches else {
+        ends.append(graph.current)
+        branches += graph.branchCount
+        guard branches <= limits.branches else {
             throw PatternError("The pattern expands to more than \(limits.branches) branches")
         }
-        frames.append(.alternatives(before: before, result: result, count: count))
+        frames.append(.alternatives(path: path, before: before, ends: ends, branches: branches))
     }
 
     /// Numbers the paths in their order, and drops conditions that were replaced.
-    private func finish() -> Pattern {
-        let order = paths.indices.sorted { WTF8.precedes(paths[$0], paths[$1]) }
+    private mutating func finish() throws(PatternError) -> Pattern {
+        let branches = try graph.expand(paths: paths.count, maximumFields: limits.fieldsPerBranch)
+        let fields = Set(conditions.map(\.path)).sorted().map { path in
+            let text = paths.text(of: path)
+            return (path: path, text: text, units: WTF8.utf16(text))
+        }.sorted { $0.units.lexicographicallyPrecedes($1.units) }
         var rank = [Int](repeating: 0, count: paths.count)
-        for (position, index) in order.enumerated() { rank[index] = position }
+        for (position, field) in fields.enumerated() { rank[Int(field.path)] = position }
         var isUsed = [Bool](repeating: false, count: conditions.count)
         for branch in branches {
-            for index in branch.values { isUsed[Int(index)] = true }
+            for index in branch { isUsed[Int(index)] = true }
         }
         var numbers = [Int32](repeating: 0, count: conditions.count)
         var kept: [Pattern.Condition] = []
@@ -159,10 +125,10 @@ struct PatternParser {
             numbers[index] = Int32(kept.count)
             kept.append(Pattern.Condition(path: rank[Int(condition.path)], alternatives: condition.alternatives))
         }
-        let ordered = branches.map { draft in
-            let fields = draft.sorted { rank[Int($0.key)] < rank[Int($1.key)] }
-            return Pattern.Branch(conditions: fields.map { numbers[Int($0.value)] })
+        let places = kept.map(\.path)
+        let ordered = branches.map { branch in
+            Pattern.Branch(conditions: branch.map { numbers[Int($0)] }.sorted { places[Int($0)] < places[Int($1)] })
         }
-        return Pattern(paths: order.map { paths[$0] }, conditions: kept, branches: ordered)
+        return Pattern(paths: fields.map(\.text), conditions: kept, branches: ordered)
     }
 }

@@ -49,13 +49,4 @@ enum WTF8 {
         }
         return units
     }
-
-    /// Orders two texts by their UTF-16 units, the evaluation order of fields (spec: patterns §2.4).
-    static func precedes(_ left: [UInt8], _ right: [UInt8]) -> Bool {
-        // The order of the bytes differs from the order of UTF-16 units only for characters from U+E000 on.
-        guard left.contains(where: { $0 >= 0xED }) || right.contains(where: { $0 >= 0xED }) else {
-            return left.lexicographicallyPrecedes(right)
-        }
-        return utf16(left).lexicographicallyPrecedes(utf16(right))
-    }
 }

@@ -3,78 +3,90 @@
 enum WildcardComplexity {
     /// The number of sets of states after which a field counts as too complex.
     private static let maximumSets = 20_000
+    /// The sets that a field may still take when the earlier fields together have taken ``maximumSets``.
+    private static let minimumSets: Int = 64
 
-    /// Refuses a pattern if the complexity of a field exceeds `limit`.
-    static func check(_ pattern: Pattern, limit: Int) throws(PatternError) {
-        for operands in fields(of: pattern) where complexity(operands, limit: limit) > limit {
-            throw PatternError(
-                "Rule is too complex - try using fewer wildcard characters or fewer repeating character sequences after "
-                    + "a wildcard character"
-            )
+    /// Refuses a pattern if the complexity of a field exceeds `limit`. Returns the number of sets that it has examined.
+    ///
+    /// `$or` can put the same long operands into hundreds of fields, so the fields share a budget. One that the budget leaves
+    /// undecided passes, because stored patterns must load. Matching has its own limit of steps.
+    @discardableResult
+    static func check(_ pattern: Pattern, limit: Int) throws(PatternError) -> Int {
+        var examined = 0
+        for field in fields(of: pattern) {
+            let allowed = examined < maximumSets ? maximumSets : minimumSets
+            let (most, sets) = automaton(field, of: pattern).mostActive(limit: limit, maximumSets: allowed)
+            guard most <= limit, sets <= maximumSets || limit == .max else {
+                throw PatternError(
+                    "Rule is too complex - try using fewer wildcard characters or fewer repeating character sequences after "
+                        + "a wildcard character"
+                )
+            }
+            examined += sets
         }
+        return examined
     }
 
-    /// The complexity of the most complex field. Exact up to `limit`; above it, at least `limit + 1`.
-    static func complexity(of pattern: Pattern, limit: Int = .max) -> Int {
-        fields(of: pattern).map { complexity($0, limit: limit) }.max() ?? 0
+    /// The complexity of the most complex field.
+    static func complexity(of pattern: Pattern) -> Int {
+        fields(of: pattern).map { automaton($0, of: pattern).mostActive(limit: .max, maximumSets: maximumSets).most }
+            .max() ?? 0
     }
 
-    /// The operands of one field.
-    private struct Operands {
-        /// Operands of `wildcard`, each on its own.
-        var single: [Wildcard] = []
-        /// The lists of `anything-but`. The operands of a list share their first states.
-        var lists: [[Wildcard]] = []
-    }
-
-    /// The operands by field and condition in the order of evaluation, for all branches.
-    private static func fields(of pattern: Pattern) -> [Operands] {
+    /// For each path and place in the order of evaluation, the conditions with wildcards of all branches. Equal lists occur once.
+    private static func fields(of pattern: Pattern) -> [[Int32]] {
         struct Place: Hashable {
             var depth: Int
             var path: Int
         }
-        var places: [Place: Int] = [:]
-        var fields: [Operands] = []
-        var seen: Set<[Int]> = []
-        for branch in pattern.branches {
-            for (depth, index) in branch.conditions.enumerated() {
-                let condition = pattern.conditions[Int(index)]
-                if seen.insert([depth, Int(index)]).inserted {
-                    let place = Place(depth: depth, path: condition.path)
-                    if places[place] == nil {
-                        places[place] = fields.count
-                        fields.append(Operands())
-                    }
-                    if let field = places[place] { collect(condition, into: &fields[field]) }
+        let hasWildcards = pattern.conditions.map { condition in
+            condition.alternatives.contains {
+                switch $0 {
+                case .wildcard, .anythingBut(.wildcards): true
+                default: false
                 }
-                // The fields after a condition that only absence satisfies are not examined.
-                if condition.alternatives.allSatisfy({ $0.isAbsence }) { break }
             }
         }
-        return fields
+        guard hasWildcards.contains(true) else { return [] }
+        let needsAbsence = pattern.conditions.map { $0.alternatives.allSatisfy { $0.isAbsence } }
+        var places: [Place: Int] = [:]
+        var fields: [Set<Int32>] = []
+        for branch in pattern.branches {
+            for (depth, index) in branch.conditions.enumerated() {
+                // The fields after a condition that only absence satisfies are not examined.
+                if needsAbsence[Int(index)] { break }
+                guard hasWildcards[Int(index)] else { continue }
+                let place = Place(depth: depth, path: pattern.conditions[Int(index)].path)
+                let field = places[place] ?? fields.count
+                if field == fields.count {
+                    places[place] = field
+                    fields.append([])
+                }
+                fields[field].insert(index)
+            }
+        }
+        var seen: Set<Set<Int32>> = []
+        return fields.filter { seen.insert($0).inserted }.map { $0.sorted() }
     }
 
-    private static func collect(_ condition: Pattern.Condition, into operands: inout Operands) {
-        for alternative in condition.alternatives {
+    /// Operands of `wildcard` stand each on its own. Those of a list of `anything-but` share their first states.
+    private static func automaton(_ field: [Int32], of pattern: Pattern) -> WildcardAutomaton {
+        var automaton = WildcardAutomaton()
+        var singles: Set<Wildcard> = []
+        var lists: Set<[Wildcard]> = []
+        for alternative in field.lazy.flatMap({ pattern.conditions[Int($0)].alternatives }) {
             switch alternative {
             case .wildcard(let wildcard):
-                if !operands.single.contains(wildcard) { operands.single.append(wildcard) }
+                if singles.insert(wildcard).inserted { automaton.add([wildcard]) }
             case .anythingBut(.wildcards(let wildcards)):
-                var distinct: [Wildcard] = []
-                for wildcard in wildcards where !distinct.contains(wildcard) { distinct.append(wildcard) }
-                if !operands.lists.contains(distinct) { operands.lists.append(distinct) }
+                var seen: Set<Wildcard> = []
+                let distinct = wildcards.filter { seen.insert($0).inserted }
+                if lists.insert(distinct).inserted { automaton.add(distinct) }
             default:
                 continue
             }
         }
-    }
-
-    private static func complexity(_ operands: Operands, limit: Int) -> Int {
-        guard !operands.single.isEmpty || !operands.lists.isEmpty else { return 0 }
-        var automaton = WildcardAutomaton()
-        for wildcard in operands.single { automaton.add([wildcard]) }
-        for list in operands.lists { automaton.add(list) }
-        return automaton.mostActive(limit: limit, maximumSets: maximumSets)
+        return automaton
     }
 }
 
@@ -146,19 +158,18 @@ private struct WildcardAutomaton {
         return tokens
     }
 
-    /// The largest number of states that are active at once after any first byte. Stops above `limit`.
-    func mostActive(limit: Int, maximumSets: Int) -> Int {
+    /// The largest number of states that are active at once after any first byte. Stops above either limit.
+    func mostActive(limit: Int, maximumSets: Int) -> (most: Int, sets: Int) {
         var most = 0
         var known: Set<[Int]> = []
         var open = successors(of: starts)
         while let set = open.popLast() {
             guard known.insert(set).inserted else { continue }
             most = max(most, set.count)
-            guard most <= limit else { return most }
-            guard known.count <= maximumSets else { return limit == .max ? most : limit + 1 }
+            guard most <= limit, known.count <= maximumSets else { break }
             open.append(contentsOf: successors(of: set))
         }
-        return most
+        return (most, known.count)
     }
 
     /// The sets that follow a set: one for each byte that leads to new states, and one for all other bytes.
