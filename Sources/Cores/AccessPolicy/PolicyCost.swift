@@ -1,7 +1,7 @@
 /// What a decision costs. Wildcards and variables make it the product of the policy and the values of the request.
 extension ApplicablePolicies {
     /// The limit for one policy and one request. A step is about the comparison of one byte.
-    private static let maximumSteps: Int = 50_000_000
+    fileprivate static let maximumSteps: Int = 50_000_000
 
     /// Whether deciding a request could take so long that it should be denied without asking the policies.
     public func exceedWorkLimit(for request: AuthorizationRequest) -> Bool {
@@ -52,7 +52,8 @@ extension PolicyTables {
     /// The steps for compiling the text between two wildcards.
     fileprivate static let segmentSteps: Int = 1_000
 
-    /// Estimates the steps of a decision in which every pattern is compared.
+    /// Estimates the steps of a decision in which every pattern is compared. It stops above the limit, because the estimate
+    /// itself scans the request for each condition and variable.
     fileprivate func steps(for request: AuthorizationRequest) -> Int {
         var total = 0
         let names: Extent = (
@@ -62,18 +63,23 @@ extension PolicyTables {
         for statement in statements where actionMatches(statement, request) {
             for index in statement.resources.range {
                 total += steps(patterns[index], names, request)
+                if total > ApplicablePolicies.maximumSteps { return total }
             }
             for condition in conditions[statement.conditions.range] {
                 let values = Self.extent(code: condition.keyCode, name: pool[condition.keyName.range], in: request)
+                total += Self.scanSteps(nameBytes: Int(condition.keyName.count), in: request)
                 switch condition.comparison {
                 case .stringEqualsIgnoreCase:
                     total += Int(condition.values.count) * values.bytes * Self.conversionSteps
                     fallthrough
                 case .stringEquals, .stringLike, .arnEquals, .arnLike, .binaryEquals, .bool:
-                    for index in condition.values.range { total += steps(patterns[index], values, request) }
+                    for index in condition.values.range where total <= ApplicablePolicies.maximumSteps {
+                        total += steps(patterns[index], values, request)
+                    }
                 default: total += Int(condition.values.count) * values.count
                 }
                 total += values.bytes
+                if total > ApplicablePolicies.maximumSteps { return total }
             }
         }
         return total
@@ -84,7 +90,7 @@ extension PolicyTables {
         case .anything, .exact, .prefix: return values.count + min(values.bytes, values.count * Int(pattern.text.count))
         case .program: return values.count + values.bytes * (1 + programs[Int(pattern.index)].searchWords)
         case .template:
-            var (length, stars) = (0, 0)
+            var (length, stars, scans) = (0, 0, 0)
             for part in templates[Int(pattern.index)].parts {
                 switch part {
                 case .token(.anyRun): stars += 1
@@ -92,11 +98,23 @@ extension PolicyTables {
                 case .variable(let key, let fallback):
                     length += Self.extent(code: key.code, name: key.custom[...], in: request).bytes
                     length += request.context.entries.count + (fallback?.count ?? 0)
+                    scans += Self.scanSteps(nameBytes: key.custom.count, in: request)
+                    if scans > ApplicablePolicies.maximumSteps { return scans }
                 }
             }
-            let compiling = length * Self.conversionSteps + (stars + 1) * Self.segmentSteps
-            return values.count * compiling + (stars > 1 ? values.bytes * (length / 64 + 1) : 0)
+            let compiling = length * Self.conversionSteps + (stars + 1) * Self.segmentSteps + scans
+            // Variables are also looked up if the condition's key has no value.
+            return max(1, values.count) * compiling + (stars > 1 ? values.bytes * (length / 64 + 1) : 0)
         }
+    }
+
+    /// The steps to find the values of one key among all entries.
+    private static func scanSteps(nameBytes: Int, in request: AuthorizationRequest) -> Int {
+        func steps(_ context: RequestContext) -> Int {
+            context.entries.count + min(context.pool.count, context.entries.count * nameBytes)
+        }
+        return steps(request.principal.storage.context) + steps(request.context)
+            + (request.contextAliases.map(steps) ?? 0)
     }
 
     private static func extent(code: UInt8, name: ArraySlice<UInt8>, in request: AuthorizationRequest) -> Extent {

@@ -17,6 +17,13 @@ public struct RequestContext: Sendable {
     private(set) var entries: [Entry] = []
     /// Bit n is set if an entry has code n. Bit 0 stands for all keys without a code.
     private(set) var mask: UInt64 = 0
+    /// A hash table of positions in ``entries``, with -1 for a free slot. Only a large context has one.
+    private(set) var slots: [Int32] = []
+    /// How many entries were compared to find duplicates.
+    private(set) var comparisons: Int = 0
+
+    /// Below this number of entries, a scan is faster than hashing.
+    private static let scannedEntries: Int = 32
 
     /// Creates an empty context.
     ///
@@ -60,6 +67,7 @@ public struct RequestContext: Sendable {
     public mutating func remove(_ key: ConditionKey) {
         let kept = entries.filter { !matches($0, key) }
         entries.removeAll(keepingCapacity: true)
+        slots.removeAll(keepingCapacity: true)
         mask = 0
         for entry in kept {
             entries.append(entry)
@@ -71,6 +79,7 @@ public struct RequestContext: Sendable {
     public mutating func removeAll() {
         entries.removeAll(keepingCapacity: true)
         pool.removeAll(keepingCapacity: true)
+        slots.removeAll(keepingCapacity: true)
         mask = 0
     }
 
@@ -88,15 +97,48 @@ public struct RequestContext: Sendable {
 
     private mutating func finish(_ key: ConditionKey, _ name: ByteSlice, valueStart: Int) {
         let value = ByteSlice(start: Int32(valueStart), count: Int32(pool.count - valueStart))
-        let code = key.code
-        if mask & (1 << UInt64(code)) != 0 {
-            for index in entries.indices where matches(entries[index], key) {
-                let span = pool.span
-                if Bytes.equal(span.extracting(entries[index].value.range), span.extracting(value.range)) { return }
-            }
+        let entry = Entry(code: key.code, name: name, value: value)
+        if entries.count >= Self.scannedEntries {
+            if slots.count <= 2 * entries.count { rebuildSlots() }
+            let slot = slot(for: entry)
+            guard slots[slot] < 0 else { return }
+            slots[slot] = Int32(entries.count)
+        } else if mask & (1 << UInt64(entry.code)) != 0 {
+            for index in entries.indices where isSame(at: index, as: entry) { return }
         }
-        entries.append(Entry(code: code, name: name, value: value))
-        mask |= 1 << UInt64(code)
+        entries.append(entry)
+        mask |= 1 << UInt64(entry.code)
+    }
+
+    private mutating func rebuildSlots() {
+        var count = 4 * Self.scannedEntries
+        while count < 4 * entries.count { count *= 2 }
+        slots.removeAll(keepingCapacity: true)
+        slots.append(contentsOf: repeatElement(-1, count: count))
+        for index in entries.indices {
+            let slot = slot(for: entries[index])
+            slots[slot] = Int32(index)
+        }
+    }
+
+    /// The slot of an equal entry, or the free one for it. The hash is keyed, so a caller cannot choose values that collide.
+    private mutating func slot(for entry: Entry) -> Int {
+        var hasher = Hasher()
+        hasher.combine(entry.code)
+        hasher.combine(pool[entry.name.range])
+        hasher.combine(pool[entry.value.range])
+        var slot = hasher.finalize() & (slots.count - 1)
+        while slots[slot] >= 0, !isSame(at: Int(slots[slot]), as: entry) { slot = (slot + 1) & (slots.count - 1) }
+        return slot
+    }
+
+    private mutating func isSame(at index: Int, as entry: Entry) -> Bool {
+        comparisons += 1
+        let other = entries[index]
+        guard other.code == entry.code else { return false }
+        let span = pool.span
+        return Bytes.equal(span.extracting(other.name.range), span.extracting(entry.name.range))
+            && Bytes.equal(span.extracting(other.value.range), span.extracting(entry.value.range))
     }
 
     private func matches(_ entry: Entry, _ key: ConditionKey) -> Bool {
