@@ -5,7 +5,15 @@ struct PlainCondition {
     var condition: PolicyStatement.Condition
     var expander: PlainExpander
 
-    var holds: Bool {
+    /// The values of ``RandomPolicies`` that their operators cannot read.
+    private static let unreadable: Set<String> = ["later", "never", "yes", "arn:aws:events:*:rule/*"]
+
+    func holds(in effect: PolicyStatement.Effect) -> Bool {
+        let isClosed = effect == .deny || condition.comparison.isNegated
+        return isClosed && condition.values.contains(where: Self.unreadable.contains) ? effect == .deny : holds
+    }
+
+    private var holds: Bool {
         let values = expander.values(condition.key)
         let comparison = condition.comparison
         if comparison.comparison == .null { return condition.values.contains(values.isEmpty ? "true" : "false") }
@@ -36,7 +44,7 @@ struct PlainCondition {
                 return .scalar(scalar.properties.lowercaseMapping.unicodeScalars.first ?? scalar)
             }
             return tokens.map { PlainGlob.matches($0, value.lowercased()) } ?? false
-        case .arnEquals, .arnLike: return equalARN(value, listed)
+        case .arnEquals, .arnLike: return equalARN(value, listed == "*" ? "*:*:*:*:*:*" : listed)
         case .bool: return ["true", "false"].contains(listed) && value == listed
         case .ipAddress: return inside(value, listed)
         case .binaryEquals: return value == listed

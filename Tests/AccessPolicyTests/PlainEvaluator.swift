@@ -97,7 +97,9 @@ struct PlainEvaluator {
         }
         return level(statement, request.principal) > 0 && action != statement.actions.isNegated
             && resource != statement.resources.isNegated
-            && statement.conditions.allSatisfy { PlainCondition(condition: $0, expander: expander).holds }
+            && statement.conditions.allSatisfy {
+                PlainCondition(condition: $0, expander: expander).holds(in: statement.effect)
+            }
     }
 }
 

@@ -4,8 +4,32 @@ import Testing
 @testable import AccessPolicy
 
 @Suite struct PolicyAdviceTests {
+    static let vocabulary = PolicyVocabulary(
+        actions: [
+            "events:PutEvents": ["events:source", "events:detail-type"], "events:PutRule": ["events:creatorAccount"],
+            "events:TagResource": ["aws:RequestTag/"], "sqs:SendMessage": [], "sqs:DeleteMessage": [],
+            "sqs:ChangeMessageVisibility": [], "lambda:InvokeFunction": [], "lambda:InvokeFunctionUrl": [],
+            "iam:GetRole": [], "iam:CreateAccessKey": [], "kms:Decrypt": ["kms:EncryptionContext:"], "kms:Encrypt": [],
+            "sts:AssumeRoleWithWebIdentity": [],
+        ],
+        globalKeys: ["aws:SourceArn", "aws:SourceAccount", "aws:SourceIp", "aws:EpochTime"],
+        identityClaims: ["sub", "aud"]
+    )
+
+    private static func unknown(_ key: String, meant: String? = nil) -> PolicyAdvice.Warning {
+        .unknownConditionKey(key, holds: false, effect: .allow, meant: meant)
+    }
+
+    private static func unreadable(_ name: String, _ key: String, _ value: String) -> [PolicyAdvice.Warning] {
+        [ConditionOperator(name)].compactMap { $0 }.map {
+            .unreadableValue(UnreadableValue(effect: .allow, comparison: $0, key: key, value: value))
+        }
+    }
+
     private func advice(_ differences: String, version: String = "2012-10-17") throws -> [PolicyAdvice.Warning] {
-        try #require(try Fixture.policy([differences], version: version)).document.advice.map(\.warning)
+        try #require(try Fixture.policy([differences], version: version)).document.advice(with: Self.vocabulary).map(
+            \.warning
+        )
     }
 
     /// The documented policies must not be warned about (spec: control §7.6, §10.2).
@@ -16,6 +40,9 @@ import Testing
         #"{"Principal":{"Service":"events.amazonaws.com"},"Action":"sqs:SendMessage","Resource":"arn:aws:sqs:eu-west-1:111111111111:q","Condition":{"ArnEquals":{"aws:SourceArn":"arn:aws:events:us-west-2:*:*"}}}"#,
         #"{"Action":"*","Resource":"*","Condition":{"StringEquals":{"aws:PrincipalTag/team":"a","s3:prefix":"b"}}}"#,
         #"{"Condition":{"Null":{"events:source":"false"},"ForAllValues:StringEquals":{"events:source":"a"}}}"#,
+        #"{"Action":"kms:*","Condition":{"StringEquals":{"kms:encryptioncontext:a":"b","id.example.com:sub":"c"}}}"#,
+        #"{"Action":"s3:PutObject","Condition":{"StringEquals":{"aws:RequestTag/a":"b"}}}"#,
+        #"{"Condition":{"ArnLike":{"aws:SourceArn":["${aws:PrincipalArn}","*"," arn:aws:sqs:* "]}}}"#,
     ])
     func silent(_ differences: String) throws {
         #expect(try advice(differences) == [])
@@ -23,13 +50,25 @@ import Testing
 
     @Test(
         arguments: [
-            (#"{"Condition":{"StringEquals":{"aws:PrincipalOrg":"o"}}}"#, [.unknownConditionKey("aws:PrincipalOrg")]),
-            (#"{"Condition":{"StringEquals":{"source":"o"}}}"#, [.unknownConditionKey("source")]),
+            (
+                #"{"Condition":{"StringEquals":{"aws:PrincipalOrgI":"o"}}}"#,
+                [unknown("aws:PrincipalOrgI", meant: "aws:PrincipalOrgID")]
+            ),
+            (#"{"Condition":{"StringEquals":{"source":"o"}}}"#, [unknown("source")]),
+            (
+                #"{"Condition":{"StringEquals":{"aws:ReqestTag/a":"o"}}}"#,
+                [unknown("aws:ReqestTag/a", meant: "aws:RequestTag/a")]
+            ),
+            (
+                #"{"Condition":{"StringEquals":{"aws:RequestTag/a":"o"}}}"#,
+                [.conditionKeyWithoutAction("aws:RequestTag/a")]
+            ),
+            (#"{"Condition":{"StringEquals":{"events:source":"${aws:usernme}"}}}"#, [.unknownVariable("aws:usernme")]),
             (
                 #"{"Condition":{"StringEquals":{"events:creatorAccount":"${aws:PrincipalAccount}"}}}"#,
                 [.conditionKeyWithoutAction("events:creatorAccount")]
             ),
-            (#"{"Condition":{"StringEquals":{"sqs:x":"o"}}}"#, [.conditionKeyWithoutAction("sqs:x")]),
+            (#"{"Condition":{"StringEquals":{"sqs:x":"o"}}}"#, [unknown("sqs:x")]),
             (
                 #"{"Resource":"arn:aws:events:eu-west-1:11111111111:event-bus/orders"}"#,
                 [.accountIDLength("11111111111")]
@@ -46,11 +85,11 @@ import Testing
             (#"{"Condition":{"StringEquals":{"aws:SourceAccount":"2222"}}}"#, [.accountIDLength("2222")]),
             (
                 #"{"Condition":{"NumericEquals":{"aws:EpochTime":["1","x"]}}}"#,
-                [.unreadableValue(name: "NumericEquals", value: "x")]
+                unreadable("NumericEquals", "aws:EpochTime", "x")
             ),
             (
-                #"{"Condition":{"ArnLike":{"aws:SourceArn":"*"}}}"#,
-                [.unreadableValue(name: "ArnLike", value: "*"), .conditionNeverHolds(key: "aws:SourceArn")]
+                #"{"Condition":{"ArnLike":{"aws:SourceArn":"q"}}}"#,
+                unreadable("ArnLike", "aws:SourceArn", "q") + [.conditionNeverHolds(key: "aws:SourceArn")]
             ),
             (
                 #"{"Condition":{"Null":{"aws:SourceArn":"true"},"StringLike":{"AWS:sourcearn":"*"}}}"#,
@@ -75,13 +114,14 @@ import Testing
             ("sqs:ChangeMessageVisibilityBatch", "sqs:ChangeMessageVisibility"),
             ("lambda:InvokeFuntion", "lambda:InvokeFunction"), ("events:Zap*", nil), ("events:putevents", ""),
             ("events:Put*", ""), ("s3:GetObject", ""), ("iam:GetRole", ""), ("sns:Publish", ""), ("*", ""),
-            ("lambda:InvokeFunctionUrl", ""), ("sts:AssumeRoot", ""),
+            ("lambda:InvokeFunctionUrl", ""), ("kms:Decrpyt", "kms:Decrypt"),
+            ("iam:CreateAcessKey", "iam:CreateAccessKey"), ("sns:SendMessage", ""),
         ] as [(String, String?)]
     )
     func misspeltActions(action: String, meant: String?) throws {
         let warnings = try advice(#"{"Effect":"Deny","Action":"\#(action)","Resource":"*"}"#)
         #expect(warnings.first == (meant == "" ? nil : .unknownAction(action, meant: meant)))
-        #expect(PolicyAction(action).fault == warnings.first?.description)
+        #expect(Self.vocabulary.fault(inAction: action) == warnings.first?.description)
     }
 
     @Test func aByteOrderMarkChangesNothing() throws {
@@ -99,8 +139,31 @@ import Testing
         #expect(try advice(differences) == [])
     }
 
-    @Test func describesTheStatement() throws {
-        let policy = try #require(try Fixture.policy(["{}", #"{"Condition":{"Bool":{"aws:Nope":"true"}}}"#]))
-        #expect(policy.document.advice.map(\.description) == ["statement 2: unknown condition key aws:Nope"])
+    @Test(arguments: [
+        ("Deny", "Bool", "aws:MultiFactorAuthPresent", "this Deny never applies"),
+        ("Deny", "BoolIfExists", "aws:MultiFactorAuthPresent", "the condition always holds"),
+        ("Deny", "StringNotEquals", "aws:SourceVpc", "the condition always holds"),
+        ("Allow", "Null", "aws:Nope", "this Allow never applies"),
+    ])
+    func saysWhatAMissingKeyDoes(effect: String, name: String, key: String, outcome: String) throws {
+        let statement = #"{"Effect":"\#(effect)","Condition":{"\#(name)":{"\#(key)":"false"}}}"#
+        let document = try #require(try Fixture.policy(["{}", statement])).document
+        let expected = "statement 2: unknown condition key \(key): Busbar never supplies it, so \(outcome)"
+        #expect(document.advice(with: Self.vocabulary).map(\.description) == [expected])
+        #expect(document.advice(with: PolicyVocabulary()).isEmpty)
+    }
+
+    @Test(arguments: [
+        ("id.example.com/a:sub", true), ("ID.example.com/a:aud", true), ("id.example.com/a:subject", false),
+        ("id.example.org/a:sub", false),
+    ])
+    func claimsOfTheTrustedProvider(key: String, isKnown: Bool) throws {
+        let text = """
+            {"Statement":{"Effect":"Allow","Action":"sts:AssumeRoleWithWebIdentity",
+            "Principal":{"Federated":"arn:aws:iam::111111111111:oidc-provider/id.example.com/a"},
+            "Condition":{"StringEquals":{"\(key)":"x"}}}}
+            """
+        let advice = try PolicyDocument(parsing: text, attachment: .trust).advice(with: Self.vocabulary)
+        #expect(advice.map(\.warning) == (isKnown ? [] : [Self.unknown(key)]))
     }
 }

@@ -187,7 +187,7 @@ import Testing
             let text = String(decoding: bytes, as: UTF8.self)
             guard let document = try? PolicyDocument(parsing: text) else { continue }
             accepted += 1
-            _ = document.advice.map(\.description)
+            _ = document.advice(with: PolicyAdviceTests.vocabulary).map(\.description)
             let policies = ApplicablePolicies(
                 resource: CompiledPolicy(document),
                 resourceAccount: Fixture.owner,

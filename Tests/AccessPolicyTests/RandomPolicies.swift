@@ -71,7 +71,7 @@ struct RandomPolicies {
         version: String = "2012-10-17"
     ) throws -> PolicyDocument {
         let object: JSONObject = ["Version": .string(version), "Statement": .array(statements)]
-        return try PolicyDocument(parsing: JSONValue.object(object).text, attachment: attachment)
+        return try PolicyDocument(parsing: JSONValue.object(object).text, attachment: attachment, mode: .stored)
     }
 
     mutating func statement(_ attachment: PolicyDocument.Attachment, effect: String? = nil) -> JSONValue {

@@ -1,3 +1,4 @@
+import AccessPolicy
 import Authorization
 import EventModel
 import Foundation
@@ -102,7 +103,26 @@ import Testing
             configuration.identities = .init(file: path)
             try configuration.addIdentities(environment: [:])
             let words = "policy 2: statement 1: there is no action events:PutEvent; did you mean events:PutEvents?"
-            #expect(configuration.warnings == ["\(path): \(alice): \(words)"])
+            let vocabulary = PolicyVocabulary(actions: ["events:PutEvents": []], globalKeys: [], identityClaims: [])
+            #expect(configuration.allWarnings(with: vocabulary) == ["\(path): \(alice): \(words)"])
+        }
+    }
+
+    @Test func anUnreadableValueIsRefusedWhenPutButLoadsFromTheFile() throws {
+        let deny = #"{"Statement":{"Effect":"Deny","Action":"*","Resource":"*","Condition":{"Bool":{"k:k":"yes"}}}}"#
+        try withFile {
+            let account = try account()
+            try IdentityFile.edit(path) { file in
+                file.putAccount(account, organization: nil)
+                let error = #expect(throws: (any Error).self) { try file.put(user([deny]), in: account) }
+                #expect(error.map { "\($0)".contains(#"cannot read "yes""#) } == true)
+                file.accounts[0].principals = [user([deny])]
+            }
+            try IdentityFile.check(user([deny]))
+            var configuration = NodeConfiguration()
+            configuration.identities = .init(file: path)
+            try configuration.addIdentities(environment: [:])
+            #expect(configuration.allWarnings(with: PolicyVocabulary()).map { $0.hasSuffix("always holds") } == [true])
         }
     }
 

@@ -1,3 +1,4 @@
+import AccessPolicy
 import Explain
 import Foundation
 import Router
@@ -166,7 +167,8 @@ import Testing
         let node = Self.node.replacing("data: data", with: "data: \(folder)/data")
         let reading = try ConfigurationFile.read(node + users, file: file, environment: [:])
         #expect(reading.problems == [])
-        let warnings = reading.configuration.warnings
+        let vocabulary = PolicyVocabulary(actions: ["events:PutEvents": []], globalKeys: [], identityClaims: [])
+        let warnings = reading.configuration.allWarnings(with: vocabulary)
         #expect(warnings.count == 1 && warnings[0].hasPrefix("line 11: accounts[0].users[0].policies[0].file "))
         #expect(warnings.first?.hasSuffix("there is no action events:PutEvent; did you mean events:PutEvents?") == true)
     }

@@ -1,3 +1,4 @@
+import AccessPolicy
 import Authorization
 import EventModel
 import Queues
@@ -164,6 +165,11 @@ import Testing
 
     @Test func aDoubtfulPolicyIsAcceptedWithAWarning() {
         let scene = RouterScene()
+        scene.router.decider.vocabulary = PolicyVocabulary(
+            actions: ["events:PutEvents": []],
+            globalKeys: [],
+            identityClaims: []
+        )
         let text =
             #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":"*","Action":"events:PutEvents","#
             + #""Resource":"\#(scene.bus().arn)","Condition":{"StringEquals":{"aws:PrincipalOrgId2":"o"}}}}"#
@@ -173,7 +179,8 @@ import Testing
             if case .doubtfulPolicy(_, let warning) = notice { return warning }
             return nil
         }
-        #expect(warnings == ["statement 1: unknown condition key aws:PrincipalOrgId2"])
+        let outcome = "Busbar never supplies it, so this Allow never applies; did you mean aws:PrincipalOrgID?"
+        #expect(warnings == ["statement 1: unknown condition key aws:PrincipalOrgId2: \(outcome)"])
     }
 
     @Test func namesAndPathsFollowIAM() {

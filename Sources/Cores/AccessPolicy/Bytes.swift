@@ -82,7 +82,7 @@ enum Bytes {
         return nil
     }
 
-    private static func equalsKeyword(_ text: Span<UInt8>, _ keyword: StaticString) -> Bool {
+    static func equalsKeyword(_ text: Span<UInt8>, _ keyword: StaticString) -> Bool {
         guard text.count == keyword.utf8CodeUnitCount else { return false }
         let word = keyword.utf8Start
         for index in 0..<text.count where lowercasedASCII(text[index]) != word[index] {

@@ -11,6 +11,7 @@ extension PolicyTables {
     /// Spec: control §8.5.
     func conditionHolds(_ index: Int, _ request: AuthorizationRequest, isDeny: Bool) -> Bool {
         let condition = conditions[index]
+        if isClosed(condition, request) { return isDeny }
         let tally = tally(condition, request)
         if !request.unknownKeys.isEmpty, isUndecidable(condition, hasValue: tally.total > 0, isDeny: isDeny, request) {
             return isDeny
@@ -31,6 +32,27 @@ extension PolicyTables {
             default: return condition.isNegated
             }
         }
+    }
+
+    /// Whether an unreadable value decides a condition against the caller. A variable without a value is absent, not unreadable.
+    func isClosed(_ condition: CompiledCondition, _ request: AuthorizationRequest) -> Bool {
+        guard condition.failsClosed else { return false }
+        if condition.hasUnreadableValue { return true }
+        guard condition.deferredCount > 0 else { return false }
+        return condition.deferredRows.contains { row in
+            guard let tokens = templates[Int(patterns[row].index)].tokens(for: request) else { return false }
+            return condition.comparison == .bool ? Self.truth(tokens) == nil : Self.arnParts(tokens) == nil
+        }
+    }
+
+    private static func truth(_ tokens: [GlobToken]) -> Bool? {
+        let text = ConditionValue.trimmed(String(decoding: GlobToken.literal(tokens) ?? [], as: UTF8.self))
+        return Bytes.bool(text.span)
+    }
+
+    private static func arnParts(_ tokens: [GlobToken]) -> [ArraySlice<GlobToken>]? {
+        let parts = tokens.split(separator: .byte(UInt8(ascii: ":")), maxSplits: 5, omittingEmptySubsequences: false)
+        return parts.count == 6 ? parts : nil
     }
 
     /// Whether a condition, before negation, matches under another name: by ``AuthorizationRequest/contextAliases``, or by one of
@@ -83,7 +105,7 @@ extension PolicyTables {
         switch condition.comparison {
         case .stringEquals, .stringLike: return matchesText(condition.values, value, request)
         case .stringEqualsIgnoreCase: return matchesIgnoringCase(condition.values, value, request)
-        case .arnEquals, .arnLike: return matchesARN(condition.values, value, request)
+        case .arnEquals, .arnLike: return matchesARN(condition, value, request)
         case .binaryEquals:
             guard let bytes = Base64.decode(value, allowsStrayBits: true) else { return false }
             return matchesText(condition.values, bytes.span, request)
@@ -134,7 +156,7 @@ extension PolicyTables {
         guard let truth = Bytes.bool(value) else { return false }
         if truth ? condition.takesTrue : condition.takesFalse { return true }
         for index in condition.values.range {
-            if let text = resolved(patterns[index], request), Bytes.bool(text.span) == truth { return true }
+            if templates[Int(patterns[index].index)].tokens(for: request).flatMap(Self.truth) == truth { return true }
         }
         return false
     }
@@ -145,7 +167,9 @@ extension PolicyTables {
     }
 
     /// Compares part by part, so that a wildcard never matches one of the first five colons.
-    private func matchesARN(_ values: TableRange, _ value: Span<UInt8>, _ request: AuthorizationRequest) -> Bool {
+    private func matchesARN(_ condition: CompiledCondition, _ value: Span<UInt8>, _ request: AuthorizationRequest)
+        -> Bool
+    {
         var ends: (Int, Int, Int, Int, Int) = (0, 0, 0, 0, 0)
         var colons = 0
         for index in 0..<value.count where value[index] == UInt8(ascii: ":") && colons < 5 {
@@ -159,7 +183,7 @@ extension PolicyTables {
             colons += 1
         }
         guard colons == 5 else { return false }
-        for row in stride(from: values.range.lowerBound, to: values.range.upperBound, by: 6) {
+        for row in stride(from: condition.values.range.lowerBound, to: condition.deferredRows.lowerBound, by: 6) {
             if patternMatches(row + 5, value.extracting(ends.4 + 1..<value.count), request),
                 patternMatches(row + 4, value.extracting(ends.3 + 1..<ends.4), request),
                 patternMatches(row + 3, value.extracting(ends.2 + 1..<ends.3), request),
@@ -169,6 +193,18 @@ extension PolicyTables {
             {
                 return true
             }
+        }
+        for row in condition.deferredRows {
+            guard let parts = templates[Int(patterns[row].index)].tokens(for: request).flatMap(Self.arnParts) else {
+                continue
+            }
+            let bounds = [-1, ends.0, ends.1, ends.2, ends.3, ends.4, value.count]
+            var matching = 0
+            for part in 0..<6
+            where GlobProgram(Array(parts[part])).matches(value.extracting(bounds[part] + 1..<bounds[part + 1])) {
+                matching += 1
+            }
+            if matching == 6 { return true }
         }
         return false
     }

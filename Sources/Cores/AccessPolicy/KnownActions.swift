@@ -1,5 +1,4 @@
-/// What is known about the actions of `events`: which resources and which condition keys they have
-/// (spec: control §8.4, §8.7).
+/// The resources of the actions of `events` (spec: control §8.4).
 enum KnownActions {
     struct Action: Sendable {
         var name: String
@@ -42,23 +41,4 @@ enum KnownActions {
     /// The actions that are granted on `*`, but can be denied on a bus.
     static let deniableOnBus: [Action] = ["PutPermission", "RemovePermission", "ListRules", "ListRuleNamesByTarget"]
         .map { Action(name: "events:\($0)", resources: ["event-bus/"]) }
-
-    /// The actions that give a key its value; nil for keys that any action may have.
-    static func actions(for key: KnownConditionKey) -> [String]? {
-        switch key {
-        case .source, .detailType: ["events:PutEvents", "events:PutRule"]
-        case .detailPrincipalID, .detailService, .detailEventTypeCode: ["events:PutRule"]
-        case .creatorAccount, .managedBy:
-            [
-                "events:PutRule", "events:DescribeRule", "events:DeleteRule", "events:EnableRule", "events:DisableRule",
-                "events:PutTargets", "events:RemoveTargets", "events:ListTargetsByRule", "events:TagResource",
-                "events:UntagResource", "events:ListTagsForResource",
-            ]
-        case .targetARN: ["events:PutTargets"]
-        case .eventBusARN: ["events:CreateEndpoint", "events:UpdateEndpoint"]
-        case .eventBusInvocation: ["events:PutEvents"]
-        case .passedToService, .associatedResourceARN: ["iam:PassRole"]
-        default: nil
-        }
-    }
 }

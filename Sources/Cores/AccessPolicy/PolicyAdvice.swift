@@ -6,8 +6,10 @@ public struct PolicyAdvice: Sendable, Hashable, CustomStringConvertible {
     public enum Warning: Sendable, Hashable {
         /// No request has that action. The second text is the one that was probably meant.
         case unknownAction(String, meant: String?)
-        /// No action has that condition key.
-        case unknownConditionKey(String)
+        /// No request has that condition key, so the condition always or never `holds`.
+        case unknownConditionKey(String, holds: Bool, effect: PolicyStatement.Effect, meant: String?)
+        /// No request has the key of that policy variable.
+        case unknownVariable(String)
         /// None of the statement's actions gives that condition key a value.
         case conditionKeyWithoutAction(String)
         /// A text that no ARN can match.
@@ -16,8 +18,8 @@ public struct PolicyAdvice: Sendable, Hashable, CustomStringConvertible {
         case accountIDLength(String)
         /// A wildcard in a principal's ARN, where it is literal.
         case wildcardInPrincipal(String)
-        /// A value that the operator cannot parse and that therefore never matches.
-        case unreadableValue(name: String, value: String)
+        /// A value that the operator cannot read.
+        case unreadableValue(UnreadableValue)
         /// A policy variable in a policy whose version does not support variables.
         case variableIsLiteral(String)
         /// No action of the statement is ever used with one of its resources.
@@ -40,13 +42,18 @@ extension PolicyAdvice.Warning: CustomStringConvertible {
     public var description: String {
         switch self {
         case .unknownAction(let name, let meant):
-            "there is no action \(name)" + (meant.map { "; did you mean \($0)?" } ?? "")
-        case .unknownConditionKey(let key): "unknown condition key \(key)"
+            meant.map { "there is no action \(name); did you mean \($0)?" } ?? "Busbar has no action \(name)"
+        case .unknownConditionKey(let key, let holds, let effect, let meant):
+            "unknown condition key \(key): Busbar never supplies it, so "
+                + (holds ? "the condition always holds" : "this \(effect.rawValue) never applies")
+                + (meant.map { "; did you mean \($0)?" } ?? "")
+        case .unknownVariable(let key):
+            "unknown policy variable \(key): Busbar never supplies it, so without a default its text matches nothing"
         case .conditionKeyWithoutAction(let key): "condition key \(key) has no value with any of these actions"
         case .impossibleARN(let arn): "no ARN can match \"\(arn)\""
         case .accountIDLength(let id): "account id \"\(id)\" has not twelve digits"
         case .wildcardInPrincipal(let name): "the wildcard in principal \"\(name)\" is literal"
-        case .unreadableValue(let name, let value): "\(name) cannot read \"\(value)\", so this value never matches"
+        case .unreadableValue(let value): value.description
         case .variableIsLiteral(let value): "\"\(value)\" is literal in this Version; variables need 2012-10-17"
         case .noActionForResource: "none of the actions is used with any of the resources"
         case .conditionNeverHolds(let key): "the statement never matches: its conditions on \(key) cannot hold"
@@ -55,14 +62,18 @@ extension PolicyAdvice.Warning: CustomStringConvertible {
 }
 
 extension PolicyDocument {
+    /// The search for a similar name is slow, so only the first warnings get one.
+    private static let maximumSuggestions: Int = 20
+
     /// Warnings about the policy, by statement in order.
-    public var advice: [PolicyAdvice] {
+    public func advice(with vocabulary: PolicyVocabulary) -> [PolicyAdvice] {
         var advice: [PolicyAdvice] = []
         for (index, statement) in statements.enumerated() {
             let advisor = StatementAdvisor(statement: statement, version: version)
             var seen: Set<PolicyAdvice.Warning> = []
-            for warning in advisor.warnings() where seen.insert(warning).inserted {
-                advice.append(PolicyAdvice(statementIndex: index, warning: warning))
+            for warning in advisor.warnings(with: vocabulary) where seen.insert(warning).inserted {
+                let complete = advice.count < Self.maximumSuggestions ? vocabulary.suggesting(warning) : warning
+                advice.append(PolicyAdvice(statementIndex: index, warning: complete))
             }
         }
         return advice

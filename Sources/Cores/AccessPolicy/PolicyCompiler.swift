@@ -1,5 +1,4 @@
 import EventModel
-import SansIO
 
 /// Fills ``PolicyTables`` from statements.
 struct PolicyCompiler {
@@ -20,7 +19,7 @@ struct PolicyCompiler {
         let resources = range(from: resourceStart, to: tables.patterns.count)
         let conditionStart = tables.conditions.count
         for condition in statement.conditions {
-            tables.conditions.append(compiled(condition))
+            tables.conditions.append(compiled(condition, isDeny: statement.effect == .deny))
         }
         tables.statements.append(
             CompiledStatement(
@@ -115,7 +114,7 @@ struct PolicyCompiler {
         tables.patterns.append(reference)
     }
 
-    private mutating func compiled(_ condition: PolicyStatement.Condition) -> CompiledCondition {
+    private mutating func compiled(_ condition: PolicyStatement.Condition, isDeny: Bool) -> CompiledCondition {
         let key = ConditionKey(condition.key)
         var compiled = CompiledCondition(
             comparison: condition.comparison.comparison,
@@ -128,65 +127,30 @@ struct PolicyCompiler {
             takesFalse: false,
             needsUniqueID: key.known == .userID
                 && condition.values.contains(where: UnknownConditionKeys.dependsOnUniqueID),
-            values: .empty
+            values: .empty,
+            failsClosed: condition.comparison.failsClosed(isDeny: isDeny)
         )
+        var deferred: [TextTemplate] = []
         for value in condition.values {
-            addValue(value, to: &compiled)
+            switch ConditionValue(value, for: compiled.comparison, variables: hasVariables) {
+            case nil: compiled.hasUnreadableValue = true
+            case .text(let template)?: addText(template, to: &compiled)
+            case .arn(let parts)?: for part in parts { addText(part, to: &compiled) }
+            case .deferred(let template)?: deferred.append(template)
+            case .truth(let truth)?: if truth { compiled.takesTrue = true } else { compiled.takesFalse = true }
+            case .number(let number)?:
+                if compiled.values.count == 0 { compiled.values.start = Int32(tables.numbers.count) }
+                tables.numbers.append(number)
+                compiled.values.count += 1
+            case .addresses(let block)?:
+                if compiled.values.count == 0 { compiled.values.start = Int32(tables.addresses.count) }
+                tables.addresses.append(block)
+                compiled.values.count += 1
+            }
         }
+        for template in deferred { addText(template, to: &compiled) }
+        compiled.deferredCount = Int32(deferred.count)
         return compiled
-    }
-
-    /// Adds one value. A value that the operator cannot parse never matches, so it is left out.
-    private mutating func addValue(_ value: String, to condition: inout CompiledCondition) {
-        switch condition.comparison {
-        case .stringEquals, .binaryEquals, .stringEqualsIgnoreCase, .stringLike, .arnEquals, .arnLike:
-            addText(value, to: &condition)
-        case .numericEquals, .numericLessThan, .numericLessThanEquals, .numericGreaterThan, .numericGreaterThanEquals:
-            addNumber(FixedDecimal.parse(value.utf8.span), to: &condition)
-        case .dateEquals, .dateLessThan, .dateLessThanEquals, .dateGreaterThan, .dateGreaterThanEquals:
-            addNumber(PolicyDate.parse(value.utf8.span), to: &condition)
-        case .ipAddress:
-            guard let block = AddressRange(value.utf8.span) else { return }
-            if condition.values.count == 0 { condition.values.start = Int32(tables.addresses.count) }
-            tables.addresses.append(block)
-            condition.values.count += 1
-        case .bool, .null:
-            switch Bytes.bool(value.utf8.span) {
-            case true?: condition.takesTrue = true
-            case false?: condition.takesFalse = true
-            case nil:
-                guard condition.comparison == .bool, hasVariables else { return }
-                let template = TextTemplate(value.utf8, wildcards: false, variables: true)
-                guard template.hasVariables else { return }
-                addText(template, to: &condition)
-            }
-        }
-    }
-
-    private mutating func addNumber(_ number: Int128?, to condition: inout CompiledCondition) {
-        guard let number else { return }
-        if condition.values.count == 0 { condition.values.start = Int32(tables.numbers.count) }
-        tables.numbers.append(number)
-        condition.values.count += 1
-    }
-
-    private mutating func addText(_ value: String, to condition: inout CompiledCondition) {
-        switch condition.comparison {
-        case .stringEquals:
-            addText(TextTemplate(value.utf8, wildcards: false, variables: hasVariables), to: &condition)
-        case .stringLike:
-            addText(TextTemplate(value.utf8, wildcards: true, variables: hasVariables), to: &condition)
-        case .stringEqualsIgnoreCase:
-            addText(TextTemplate(value.lowercased().utf8, wildcards: false, variables: hasVariables), to: &condition)
-        case .binaryEquals:
-            guard let bytes = Base64.decode(value.utf8.span, allowsStrayBits: true) else { return }
-            addText(TextTemplate(bytes, wildcards: false, variables: false), to: &condition)
-        default:
-            guard let parts = PolicyARN.parts(of: Array(value.utf8), variables: hasVariables) else { return }
-            for part in parts {
-                addText(TextTemplate(part, wildcards: true, variables: hasVariables), to: &condition)
-            }
-        }
     }
 
     private mutating func addText(_ template: TextTemplate, to condition: inout CompiledCondition) {

@@ -4,30 +4,29 @@ import EventModel
 enum PolicyDate {
     /// Seconds since the epoch as a ``FixedDecimal``.
     ///
-    /// The accepted forms are `YYYY-MM`, `YYYY-MM-DD`, and the latter with `Thh:mm`, `Thh:mm:ss` or `Thh:mm:ss.f…`. A
-    /// time may be followed by `Z`, `±hh:mm` or `±hhmm`; without one of them it is in UTC. A text of digits alone is a
-    /// number of seconds.
+    /// The accepted forms are `YYYY-MM`, `YYYY-MM-DD`, and the latter with `hh:mm`, `hh:mm:ss` or `hh:mm:ss.f…` after `T` or a
+    /// space, also without hyphens and colons. `Z`, `UTC`, `GMT`, `±hh`, `±hh:mm` or `±hhmm` may follow; without one of them the
+    /// time is in UTC. A text of digits alone is a number of seconds.
     static func parse(_ text: Span<UInt8>) -> Int128? {
         if let seconds = FixedDecimal.parse(text) { return seconds }
         var cursor = Cursor(position: 0)
-        guard let year = cursor.digits(4, text), cursor.take(UInt8(ascii: "-"), text),
-            let month = cursor.digits(2, text), (1...12).contains(month)
-        else { return nil }
+        guard let year = cursor.digits(4, text) else { return nil }
+        let hasHyphens = cursor.take(UInt8(ascii: "-"), text)
+        guard let month = cursor.digits(2, text), (1...12).contains(month) else { return nil }
         var day = 1
-        if cursor.take(UInt8(ascii: "-"), text) {
-            guard let value = cursor.digits(2, text), value >= 1, value <= CivilTime.days(inMonth: month, of: year)
-            else {
-                return nil
-            }
+        if cursor.position < text.count {
+            guard cursor.take(UInt8(ascii: "-"), text) == hasHyphens, let value = cursor.digits(2, text), value >= 1,
+                value <= CivilTime.days(inMonth: month, of: year)
+            else { return nil }
             day = value
-        } else if cursor.position < text.count {
-            return nil
         }
         let midnight = CivilTime.days(year: year, month: month, day: day) * 86_400
-        if cursor.position == text.count { return Int128(midnight) * FixedDecimal.one }
-        guard cursor.take(UInt8(ascii: "T"), text) || cursor.take(UInt8(ascii: "t"), text),
-            let time = cursor.time(text), let offset = cursor.zone(text), cursor.position == text.count
-        else { return nil }
+        var time: (seconds: Int, fraction: Int128) = (0, 0)
+        if cursor.take(word: "t", text) || cursor.take(word: " ", text) {
+            guard let found = cursor.time(text) else { return nil }
+            time = found
+        }
+        guard let offset = cursor.zone(text), cursor.position == text.count else { return nil }
         return Int128(midnight + time.seconds - offset) * FixedDecimal.one + time.fraction
     }
 
@@ -37,6 +36,14 @@ enum PolicyDate {
         mutating func take(_ byte: UInt8, _ text: Span<UInt8>) -> Bool {
             guard position < text.count, text[position] == byte else { return false }
             position += 1
+            return true
+        }
+
+        /// Takes a lower-case word in any letter case.
+        mutating func take(word: StaticString, _ text: Span<UInt8>) -> Bool {
+            let end = position + word.utf8CodeUnitCount
+            guard end <= text.count, Bytes.equalsKeyword(text.extracting(position..<end), word) else { return false }
+            position = end
             return true
         }
 
@@ -52,15 +59,15 @@ enum PolicyDate {
         }
 
         mutating func time(_ text: Span<UInt8>) -> (seconds: Int, fraction: Int128)? {
-            guard let hour = digits(2, text), hour < 24, take(UInt8(ascii: ":"), text),
-                let minute = digits(2, text), minute < 60
-            else { return nil }
+            guard let hour = digits(2, text), hour < 24 else { return nil }
+            let hasColons = take(UInt8(ascii: ":"), text)
+            guard let minute = digits(2, text), minute < 60 else { return nil }
             var second = 0
             var fraction: Int128 = 0
-            if take(UInt8(ascii: ":"), text) {
+            if hasColons ? take(UInt8(ascii: ":"), text) : position < text.count && Bytes.isDigit(text[position]) {
                 guard let value = digits(2, text), value <= 60 else { return nil }
                 second = value
-                if take(UInt8(ascii: "."), text) {
+                if take(UInt8(ascii: "."), text) || take(UInt8(ascii: ","), text) {
                     guard let value = self.fraction(text) else { return nil }
                     fraction = value
                 }
@@ -82,11 +89,16 @@ enum PolicyDate {
 
         /// Seconds east of UTC.
         mutating func zone(_ text: Span<UInt8>) -> Int? {
-            if position == text.count || take(UInt8(ascii: "Z"), text) || take(UInt8(ascii: "z"), text) { return 0 }
+            _ = take(word: " ", text)
+            if position == text.count || take(word: "z", text) || take(word: "utc", text) || take(word: "gmt", text) {
+                return 0
+            }
             let isWest = take(UInt8(ascii: "-"), text)
             guard isWest || take(UInt8(ascii: "+"), text), let hours = digits(2, text), hours < 24 else { return nil }
-            _ = take(UInt8(ascii: ":"), text)
-            guard let minutes = digits(2, text), minutes < 60 else { return nil }
+            let hasColon = take(UInt8(ascii: ":"), text)
+            guard let minutes = digits(2, text) ?? (hasColon ? nil : 0), minutes < 60 else { return nil }
+            // Go prints the name of the zone after the offset.
+            if hours == 0, minutes == 0 { _ = take(word: " utc", text) }
             let seconds = hours * 3_600 + minutes * 60
             return isWest ? -seconds : seconds
         }

@@ -11,6 +11,14 @@ public struct PolicyDocument: Sendable, Equatable {
         case trust
     }
 
+    /// How strictly a text is checked.
+    public enum Mode: Hashable, Sendable {
+        /// For a policy that somebody wants to set. It is refused if leaving out an ``UnreadableValue`` would widen access.
+        case new
+        /// For a policy that was accepted earlier. It loads with such a value, whose condition then fails closed.
+        case stored
+    }
+
     /// The version of the policy language.
     public enum Version: String, Hashable, Sendable {
         /// Without policy variables. A policy that states no version has this one.
@@ -49,21 +57,27 @@ public struct PolicyDocument: Sendable, Equatable {
     /// - Parameters:
     ///   - text: the JSON text.
     ///   - attachment: what the policy is attached to.
+    ///   - mode: whether the policy is new or stored.
     /// - Throws: ``PolicyError`` with the place of the first fault.
-    public init(parsing text: String, attachment: Attachment = .resource) throws(PolicyError) {
-        try self.init(parsing: text, attachment: attachment, requiresARNs: true)
+    public init(parsing text: String, attachment: Attachment = .resource, mode: Mode = .new) throws(PolicyError) {
+        try self.init(parsing: text, attachment: attachment, mode: mode, requiresARNs: true)
     }
 
     /// Parses the policy of a queue, whose resources need not be ARNs (spec: control §13.2).
-    package init(parsingQueuePolicy text: String) throws(PolicyError) {
-        try self.init(parsing: text, attachment: .resource, requiresARNs: false)
+    package init(parsingQueuePolicy text: String, mode: Mode = .new) throws(PolicyError) {
+        try self.init(parsing: text, attachment: .resource, mode: mode, requiresARNs: false)
     }
 
-    private init(parsing text: String, attachment: Attachment, requiresARNs: Bool) throws(PolicyError) {
+    /// A stored policy of any kind; nil if it cannot be read.
+    package init?(stored text: String, attachment: Attachment) {
+        try? self.init(parsing: text, attachment: attachment, mode: .stored, requiresARNs: attachment != .resource)
+    }
+
+    private init(parsing text: String, attachment: Attachment, mode: Mode, requiresARNs: Bool) throws(PolicyError) {
         // Editors of Windows begin a file with a byte-order mark, and the tools of AWS send it along.
         let hasMark = text.unicodeScalars.first == "\u{FEFF}"
         let text = hasMark ? String(text.unicodeScalars.dropFirst()) : text
-        var parser = PolicyParser(text: Array(text.utf8), attachment: attachment)
+        var parser = PolicyParser(text: Array(text.utf8), attachment: attachment, mode: mode)
         parser.requiresARNs = requiresARNs
         try parser.parse()
         self.text = text

@@ -43,7 +43,11 @@ extension PolicyDocument {
         } else {
             list.append(statement)
         }
-        return try PolicyDocument(parsing: existing.rendered(array(list)), attachment: existing.attachment)
+        return try PolicyDocument(
+            parsing: existing.rendered(array(list)),
+            attachment: existing.attachment,
+            mode: .stored
+        )
     }
 
     /// Removes the statement with an id (spec: control §7.2).
@@ -56,7 +60,9 @@ extension PolicyDocument {
         guard statements.count > 1 else { return .nothingLeft }
         var list = layout.statements.map { compact($0) }
         list.remove(at: place)
-        return .remaining(try PolicyDocument(parsing: rendered(Self.array(list)), attachment: attachment))
+        return .remaining(
+            try PolicyDocument(parsing: rendered(Self.array(list)), attachment: attachment, mode: .stored)
+        )
     }
 
     /// The position of the statement with an id.

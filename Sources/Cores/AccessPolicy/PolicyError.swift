@@ -38,6 +38,8 @@ public struct PolicyError: Error, Hashable, Sendable, CustomStringConvertible {
         case duplicateStatementID(String)
         /// An unknown condition operator.
         case unknownOperator(String)
+        /// A condition's value that cannot be read, and without which the policy would allow more.
+        case unreadableValue(UnreadableValue)
     }
 
     /// What is wrong.
@@ -89,6 +91,7 @@ extension PolicyError.Reason: CustomStringConvertible {
         case .invalidResource(let text): "invalid resource \"\(text)\": neither an ARN nor *"
         case .duplicateStatementID(let text): "statement id \"\(text)\" stands twice"
         case .unknownOperator(let text): "unknown condition operator \"\(text)\""
+        case .unreadableValue(let value): value.fault
         }
     }
 }

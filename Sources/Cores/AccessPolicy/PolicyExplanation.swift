@@ -26,6 +26,8 @@ public struct PolicyExplanation: Sendable, Hashable {
         case resource(listed: [String], isNegated: Bool, requested: String)
         /// A condition does not hold. `seen` is empty when the request does not have the key.
         case condition(name: String, key: String, listed: [String], seen: [String])
+        /// A condition does not hold because one of its values cannot be read.
+        case unreadableValue(UnreadableValue)
 
         /// The mismatch in words.
         public var description: String {
@@ -39,6 +41,7 @@ public struct PolicyExplanation: Sendable, Hashable {
             case .condition(let name, let key, let listed, let seen):
                 let value = seen.isEmpty ? "is absent" : "is " + Self.list(seen)
                 return "condition \(name) on \(key) wants \(Self.list(listed)), the key \(value)"
+            case .unreadableValue(let value): return "condition \(value)"
             }
         }
 
@@ -72,6 +75,8 @@ public struct PolicyExplanation: Sendable, Hashable {
     public var deciding: Statement?
     /// For an implicit refusal: the closest `Allow` in the policies of the kind that did not allow the request.
     public var nearest: NearMiss?
+    /// For an explicit refusal: the values of the `Deny` whose conditions hold because they cannot be read.
+    public var unreadableValues: [UnreadableValue] = []
 
     /// The explanation in lines.
     public var lines: [String] {
@@ -83,6 +88,7 @@ public struct PolicyExplanation: Sendable, Hashable {
         case .deny(.explicit): lines.append("explicitly denied by " + (deciding?.description ?? "a statement"))
         case .deny(.implicit(let missing)): lines.append("refused: no \(missing.adjectiveAndNoun) allows it")
         }
+        lines += unreadableValues.map(\.description)
         guard let nearest else { return lines }
         lines.append("closest: \(nearest.statement)")
         if nearest.mismatches.isEmpty {
@@ -114,6 +120,11 @@ extension PolicyEvaluator {
         switch decision {
         case .allow(by: .statement(let reference)), .deny(.explicit(let reference)):
             explanation.deciding = describe(reference, policies)
+            guard let policy = policies.policy(reference) else { break }
+            let index = reference.statementIndex
+            explanation.unreadableValues = policy.document.statements[index].conditions.indices.compactMap {
+                policy.closingValue(statement: index, condition: $0, request)
+            }
         case .deny(.implicit(let missing)):
             explanation.nearest = nearest(request, missing, policies)
         case .allow: break
@@ -140,7 +151,7 @@ extension PolicyEvaluator {
             var best: (distance: Int, miss: PolicyExplanation.NearMiss)?
             for (policyIndex, policy) in candidates(kind, policies) {
                 for (index, statement) in policy.document.statements.enumerated() where statement.effect == .allow {
-                    let mismatches = policy.tables.mismatches(index, statement, request)
+                    let mismatches = policy.mismatches(index, statement, request)
                     let distance = mismatches.map(weight).reduce(0, +)
                     if let best, best.distance <= distance { continue }
                     let reference = StatementReference(policy: kind, policyIndex: policyIndex, statementIndex: index)
@@ -170,33 +181,44 @@ extension PolicyEvaluator {
         case .action: 1_000_000
         case .resource: 300_000
         case .principal: 100_000
-        case .condition: 1
+        case .condition, .unreadableValue: 1
         }
     }
 }
 
-extension PolicyTables {
+extension CompiledPolicy {
+    /// The unreadable value that decides a condition against the caller, if there is one.
+    fileprivate func closingValue(statement index: Int, condition offset: Int, _ request: AuthorizationRequest)
+        -> UnreadableValue?
+    {
+        let position = tables.statements[index].conditions.range.lowerBound + offset
+        guard tables.isClosed(tables.conditions[position], request) else { return nil }
+        let (effect, condition) = (document.statements[index].effect, document.statements[index].conditions[offset])
+        return condition.unreadableValues(in: effect, version: document.version).first
+            ?? UnreadableValue(effect: effect, comparison: condition.comparison, key: condition.key, value: nil)
+    }
+
     /// Every element of a statement that does not fit the request, in the order of the statement.
     func mismatches(
         _ index: Int,
         _ source: PolicyStatement,
         _ request: AuthorizationRequest
     ) -> [PolicyExplanation.Mismatch] {
-        let statement = statements[index]
+        let statement = tables.statements[index]
         var found: [PolicyExplanation.Mismatch] = []
-        if let principals = source.principals, principalMatch(statement, request.principal.storage) == .none {
+        if let principals = source.principals, tables.principalMatch(statement, request.principal.storage) == .none {
             let listed = principals.names.map(\.text)
             found.append(
                 .principal(listed: listed, isNegated: principals.isNegated, caller: request.principal.arn)
             )
         }
-        if !actionMatches(statement, request) {
+        if !tables.actionMatches(statement, request) {
             let actions = source.actions
             found.append(
                 .action(listed: actions.values, isNegated: actions.isNegated, requested: request.action.name)
             )
         }
-        if !resourceMatches(statement, request) {
+        if !tables.resourceMatches(statement, request) {
             let resources = source.resources
             found.append(
                 .resource(listed: resources.values, isNegated: resources.isNegated, requested: request.resource)
@@ -204,7 +226,11 @@ extension PolicyTables {
         }
         for (offset, condition) in source.conditions.enumerated() {
             let position = statement.conditions.range.lowerBound + offset
-            guard !conditionHolds(position, request, isDeny: statement.isDeny) else { continue }
+            guard !tables.conditionHolds(position, request, isDeny: statement.isDeny) else { continue }
+            if let value = closingValue(statement: index, condition: offset, request) {
+                found.append(.unreadableValue(value))
+                continue
+            }
             found.append(
                 .condition(
                     name: condition.comparison.description,

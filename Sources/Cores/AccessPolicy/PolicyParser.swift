@@ -4,6 +4,7 @@ import EventModel
 struct PolicyParser {
     let text: [UInt8]
     let attachment: PolicyDocument.Attachment
+    let mode: PolicyDocument.Mode
     private(set) var version = PolicyDocument.Version.v2008
     private(set) var id: String?
     private(set) var statements: [PolicyStatement] = []
@@ -11,9 +12,10 @@ struct PolicyParser {
     /// Whether a resource must be an ARN or `*`.
     var requiresARNs: Bool = true
 
-    init(text: [UInt8], attachment: PolicyDocument.Attachment) {
+    init(text: [UInt8], attachment: PolicyDocument.Attachment, mode: PolicyDocument.Mode) {
         self.text = text
         self.attachment = attachment
+        self.mode = mode
     }
 
     mutating func parse() throws(PolicyError) {
@@ -90,7 +92,7 @@ struct PolicyParser {
         let resources = try resources(members, start)
         var conditions: [PolicyStatement.Condition] = []
         if let value = Self.find("Condition", members) {
-            conditions = try self.conditions(value)
+            conditions = try self.conditions(value, of: effect)
         }
         let statement = PolicyStatement(
             sid: sid,
@@ -159,7 +161,9 @@ struct PolicyParser {
         return parts.count == 2 && parts.allSatisfy { !$0.isEmpty }
     }
 
-    private func conditions(_ value: LocatedJSON) throws(PolicyError) -> [PolicyStatement.Condition] {
+    private func conditions(_ value: LocatedJSON, of effect: PolicyStatement.Effect) throws(PolicyError)
+        -> [PolicyStatement.Condition]
+    {
         var conditions: [PolicyStatement.Condition] = []
         for block in try object(value, "Condition", known: nil) {
             guard let comparison = ConditionOperator(block.key) else {
@@ -168,8 +172,19 @@ struct PolicyParser {
             let keys = try object(block.value, block.key, known: nil)
             guard !keys.isEmpty else { throw error(.emptyList(block.key), at: block.value.range.lowerBound) }
             for member in keys {
-                let values = try strings(member.value, member.key, takesScalars: true).map(\.text)
-                conditions.append(.init(comparison: comparison, key: member.key, values: values))
+                let values = try strings(member.value, member.key, takesScalars: true)
+                let condition = PolicyStatement.Condition(
+                    comparison: comparison,
+                    key: member.key,
+                    values: values.map(\.text)
+                )
+                if mode == .new, comparison.failsClosed(isDeny: effect == .deny),
+                    let unreadable = condition.unreadableValues(in: effect, version: version).first
+                {
+                    let offset = values.first { $0.text == unreadable.value }?.offset ?? member.keyOffset
+                    throw error(.unreadableValue(unreadable), at: offset)
+                }
+                conditions.append(condition)
             }
         }
         return conditions

@@ -65,6 +65,13 @@ struct CompiledCondition: Sendable {
     var needsUniqueID: Bool
     /// The values: rows of `patterns` for texts (six rows for each ARN), of `numbers`, or of `addresses`.
     var values: TableRange
+    /// How many of the last rows of `values` are ``ConditionValue/deferred(_:)``.
+    var deferredCount: Int32 = 0
+    /// Whether an unreadable value decides the condition against the caller.
+    var failsClosed: Bool
+    var hasUnreadableValue: Bool = false
+
+    var deferredRows: Range<Int> { values.range.suffix(Int(deferredCount)) }
 }
 
 /// A statement with its elements in tables.
@@ -117,7 +124,7 @@ public final class CompiledPolicy: Sendable {
         tables = compiler.tables
     }
 
-    /// Parses and compiles a policy.
+    /// Parses and compiles a policy that is already in force, in the mode ``PolicyDocument/Mode/stored``.
     ///
     /// - Parameters:
     ///   - text: the JSON text.
@@ -127,6 +134,6 @@ public final class CompiledPolicy: Sendable {
         parsing text: String,
         attachment: PolicyDocument.Attachment = .resource
     ) throws(PolicyError) {
-        self.init(try PolicyDocument(parsing: text, attachment: attachment))
+        self.init(try PolicyDocument(parsing: text, attachment: attachment, mode: .stored))
     }
 }

@@ -1,5 +1,4 @@
 import EventModel
-import SansIO
 
 /// Finds suspicious parts of one statement.
 struct StatementAdvisor {
@@ -15,22 +14,19 @@ struct StatementAdvisor {
         }
     }
 
-    func warnings() -> [PolicyAdvice.Warning] {
-        var warnings = principalWarnings()
-        for action in statement.actions.values {
-            let (isUnknown, meant) = ActionNames.fault(action)
-            if isUnknown { warnings.append(.unknownAction(action, meant: meant)) }
-        }
+    func warnings(with vocabulary: PolicyVocabulary) -> [PolicyAdvice.Warning] {
+        var warnings = principalWarnings() + statement.actions.values.compactMap(vocabulary.warning(aboutAction:))
         for resource in statement.resources.values {
             let canMatch = zip(resource.utf8.prefix { !Self.isWildcard($0) }, "arn:".utf8).allSatisfy { $0 == $1 }
             warnings += canMatch ? arnWarnings(resource) : [.impossibleARN(resource)]
             warnings += variableWarnings(resource)
         }
         if !hasActionForResource { warnings.append(.noActionForResource) }
-        for condition in statement.conditions {
-            warnings += keyWarnings(condition) + valueWarnings(condition)
+        if !vocabulary.actions.isEmpty {
+            warnings += ConditionKeyAdvisor(statement: statement, vocabulary: vocabulary, matchesAction: matchesAction)
+                .warnings(hasVariables: version == .v2012)
         }
-        return warnings + contradictions()
+        return warnings + statement.conditions.flatMap(valueWarnings) + contradictions()
     }
 
     private func principalWarnings() -> [PolicyAdvice.Warning] {
@@ -106,59 +102,21 @@ struct StatementAdvisor {
         PolicyDocument.tokens(pattern, variables: false)
     }
 
-    private func keyWarnings(_ condition: PolicyStatement.Condition) -> [PolicyAdvice.Warning] {
-        let key = ConditionKey(condition.key)
-        if let known = key.known {
-            guard let actions = KnownActions.actions(for: known), !actions.contains(where: matchesAction) else {
-                return []
-            }
-            return [.conditionKeyWithoutAction(condition.key)]
-        }
-        let tags = ["aws:principaltag/", "aws:requesttag/", "aws:resourcetag/"]
-        if tags.contains(where: { key.custom.starts(with: $0.utf8) && key.custom.count > $0.utf8.count }) { return [] }
-        let isJudged = ["aws:", "events:"].contains { key.custom.starts(with: $0.utf8) }
-        if isJudged || !key.custom.contains(UInt8(ascii: ":")) { return [.unknownConditionKey(condition.key)] }
-        // A key of another service is only useful with the actions of that service.
-        let service = Array(key.custom.prefix { $0 != UInt8(ascii: ":") }) + [UInt8(ascii: ":")]
-        let isUsed = statement.actions.values.contains { action in
-            let lowered = Bytes.lowercasedASCII(action)
-            return lowered.starts(with: service) || lowered.first.map(Self.isWildcard) ?? false
-        }
-        return isUsed || statement.actions.isNegated ? [] : [.conditionKeyWithoutAction(condition.key)]
-    }
-
     private func valueWarnings(_ condition: PolicyStatement.Condition) -> [PolicyAdvice.Warning] {
         let key = ConditionKey(condition.key)
         let isAccount = key.known == .principalAccount || key.known == .sourceAccount || key.known == .creatorAccount
+        let unreadable = condition.unreadableValues(in: statement.effect, version: version)
+        guard unreadable.isEmpty else { return unreadable.map { .unreadableValue($0) } }
         return condition.values.flatMap { value -> [PolicyAdvice.Warning] in
-            if !isReadable(value, condition.comparison) {
-                return [.unreadableValue(name: condition.comparison.description, value: value)]
-            }
             var warnings = condition.comparison.takesVariables ? variableWarnings(value) : []
             switch condition.comparison.comparison {
-            case .arnEquals, .arnLike: warnings += arnWarnings(value)
+            case .arnEquals, .arnLike:
+                guard case .arn? = ConditionValue(value, for: .arnLike, variables: version == .v2012) else { break }
+                warnings += arnWarnings(String(decoding: ConditionValue.trimmed(value), as: UTF8.self))
             case .stringEquals where isAccount: warnings += accountWarnings(Array(value.utf8)[...])
             default: break
             }
             return warnings
-        }
-    }
-
-    private func isReadable(_ value: String, _ comparison: ConditionOperator) -> Bool {
-        let hasVariable =
-            version == .v2012 && comparison.takesVariables
-            && TextTemplate(value.utf8, wildcards: true, variables: true).hasVariables
-        if hasVariable { return true }
-        switch comparison.comparison {
-        case .stringEquals, .stringEqualsIgnoreCase, .stringLike: return true
-        case .numericEquals, .numericLessThan, .numericLessThanEquals, .numericGreaterThan, .numericGreaterThanEquals:
-            return FixedDecimal.parse(value.utf8.span) != nil
-        case .dateEquals, .dateLessThan, .dateLessThanEquals, .dateGreaterThan, .dateGreaterThanEquals:
-            return PolicyDate.parse(value.utf8.span) != nil
-        case .bool, .null: return Bytes.bool(value.utf8.span) != nil
-        case .binaryEquals: return Base64.decode(value.utf8.span, allowsStrayBits: true) != nil
-        case .ipAddress: return AddressRange(value.utf8.span) != nil
-        case .arnEquals, .arnLike: return PolicyARN.parts(of: Array(value.utf8), variables: version == .v2012) != nil
         }
     }
 
@@ -169,7 +127,9 @@ struct StatementAdvisor {
         for condition in statement.conditions {
             let comparison = condition.comparison
             let key = ConditionKey(condition.key)
-            if needsPresence(comparison), !condition.values.contains(where: { isReadable($0, comparison) }) {
+            let unreadable = condition.unreadableValues(in: statement.effect, version: version).count
+            if unreadable > 0, comparison.failsClosed(isDeny: statement.effect == .deny) { continue }
+            if needsPresence(condition), unreadable == condition.values.count {
                 warnings.append(.conditionNeverHolds(key: condition.key))
             }
             defer { earlier[key, default: []].append(condition) }
@@ -183,18 +143,17 @@ struct StatementAdvisor {
     }
 
     /// Whether a condition is false if the key is missing.
-    private func needsPresence(_ comparison: ConditionOperator) -> Bool {
-        comparison.comparison != .null && !comparison.ifExists && comparison.quantifier != .forAllValues
-            && (!comparison.isNegated || comparison.quantifier == .forAnyValue)
+    private func needsPresence(_ condition: PolicyStatement.Condition) -> Bool {
+        condition.comparison.comparison != .null && !condition.holdsWithoutKey
     }
 
     private func isContradiction(_ one: PolicyStatement.Condition, _ other: PolicyStatement.Condition) -> Bool {
         if one.comparison.comparison == .null {
             let wantsAbsence = one.values.allSatisfy { Bytes.bool($0.utf8.span) == true }
-            return wantsAbsence && needsPresence(other.comparison)
+            return wantsAbsence && needsPresence(other)
         }
         let comparisons = [one.comparison, other.comparison]
-        guard comparisons.allSatisfy({ $0.comparison == .stringEquals && !$0.isNegated && needsPresence($0) }),
+        guard comparisons.allSatisfy({ $0.comparison == .stringEquals && !$0.isNegated && !$0.ifExists }),
             comparisons.allSatisfy({ $0.quantifier == .none })
         else { return false }
         let texts = (one.values + other.values)

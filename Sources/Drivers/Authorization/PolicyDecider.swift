@@ -7,6 +7,8 @@ public final class PolicyDecider: AccessDecider {
     /// Called with the fault of a stored policy that cannot be read. All requests to the resource are then refused, except that
     /// the root of a queue's account may replace the queue's policy.
     public var onUnreadablePolicy: (String) -> Void = { _ in }
+    /// The actions and condition keys that requests can have. Warnings about a policy name the others.
+    public var vocabulary: PolicyVocabulary = PolicyVocabulary()
     /// The known principals. A new directory takes effect with the next decision.
     public var directory: IdentityDirectory {
         get { identities.directory }
@@ -279,7 +281,7 @@ public final class PolicyDecider: AccessDecider {
         let entry: Entry
         do throws(PolicyError) {
             // The syntax for queues is the widest. Other policies were checked when they were set.
-            entry = .policy(CompiledPolicy(try PolicyDocument(parsingQueuePolicy: policy)))
+            entry = .policy(CompiledPolicy(try PolicyDocument(parsingQueuePolicy: policy, mode: .stored)))
         } catch {
             onUnreadablePolicy(error.description)
             entry = .unreadable
@@ -329,7 +331,7 @@ extension PolicyDecider {
         return attributes.organizationID.map { OrganizationPlace(id: $0, paths: attributes.organizationPaths) }
     }
 
-    /// What is wrong with a text as the policy of a resource; nil when it is valid.
+    /// What is wrong with a text as the new policy of a resource; nil when it is valid.
     public func fault(inPolicy text: String) -> String? {
         do throws(PolicyError) {
             _ = try PolicyDocument(parsingQueuePolicy: text)
@@ -340,13 +342,15 @@ extension PolicyDecider {
     }
 
     /// What is doubtful about a policy, one line each.
-    public func warnings(aboutPolicy text: String) -> [String] {
+    public func warnings(aboutPolicy text: String) -> [String] { warnings(aboutPolicy: text, attachment: .resource) }
+
+    package func warnings(aboutPolicy text: String, attachment: PolicyDocument.Attachment) -> [String] {
         guard text.utf8.count <= Self.maximumAdvisedBytes else {
             return [
                 "the policy is longer than \(Self.maximumAdvisedBytes) bytes, and was not checked for likely mistakes"
             ]
         }
-        return (try? PolicyDocument(parsingQueuePolicy: text))?.advice.map(\.description) ?? []
+        return PolicyDocument(stored: text, attachment: attachment)?.advice(with: vocabulary).map(\.description) ?? []
     }
 }
 

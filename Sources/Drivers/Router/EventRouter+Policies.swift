@@ -121,7 +121,7 @@ extension EventRouter {
 
     private static func document(_ text: String?) throws(PolicyError) -> PolicyDocument? {
         guard let text else { return nil }
-        return try PolicyDocument(parsing: text)
+        return try PolicyDocument(parsing: text, mode: .stored)
     }
 
     private static func fault(_ error: PolicyError) -> String {

@@ -91,10 +91,7 @@ enum AccountReader {
         guard let text else { return nil }
         let key = isInline ? "document" : "file"
         do throws(PolicyError) {
-            let document = try PolicyDocument(parsing: text, attachment: attachment)
-            for advice in document.advice {
-                reader.warn("has a policy that may not do what you want: \(advice)", at: reader.value(key), key: key)
-            }
+            reader.keep(try PolicyDocument(parsing: text, attachment: attachment, mode: .stored), at: key)
         } catch {
             reader.note("is not a valid policy: \(error)", at: reader.value(key), key: key)
         }
@@ -185,7 +182,9 @@ extension NodeConfiguration {
             added = file.accounts(sealing: sealing, problems: &problems)
             for account in file.accounts {
                 for principal in account.principals {
-                    warnings += principal.advice.map { "\(identities.file): \(principal.arn(in: account)): \($0)" }
+                    declaredPolicies += principal.declaredPolicies(
+                        prefix: "\(identities.file): \(principal.arn(in: account)): "
+                    )
                 }
             }
         } catch {

@@ -113,6 +113,7 @@ package enum ConfigurationFile {
         configuration.store.directory = configuration.dataDirectory
         configuration.fileAccounts = configuration.accounts
         configuration.warnings = problems.warnings
+        configuration.declaredPolicies = problems.policies
         configuration.obstacles = problems.obstacles
         let tree = FileNode(node)
         configuration.settings = FileSettings(tree)

@@ -1,3 +1,4 @@
+import AccessPolicy
 import EventModel
 import Foundation
 import Yams
@@ -11,6 +12,7 @@ package final class ConfigurationReader {
         var remarks: [FileRemark] { all.withoutConsequences }
         /// Settings that are valid but probably not intended.
         var warnings: [String] = []
+        var policies: [DeclaredPolicy] = []
         /// What does not keep the node from starting, but from working with others.
         var obstacles: [String] = []
         /// The files and directories that the configuration names.
@@ -74,6 +76,12 @@ package final class ConfigurationReader {
     /// Notes a warning, which does not keep the node from starting.
     func warn(_ text: String, at place: Node? = nil, key: String? = nil) {
         problems.warnings.append(remark(text, at: place, key: key).description)
+    }
+
+    /// Keeps the policy at a key, to warn about its likely mistakes later.
+    func keep(_ document: PolicyDocument, at key: String) {
+        let place = remark("has a policy that may not do what you want", at: value(key), key: key).description
+        problems.policies.append(DeclaredPolicy(place: place, document: document))
     }
 
     /// Notes something that only `busbar config check` refuses. A node that ran before must start again.

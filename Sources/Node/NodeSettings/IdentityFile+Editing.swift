@@ -67,7 +67,7 @@ extension IdentityFile {
 
     /// Creates a principal, or replaces everything of an existing one except its keys.
     package mutating func put(_ principal: Principal, in account: AccountID) throws {
-        try Self.check(principal)
+        try Self.check(principal, mode: .new)
         let index = try index(of: account)
         if let place = accounts[index].principals.firstIndex(where: {
             $0.kind == principal.kind && $0.name.lowercased() == principal.name.lowercased()
@@ -90,10 +90,10 @@ extension IdentityFile {
     }
 
     /// Checks the policies of a principal.
-    static func check(_ principal: Principal) throws {
+    static func check(_ principal: Principal, mode: PolicyDocument.Mode = .stored) throws {
         func check(_ text: String, _ attachment: PolicyDocument.Attachment, _ what: String) throws {
             do throws(PolicyError) {
-                _ = try PolicyDocument(parsing: text, attachment: attachment)
+                _ = try PolicyDocument(parsing: text, attachment: attachment, mode: mode)
             } catch {
                 throw Failure(description: "the \(what) is not valid: \(error)")
             }

@@ -86,17 +86,17 @@ extension IdentityFile {
 }
 
 extension IdentityFile.Principal {
-    /// Warnings about policies that are valid but may not do what their author wants.
-    package var advice: [String] {
-        var lines: [String] = []
+    /// The valid policies, each named after `prefix`.
+    package func declaredPolicies(prefix: String = "") -> [DeclaredPolicy] {
+        var found: [DeclaredPolicy] = []
         func read(_ text: String?, _ attachment: PolicyDocument.Attachment, _ name: String) {
-            guard let text, let document = try? PolicyDocument(parsing: text, attachment: attachment) else { return }
-            lines += document.advice.map { "\(name): \($0)" }
+            guard let text, let document = PolicyDocument(stored: text, attachment: attachment) else { return }
+            found.append(DeclaredPolicy(place: prefix + name, document: document))
         }
         for (index, text) in policies.enumerated() { read(text, .identity, "policy \(index + 1)") }
         read(boundary, .identity, "permissions boundary")
         read(trust, .trust, "trust policy")
-        return lines
+        return found
     }
 
     /// The principal without its keys; nil when it is neither user nor role.

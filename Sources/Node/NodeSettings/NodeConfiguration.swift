@@ -167,6 +167,7 @@ package struct NodeConfiguration: Sendable {
     package var stopTimeout = Duration.seconds(10)
     /// Settings of the file that are valid but probably not intended.
     package var warnings: [String] = []
+    var declaredPolicies: [DeclaredPolicy] = []
     /// What keeps the node from working with others, though it starts.
     package var obstacles: [String] = []
 

@@ -34,11 +34,11 @@ struct PolicyCommand: AsyncParsableCommand {
         }
     }
 
-    static func parse(_ file: String, _ kind: Kind) throws -> PolicyDocument {
+    static func parse(_ file: String, _ kind: Kind, mode: PolicyDocument.Mode = .stored) throws -> PolicyDocument {
         let text = try read(file)
         do throws(PolicyError) {
-            if kind == .queue { return try PolicyDocument(parsingQueuePolicy: text) }
-            return try PolicyDocument(parsing: text, attachment: kind.attachment)
+            if kind == .queue { return try PolicyDocument(parsingQueuePolicy: text, mode: mode) }
+            return try PolicyDocument(parsing: text, attachment: kind.attachment, mode: mode)
         } catch {
             throw ValidationError("\(file): \(error)")
         }
@@ -57,10 +57,10 @@ struct PolicyCommand: AsyncParsableCommand {
         var kind = Kind.resource
 
         func run() async throws {
-            let document = try PolicyCommand.parse(file, kind)
+            let document = try PolicyCommand.parse(file, kind, mode: .new)
             let count = document.statements.count
             print("\(file) is valid: \(count) statement\(count == 1 ? "" : "s").")
-            var advice = document.advice.map(\.description)
+            var advice = document.advice(with: PolicyCommand.vocabulary()).map(\.description)
             let most = Quotas().busPolicyCharacters
             if kind == .resource, document.text.utf16.count > most {
                 advice.append(

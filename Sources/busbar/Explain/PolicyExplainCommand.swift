@@ -62,7 +62,9 @@ extension PolicyCommand {
             if let fault = AccessQuestion.fault(inResource: resource) {
                 throw ValidationError("--resource: \(fault).")
             }
-            if let fault = PolicyAction(action).fault { StandardStreams.say("warning: \(fault)") }
+            if let fault = PolicyCommand.vocabulary().fault(inAction: action) {
+                StandardStreams.say("warning: \(fault)")
+            }
             let pairs = try contextPairs()
             let isOffline = policy != nil || !identityPolicy.isEmpty || boundary != nil
             if isOffline, sessionToken != nil {

@@ -50,7 +50,10 @@ struct PrincipalCommand: AsyncParsableCommand {
                 keys: []
             )
             try file.edit { try $0.put(principal, in: subject.account) }
-            for advice in principal.advice { print("warning: \(advice)") }
+            let vocabulary = PolicyCommand.vocabulary()
+            for advice in principal.declaredPolicies().flatMap({ $0.warnings(with: vocabulary) }) {
+                print("warning: \(advice)")
+            }
         }
     }
 

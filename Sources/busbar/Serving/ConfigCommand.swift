@@ -20,7 +20,7 @@ struct ConfigCommand: AsyncParsableCommand {
 
         func run() async throws {
             let (configuration, problems) = try ConfigurationFile.check(file)
-            for warning in configuration.warnings { print("warning: \(warning)") }
+            for warning in configuration.allWarnings(with: PolicyCommand.vocabulary()) { print("warning: \(warning)") }
             if let warning = configuration.adminWarning { print("warning: \(warning)") }
             guard problems.isEmpty else { throw ConfigurationFile.Invalid(file: file, problems: problems) }
             let peers = configuration.cluster.map { ", \($0.role.rawValue) node of \($0.trustDomain)" } ?? ""

@@ -1,3 +1,4 @@
+import AccessPolicy
 import EmbeddedStore
 import EventModel
 import Foundation
@@ -46,7 +47,8 @@ struct NodeChecks: Sendable {
         }
         do {
             let (written, problems) = try ConfigurationFile.check(file)
-            let warnings = written.warnings + [written.adminWarning].compactMap { $0 }
+            // PLACEHOLDER: pass the vocabulary of the operation declarations.
+            let warnings = written.allWarnings(with: PolicyVocabulary()) + [written.adminWarning].compactMap { $0 }
             return (findings(.error, problems, in: file) + findings(.warning, warnings, in: file), written)
         } catch {
             let invalid = error as? ConfigurationFile.Invalid

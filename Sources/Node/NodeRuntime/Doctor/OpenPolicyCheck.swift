@@ -32,7 +32,7 @@ final class OpenPolicyCheck {
         for _ in 0..<Self.policiesPerTurn {
             guard let (arn, text) = pending.popLast() else { return completion(findings) }
             // An unreadable policy admits nobody.
-            let statements = (try? PolicyDocument(parsingQueuePolicy: text))?.statements ?? []
+            let statements = (try? PolicyDocument(parsingQueuePolicy: text, mode: .stored))?.statements ?? []
             if statements.contains(where: Self.isOpen) { open.insert(arn) }
         }
         _ = clock.schedule(after: .milliseconds(1)) { [self] in run(completion: completion) }

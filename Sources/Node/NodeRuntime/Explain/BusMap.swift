@@ -161,7 +161,7 @@ struct BusMap {
         at address: BusAddress,
         _ known: @autoclosure () -> ArraySlice<AccountID>
     ) -> [AccountID] {
-        guard let text = bus.policy, let document = try? PolicyDocument(parsing: text) else { return [] }
+        guard let text = bus.policy, let document = try? PolicyDocument(parsing: text, mode: .stored) else { return [] }
         var found: Set<AccountID> = []
         for statement in document.statements {
             guard let principals = statement.principals else { continue }

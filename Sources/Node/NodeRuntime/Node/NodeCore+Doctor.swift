@@ -50,10 +50,13 @@ extension NodeCore {
         var diagnosis = found
         diagnosis.findings += servingFindings + (fleet?.findings ?? [])
         diagnosis.findings += admin.encryption?.findings(of: configuration.cell) ?? []
-        guard let cluster else { return completion(diagnosis) }
-        OpenPolicyCheck(router, cell: configuration.cell).run { [self] findings in
+        UnreadableValueCheck(router, cell: configuration.cell).run { [self] findings in
             diagnosis.findings += findings
-            diagnose(cluster, adding: diagnosis, completion: completion)
+            guard let cluster else { return completion(diagnosis) }
+            OpenPolicyCheck(router, cell: configuration.cell).run { [self] findings in
+                diagnosis.findings += findings
+                diagnose(cluster, adding: diagnosis, completion: completion)
+            }
         }
     }
 

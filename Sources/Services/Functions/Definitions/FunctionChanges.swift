@@ -73,7 +73,7 @@ extension EventRouter {
             let size = text.utf8.count
             guard size <= FunctionPermission.maximumPolicyBytes else { throw .policyTooLong(size) }
             do throws(PolicyError) {
-                _ = try PolicyDocument(parsing: text)
+                _ = try PolicyDocument(parsing: text, mode: .stored)
             } catch {
                 throw .invalid(error.description)
             }

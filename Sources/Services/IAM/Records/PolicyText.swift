@@ -6,11 +6,16 @@ package enum PolicyText {
     /// White space counts for no quota, so a longer document is stored without it.
     private static let verbatimBytes: Int = 16 << 10
 
-    package static func parse(_ text: String, as attachment: PolicyDocument.Attachment) throws(IAMError)
+    /// A simulation also takes stored policies, so only what will be stored asks for the mode `new`.
+    package static func parse(
+        _ text: String,
+        as attachment: PolicyDocument.Attachment,
+        mode: PolicyDocument.Mode = .stored
+    ) throws(IAMError)
         -> PolicyDocument
     {
         do {
-            return try PolicyDocument(parsing: text, attachment: attachment)
+            return try PolicyDocument(parsing: text, attachment: attachment, mode: mode)
         } catch {
             switch error.reason {
             case .notJSON: throw IAMError(.malformedPolicy, "This policy contains invalid Json: \(error)")
@@ -22,7 +27,7 @@ package enum PolicyText {
 
     /// The text to store for an identity policy.
     package static func validated(_ text: String) throws(IAMError) -> String {
-        let text = try parse(text, as: .identity).text
+        let text = try parse(text, as: .identity, mode: .new).text
         return text.utf8.count > verbatimBytes ? compact(text) : text
     }
 

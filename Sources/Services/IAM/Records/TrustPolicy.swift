@@ -30,7 +30,7 @@ extension TrustPolicy {
 
     /// Validates a document. `bind` returns the id of a principal, or nil if it is matched by name.
     init(validating text: String, partition: String, bind: (String) throws(IAMError) -> String?) throws(IAMError) {
-        let document = try PolicyText.parse(text, as: .trust)
+        let document = try PolicyText.parse(text, as: .trust, mode: .new)
         try IAMError.check(PolicyText.size(document.text), atMost: 2_048, "ACLSizePerRole")
         let statements = (try? JSONValue(parsing: document.text))?.object?["Statement"].map { $0.array ?? [$0] } ?? []
         if statements.contains(where: { $0.object?["Principal"]?.string != nil }) {

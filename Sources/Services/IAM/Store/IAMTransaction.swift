@@ -16,6 +16,8 @@ package final class IAMTransaction {
     fileprivate var unresolved: (arn: String, owner: AccountID)?
     /// Resource policies are edited first, so that no crash leaves a grant to a free name. Then the change is repeated.
     fileprivate var principalChange: PrincipalChange?
+    /// The policies that the change adds or alters.
+    fileprivate var newPolicies: [NamedPolicy] = []
 
     fileprivate init(_ store: IAMStore, _ account: AccountID) { (self.store, self.account) = (store, account) }
 
@@ -54,6 +56,8 @@ package final class IAMTransaction {
             )
         }
         try write(identity, named: identity.id, to: store.identities)
+        let before = store.identity(id: identity.id, in: account)?.namedPolicies(in: account) ?? []
+        note(identity.namedPolicies(in: account), before: before)
         try updatePlaceholders(
             for: identity,
             replacesPlaceholder: !identity.inlinePolicies.isEmpty || !identity.attachedPolicies.isEmpty
@@ -112,6 +116,12 @@ package final class IAMTransaction {
         }
         try IAMError.check(PolicyText.size(policy.versions.last?.text ?? ""), atMost: 6_144, "PolicySize")
         try write(policy, named: name, to: store.policies)
+        note(policy.namedPolicies, before: existing?.namedPolicies ?? [])
+    }
+
+    private func note(_ policies: [NamedPolicy], before: [NamedPolicy]) {
+        let texts = Dictionary(before.map { ($0.name, $0.text) }) { first, _ in first }
+        newPolicies += policies.filter { texts[$0.name] != $0.text }
     }
 
     package func delete(_ policy: ManagedPolicy) throws(IAMError) {
@@ -251,6 +261,9 @@ extension IAMStore {
             }
             guard transaction.needsSurvey else {
                 return router.credentialStorage.commit(transaction.writes, of: account) { result in
+                    if case .success = result {
+                        for policy in transaction.newPolicies { router.iam.warn(about: policy) }
+                    }
                     end { completion(result.map { output }.mapError(IAMError.init)) }
                 }
             }
