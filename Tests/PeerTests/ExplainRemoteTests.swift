@@ -120,7 +120,8 @@ import Testing
             subject: .role(arn: role.arn(in: a), session: "out", account: a),
             action: "events:PutEvents",
             resource: router.resources.bus(scene.bus(b)).resource,
-            context: [("events:eventBusInvocation", ["true"])]
+            origin: .service(sourceARN: scene.bus(a).ruleARN("out"), account: a),
+            keys: [("events:eventBusInvocation", ["true"])]
         )
         #expect((router.refusalToTarget(scene.bus(b), request: request) == nil) == isAllowed)
         #expect(router.refusalToTarget(scene.bus(a), request: request) == nil, "a bus of this cell is asked itself")

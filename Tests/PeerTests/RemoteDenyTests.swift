@@ -75,6 +75,17 @@ import Testing
         #expect(router.simulate(event, by: user.arn(in: a), of: a, to: bus).outcome == .refused)
     }
 
+    /// No entry carries the region, so this holds for senders of every release.
+    @Test(arguments: ["StringEquals", "StringNotEquals"])
+    func theReceiverDerivesTheRegionForRules(comparison: String) throws {
+        let fields = "'Resource':'*','Condition':{'\(comparison)':{'aws:RequestedRegion':'us-east-1'}}"
+        scene.cell(1).router.putPolicy(policy(denying: fields, principal: "'Principal':'*',"), on: scene.bus(b)) { _ in
+        }
+        scene.run(.seconds(1))
+        let verdicts = scene.offer([try #require(scene.entry(1))], to: 1, as: 0)
+        #expect(comparison == "StringEquals" ? "\(verdicts)".contains("explicit deny") : verdicts == [.accepted])
+    }
+
     /// A rule lacks these keys within a cell too.
     @Test(arguments: ["{'IpAddress':{'aws:SourceIp':'192.0.2.0/24'}}", "{'Null':{'aws:UserAgent':'false'}}"])
     func aDenyOnAnUnknownKeyRefusesCallersButNotRules(condition: String) throws {

@@ -59,7 +59,14 @@ import Testing
         #expect(request.resource == "arn:aws:sqs:eu-west-1:111122223333:q")
         #expect(request.resourceAccount == bench.account)
         #expect(request.subject == .principal(arn: "arn:aws:iam::111122223333:root", account: bench.account))
-        #expect(request.context.map { $0.key } == ["aws:SecureTransport", "aws:RequestedRegion"])
+        let connection = RequestOrigin.Connection(
+            address: "",
+            isSecure: false,
+            userAgent: "",
+            referer: "",
+            region: "eu-west-1"
+        )
+        #expect(request.origin == .client(connection) && request.keys.isEmpty)
     }
 
     /// Swift holds the sign of the unit kelvin and the letter K for equal; policies do not.

@@ -20,12 +20,13 @@ extension AccessRequest {
         subject: Subject,
         action: String,
         resource: PolicyResource,
-        context: ConditionValues
+        origin: RequestOrigin,
+        keys: ConditionValues = []
     ) -> [AccessRequest] {
-        var request = AccessRequest(subject: subject, action: action, resource: resource, context: context)
+        var request = AccessRequest(subject: subject, action: action, resource: resource, origin: origin, keys: keys)
         guard subject.account == resource.account, wildcardActions.contains(action) else { return [request] }
         let all = PolicyResource.all(of: resource.account, in: resource.region)
-        let grant = AccessRequest(subject: subject, action: action, resource: all, context: context)
+        let grant = AccessRequest(subject: subject, action: action, resource: all, origin: origin, keys: keys)
         request.needsAllow = false
         return PolicyDecider.isRoot(subject.name) ? [grant] : [grant, request]
     }

@@ -8,18 +8,25 @@ extension AccessRequest {
     func unknownKeys(in directory: IdentityDirectory) -> UnknownConditionKeys {
         switch subject {
         case .remote(let arn, let session, let account, let organization):
-            let keys = unknownKeys(of: arn, session: session)
+            var keys = unknownKeys(of: arn, session: session)
+            if source != nil, case .unproven = statedOrganization(in: directory) { keys.insert(.sourceOrganization) }
             return switch organization {
             case .unproven where !directory.declares(account): keys.union([.organizationID, .organizationPaths])
             case .proven(let place) where place.hasUnprovenPaths && !directory.declares(account):
                 keys.union(.organizationPaths)
             default: keys
             }
-        case .service(_, _, let account)
-        where context.contains(where: { $0.values.isEmpty && $0.key == "aws:SourceOrgID" }):
-            return directory.declares(account) ? [] : .sourceOrganization
+        case .service(_, _, let account):
+            if case .unproven = sourceOrganization { return directory.declares(account) ? [] : .sourceOrganization }
+            return isInRemoteCell ? .resourceTags : []
         default: return isInRemoteCell ? .resourceTags : []
         }
+    }
+
+    /// What another cell states about the organization of the source.
+    func statedOrganization(in directory: IdentityDirectory) -> RemoteOrganization {
+        guard case .remote(_, _, let account, let organization) = subject else { return sourceOrganization }
+        return directory.declares(account) ? .unstated : organization
     }
 
     private func unknownKeys(of arn: String, session: String) -> UnknownConditionKeys {
@@ -27,7 +34,7 @@ extension AccessRequest {
         var keys: UnknownConditionKeys = PolicyDecider.isRoot(arn) || action.hasPrefix("sts:") ? [] : .principalTags
         if !PolicyDecider.isRoot(arn) { keys.insert(.uniqueID) }
         // Rules and schedules have neither a connection nor a session of STS.
-        if context.contains(where: { $0.key == "aws:SourceArn" }) { return keys }
+        if source != nil { return keys }
         keys.insert(.sourceAddress)
         if !session.isEmpty { keys.insert(.session) }
         if !action.hasPrefix("sqs:"), !action.hasPrefix("lambda:") { keys.insert(.clientHeaders) }

@@ -28,8 +28,19 @@ public struct AccessRequest: Sendable {
     public let resourceAccount: AccountID
     /// The text of the resource's policy; nil if none applies.
     public package(set) var policy: String?
-    /// Further condition keys with their values, in the order given.
-    public private(set) var context: ConditionValues
+    /// Where the request comes from.
+    public let origin: RequestOrigin
+    /// The condition keys of the action, such as `events:source` and the tags of the request. The decider derives all global keys.
+    public let keys: ConditionValues
+    /// Values that replace the true ones, so that an explanation can try others. Never authorize an action with them.
+    package var assumedKeys: ConditionValues = []
+    /// What another cell states about the organization of the account for which its service acts.
+    package var sourceOrganization: RemoteOrganization = .unstated
+    /// The region of the resource, if it has one.
+    let region: String?
+    let resourceTags: [Tag]
+    /// Further condition keys that describe the resource.
+    let resourceKeys: ConditionValues
     /// Other names of the resource, which can only restrict access.
     let resourceAliases: [String]
     /// Other values of condition keys, which can only restrict access.
@@ -40,7 +51,13 @@ public struct AccessRequest: Sendable {
     package var isInRemoteCell: Bool
 
     /// Creates a request. The resource determines its tags, `aws:RequestedRegion` and the partition of the subject.
-    public init(subject: Subject, action: String, resource: PolicyResource, context: ConditionValues = []) {
+    public init(
+        subject: Subject,
+        action: String,
+        resource: PolicyResource,
+        origin: RequestOrigin,
+        keys: ConditionValues = []
+    ) {
         let partition = resource.region.map(ARN.partition)
         self.subject = partition.map(subject.named) ?? subject
         self.action = action
@@ -49,23 +66,30 @@ public struct AccessRequest: Sendable {
         policy = subject.account != resource.account && Self.ownerOnlyActions.contains(action) ? nil : resource.policy
         resourceAliases = resource.aliases
         isInRemoteCell = resource.isInRemoteCell
-        contextAliases = Self.context(of: resource.inheritedTags)
+        contextAliases = resource.inheritedTags.map { ("aws:ResourceTag/\($0.key)", [$0.value]) }
         // Principals are declared in the partition `aws`, so a Deny with that name holds in every region.
         if let partition, partition != "aws", subject.name.hasPrefix("arn:") {
             contextAliases.append(("aws:PrincipalArn", [subject.named(in: "aws").name]))
         }
-        self.context = context
-        if !resource.tags.isEmpty { self.context += Self.context(of: resource.tags) }
-        if !resource.attributes.isEmpty { self.context += resource.attributes }
-        if let region = resource.region, let index = context.firstIndex(where: { $0.key == "aws:RequestedRegion" }),
-            context[index].values.first != region
-        {
-            self.context[index].values = [region]
-        }
+        self.origin = origin
+        self.keys = keys
+        region = resource.region
+        resourceTags = resource.tags
+        resourceKeys = resource.attributes
     }
 
-    private static func context(of tags: [Tag]) -> ConditionValues {
-        tags.map { ("aws:ResourceTag/\($0.key)", [$0.value]) }
+    /// The condition values that a client or a tenant chooses, to estimate the cost of a decision.
+    package var chosenValues: [String] {
+        var values = (keys + resourceKeys).flatMap(\.values) + resourceTags.map(\.value)
+        if case .client(let connection) = origin { values += [connection.userAgent, connection.referer] }
+        return values
+    }
+
+    /// The resource on whose behalf the subject acts. A service that serves a client, as for a webhook, has one too.
+    var source: (arn: String, account: AccountID)? {
+        if case .service(_, let arn, let account) = subject { return (arn, account) }
+        if case .service(let arn, let account) = origin { return (arn, account) }
+        return nil
     }
 }
 

@@ -12,6 +12,36 @@ package enum TrustCaller {
     case federated(providerARN: String)
 }
 
+/// An action of STS on a role.
+package struct TrustRequest {
+    let action: String
+    let role: String
+    let origin: RequestOrigin
+    let keys: ConditionValues
+    /// See ``AccessRequest/assumedKeys``.
+    package var assumedKeys: ConditionValues = []
+
+    package init(_ action: String, on role: String, origin: RequestOrigin, keys: ConditionValues = []) {
+        (self.action, self.role, self.origin, self.keys) = (action, role, origin, keys)
+    }
+
+    fileprivate func request(by subject: AccessRequest.Subject, on resource: PolicyResource) -> AccessRequest {
+        var request = AccessRequest(subject: subject, action: action, resource: resource, origin: origin, keys: keys)
+        request.assumedKeys = assumedKeys
+        return request
+    }
+}
+
+extension PolicyResource {
+    /// The resource with the tags of a role, which policies see under two names.
+    func tagged(as role: IdentityDirectory.Role) -> PolicyResource {
+        var resource = self
+        resource.tags = role.attributes.tags.map { Tag(key: $0.key, value: $0.value) }
+        resource.attributes = resource.tags.map { ("iam:ResourceTag/\($0.key)", [$0.value]) }
+        return resource
+    }
+}
+
 /// What the APIs need to know about roles.
 extension PolicyDecider {
     /// A role of IAM or of the configuration; never a placeholder.
@@ -89,21 +119,15 @@ extension PolicyDecider {
     }
 
     /// Decides only by the caller's own policies, for a role of another cell.
-    package func decideOwnPolicies(
-        of subject: AccessRequest.Subject,
-        action: String,
-        role: String,
-        context: ConditionValues
-    ) -> AccessVerdict {
-        decide(request(subject, action, on: role, of: subject.account, context))
+    package func decideOwnPolicies(of subject: AccessRequest.Subject, _ asked: TrustRequest) -> AccessVerdict {
+        decide(asked.request(by: subject, on: resource(asked.role, of: subject.account, for: subject)))
     }
 
     /// Decides an action of STS by the role's trust policy and the caller's policies. A refusal does not reveal whether the role
     /// exists.
-    package func decideTrust(_ caller: TrustCaller, action: String, role: String, context: ConditionValues)
-        -> AccessVerdict
-    {
-        if case .ask(let question, let policies) = trustQuestion(caller, action, role, context),
+    package func decideTrust(_ caller: TrustCaller, _ asked: TrustRequest) -> AccessVerdict {
+        let (action, role) = (asked.action, asked.role)
+        if case .ask(let question, let policies) = trustQuestion(caller, asked),
             PolicyEvaluator.decide(question, under: policies).isAllowed
         {
             return .allowed
@@ -117,10 +141,8 @@ extension PolicyDecider {
     }
 
     /// Explains the same decision to an operator.
-    package func explainTrust(_ caller: TrustCaller, action: String, role: String, context: ConditionValues)
-        -> AccessExplanation
-    {
-        switch trustQuestion(caller, action, role, context) {
+    package func explainTrust(_ caller: TrustCaller, _ asked: TrustRequest) -> AccessExplanation {
+        switch trustQuestion(caller, asked) {
         case .refused(let text): AccessExplanation(verdict: .denied(text), lines: ["refused: \(text)"])
         case .ask(let question, let policies):
             AccessExplanation(PolicyEvaluator.explain(question, under: policies), of: question)
@@ -128,37 +150,25 @@ extension PolicyDecider {
     }
 
     /// A role is the same in all partitions. So it is checked in the caller's, however the request spells it.
-    private func request(
-        _ subject: AccessRequest.Subject,
-        _ action: String,
-        on role: String,
-        of account: AccountID,
-        _ context: ConditionValues
-    ) -> AccessRequest {
+    private func resource(_ role: String, of account: AccountID, for subject: AccessRequest.Subject) -> PolicyResource {
         let names = [ARN(subject.name)?.partition ?? "aws", "aws"].map { partition in
             var arn = ARN(role)
             arn?.partition = partition
             return arn?.description ?? role
         }
-        let resource = PolicyResource(
+        return PolicyResource(
             arn: role == names[1] ? role : names[0],
             account: account,
             region: nil,
             aliases: names + [role]
         )
-        return AccessRequest(subject: subject, action: action, resource: resource, context: context)
     }
 
-    private func trustQuestion(_ caller: TrustCaller, _ action: String, _ arn: String, _ keys: ConditionValues)
-        -> Question
-    {
+    private func trustQuestion(_ caller: TrustCaller, _ trusted: TrustRequest) -> Question {
+        let arn = trusted.role
         guard let role = identities.role(arn) else { return .refused("There is no role \(arn).") }
         guard let trust = trustPolicy(of: role, for: caller) else {
             return .refused("The role \(arn) has no trust policy that can be read.")
-        }
-        var keys = keys
-        for tag in role.attributes.tags {
-            keys += [("aws:ResourceTag/\(tag.key)", [tag.value]), ("iam:ResourceTag/\(tag.key)", [tag.value])]
         }
         // The trust policy must allow every caller, also one of the role's own account.
         var trustAlone = ApplicablePolicies(resource: trust, resourceAccount: role.account, identity: .allowAll)
@@ -166,16 +176,13 @@ extension PolicyDecider {
         var (question, policies): (AuthorizationRequest, ApplicablePolicies)
         switch caller {
         case .federated(let provider):
-            question = AuthorizationRequest(
-                principal: .federated(provider: provider),
-                action: PolicyAction(action),
-                resource: arn,
-                context: context(keys)
-            )
-            question.context.addTime(clock.now)
+            let resource = PolicyResource(arn: arn, account: role.account, region: nil).tagged(as: role)
+            let request = trusted.request(by: .principal(arn: provider, account: role.account), on: resource)
+            question = authorizationRequest(request, by: .federated(provider: provider))
             policies = trustAlone
         case .local(let subject), .remote(let subject, _):
-            let own = self.question(request(subject, action, on: arn, of: role.account, keys))
+            let resource = self.resource(arn, of: role.account, for: subject).tagged(as: role)
+            let own = self.question(trusted.request(by: subject, on: resource))
             guard case .ask(let asked, let applicable) = own else { return own }
             (question, policies) = (asked, applicable)
             policies.resource = trust

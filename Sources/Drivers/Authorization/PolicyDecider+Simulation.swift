@@ -34,12 +34,10 @@ extension PolicyDecider {
         -> SimulatedDecision
     {
         var result = SimulatedDecision()
+        var request = request
+        request.assumedKeys = request.keys
         guard case .ask(var question, var policies) = question(request) else { return result }
         if let standIn { question.principal = standIn }
-        for (name, values) in request.context {
-            question.context.remove(ConditionKey(name))
-            for value in values { question.context.add(ConditionKey(name), value) }
-        }
         var all: [(name: String, policy: CompiledPolicy)] = []
         if case .policies(let own) = policies.identity {
             let names = identities.identity(request.subject)?.policyNames ?? []

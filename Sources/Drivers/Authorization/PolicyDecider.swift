@@ -127,15 +127,7 @@ public final class PolicyDecider: AccessDecider {
         guard let identity = identities.identity(request.subject) else {
             return .refused("The caller's identity \(request.subject.name) is not one that policies know.")
         }
-        var question = AuthorizationRequest(
-            principal: identity.principal,
-            action: PolicyAction(request.action),
-            resource: request.resource,
-            context: context(request)
-        )
-        question.resourceAliases = request.resourceAliases
-        question.unknownKeys = request.unknownKeys(in: directory)
-        if !request.contextAliases.isEmpty { question.contextAliases = context(request.contextAliases) }
+        let question = authorizationRequest(request, by: identity.principal)
         if identity.isClosed {
             return .refused(Self.refusal(question, missing: .identity) + " (one of its policies cannot be read)")
         }
@@ -222,30 +214,7 @@ public final class PolicyDecider: AccessDecider {
         PolicyDecision.deny(.implicit(missing: missing)).denialText(for: question) ?? "denied"
     }
 
-    func context(_ keys: ConditionValues) -> RequestContext {
-        var context = RequestContext()
-        for (name, values) in keys {
-            let key = conditionKey(name)
-            for value in values { context.add(key, value) }
-        }
-        return context
-    }
-
-    private func context(_ request: AccessRequest) -> RequestContext {
-        var context = context(request.context)
-        if request.action.hasBytePrefix("kms:") {
-            context.add(conditionKey("kms:CallerAccount"), request.subject.account.description)
-        }
-        switch request.subject {
-        case .principal, .session: context.add(.viaAWSService, false)
-        case .role, .remote: break
-        case .service(_, let sourceARN, let sourceAccount): addSource(sourceARN, sourceAccount, to: &context)
-        }
-        context.addTime(clock.now)
-        return context
-    }
-
-    private func conditionKey(_ name: String) -> ConditionKey {
+    func conditionKey(_ name: String) -> ConditionKey {
         if let key = conditionKeys[name] { return key }
         // Only ASCII names are kept, so canonical equivalence cannot confuse two keys.
         let key = ConditionKey(name)
@@ -254,14 +223,6 @@ public final class PolicyDecider: AccessDecider {
         else { return key }
         conditionKeys[name] = key
         return key
-    }
-
-    private func addSource(_ arn: String, _ account: AccountID, to context: inout RequestContext) {
-        context.add(.sourceARN, arn)
-        context.add(.sourceAccount, account.description)
-        if let organization = directory.attributes(of: account).organizationID {
-            context.add(.sourceOrganizationID, organization)
-        }
     }
 
     private func entry(_ policy: String?) -> Entry? {
@@ -309,15 +270,13 @@ extension PolicyDecider {
         }
         if role.identity.origin == .placeholder { return .allowed }
         guard let trust = role.trust else { return refusal("It has no trust policy that can be read.") }
-        var context = RequestContext()
-        addSource(sourceARN, account, to: &context)
-        context.addTime(clock.now)
-        let question = AuthorizationRequest(
-            principal: .service(service),
-            action: .assumeRole,
-            resource: text,
-            context: context
+        let request = AccessRequest(
+            subject: .service(name: service, sourceARN: sourceARN, sourceAccount: account),
+            action: PolicyAction.assumeRole.name,
+            resource: PolicyResource(arn: text, account: account, region: nil).tagged(as: role),
+            origin: .service(sourceARN: sourceARN, account: account)
         )
+        let question = authorizationRequest(request, by: .service(service))
         let policies = ApplicablePolicies(resource: trust, resourceAccount: account, identity: .none)
         if PolicyEvaluator.decide(question, under: policies).isAllowed { return .allowed }
         return refusal("Its trust policy does not let it for \(sourceARN).")

@@ -32,15 +32,6 @@ public enum RemoteOrganization: Hashable, Sendable {
         }
     }
 
-    /// The condition key of a service that acts for the account. Without a value, it counts as unknown.
-    package var sourceContext: ConditionValues {
-        switch self {
-        case .proven(let place): [("aws:SourceOrgID", [place.id])]
-        case .unproven: [("aws:SourceOrgID", [])]
-        case .unheard, .unstated: []
-        }
-    }
-
     /// What is known, and what to do if the organization does not count.
     func remark(on account: AccountID) -> String {
         switch self {

@@ -46,16 +46,23 @@ extension KeyCatalog {
         by user: KeyUser
     ) -> KeyFault? {
         let names = scope.names
-        var conditions = user.conditions
+        var conditions: ConditionValues = []
         switch user.subject {
-        case .service: break
+        case .service where !user.isViaService: break
         default: conditions.append(("kms:ViaService", ["\(names.service).\(region).amazonaws.com"]))
         }
         let context = EncryptionContext([(names.key, names.arn)]).conditionKeys
         for action in access.actions {
             let all = action == "kms:DescribeKey" ? conditions : conditions + context
-            var request = AccessRequest(subject: user.subject, action: action, resource: resource, context: all)
+            var request = AccessRequest(
+                subject: user.subject,
+                action: action,
+                resource: resource,
+                origin: user.origin,
+                keys: all
+            )
             request.needsAllow = user.needsAllow
+            request.sourceOrganization = user.sourceOrganization
             if case .denied(let text) = decider.decide(request) { return KeyFault(resource.arn, .denied(text)) }
         }
         return nil
@@ -77,9 +84,8 @@ extension KeyCatalog {
     /// Why deliveries cannot use the secrets of a connection. AWS reads them with a service-linked role, so no Allow is needed.
     package func fault(of arn: String, forConnection key: ResourceKey) -> KeyFault? {
         let scope = KeyScope.connection(key)
-        let events = KeyUser.events(for: scope.names.arn, of: key.account)
-        let via = "\(scope.names.service).\(key.region).amazonaws.com"
-        var user = KeyUser(events.subject, events.conditions + [("kms:ViaService", [via])])
+        var user = KeyUser.events(for: scope.names.arn, of: key.account)
+        user.isViaService = true
         user.needsAllow = false
         return fault(of: arn, .receive, for: scope, by: user)
     }

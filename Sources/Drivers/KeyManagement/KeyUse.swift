@@ -4,23 +4,27 @@ import EventModel
 import Queues
 import ServiceKit
 
-/// A principal that uses a key, with the condition keys of its request.
+/// A principal that uses a key, and where its request comes from.
 package struct KeyUser {
     let subject: AccessRequest.Subject
-    let conditions: ConditionValues
+    let origin: RequestOrigin
+    /// See ``AccessRequest/sourceOrganization``.
+    package var sourceOrganization: RemoteOrganization = .unstated
     /// False if only a Deny can refuse this user.
     var needsAllow: Bool = true
+    /// Whether a service uses the key through another one, as EventBridge does for secrets. Other principals always do.
+    var isViaService: Bool = false
 
-    package init(_ subject: AccessRequest.Subject, _ conditions: ConditionValues) {
+    package init(_ subject: AccessRequest.Subject, from origin: RequestOrigin) {
         self.subject = subject
-        self.conditions = conditions
+        self.origin = origin
     }
 
     /// EventBridge itself, for a bus.
     package static func events(for bus: String, of account: AccountID) -> KeyUser {
         KeyUser(
             .service(name: "events.amazonaws.com", sourceARN: bus, sourceAccount: account),
-            [("aws:SecureTransport", ["true"])]
+            from: .service(sourceARN: bus, account: account)
         )
     }
 }

@@ -50,7 +50,7 @@ package final class HostedQueue: QueueSource {
                 subject: reader.subject,
                 action: "sqs:\(action)",
                 resource: router.context.isRemote(key.account) ? resource.inRemoteCell : resource,
-                context: DeliveryAuthorizer.serviceContext + [("aws:RequestedRegion", [key.region])]
+                origin: .node(in: key.region)
             )
             guard case .denied(let reason) = router.decider.decide(request) else { continue }
             let text = "The provided execution role does not have permissions to call \(action) on SQS. \(reason)"

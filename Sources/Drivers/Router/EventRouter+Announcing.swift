@@ -50,7 +50,7 @@ extension EventRouter {
             name: root,
             isRule: false,
             isRoot: true,
-            context: { [] }
+            origin: .node(in: region)
         )
         let path = IntakePath(to: bus, by: sender)
         path.asksPolicies = false

@@ -57,11 +57,13 @@ package final class ActiveSource {
             sourceARN: arn,
             sourceAccount: key.account
         )
-        return EventSender(subject: subject, name: arn, isRule: false, isRoot: false) { [region = key.region] in
-            [
-                ("aws:SecureTransport", [String(connection.isSecure)]), ("aws:RequestedRegion", [region]),
-                ("aws:SourceIp", connection.remoteAddress.isEmpty ? [] : [connection.remoteAddress]),
-            ]
-        }
+        let client = RequestOrigin.Connection(
+            address: connection.remoteAddress,
+            isSecure: connection.isSecure,
+            userAgent: "",
+            referer: "",
+            region: key.region
+        )
+        return EventSender(subject: subject, name: arn, isRule: false, isRoot: false, origin: .client(client))
     }
 }

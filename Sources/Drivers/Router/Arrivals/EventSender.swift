@@ -11,8 +11,7 @@ package struct EventSender {
     /// Whether a rule sends the events; false for a caller.
     package var isRule: Bool
     package var isRoot: Bool
-    /// Condition keys besides those about the event, created when a policy is asked.
-    package var context: () -> [(key: String, values: [String])]
+    package var origin: RequestOrigin
 
     package init(
         subject: AccessRequest.Subject,
@@ -20,14 +19,14 @@ package struct EventSender {
         role: AssumedRole? = nil,
         isRule: Bool,
         isRoot: Bool,
-        context: @escaping () -> [(key: String, values: [String])]
+        origin: RequestOrigin
     ) {
         self.subject = subject
         self.name = name
         self.role = role
         self.isRule = isRule
         self.isRoot = isRoot
-        self.context = context
+        self.origin = origin
     }
 
     package struct AssumedRole {

@@ -99,19 +99,18 @@ public struct EventPutter {
     public let region: String
     /// The time of the call.
     public let now: Timestamp
-    /// Condition keys of the call, created when a policy needs them.
-    public var context: () -> [(key: String, values: [String])]
+    let requestOrigin: RequestOrigin
     let isRoot: Bool
     /// The origin of events that have no time of their own.
     let origin: EventOrigin
 
-    /// Creates a putter.
+    /// Creates a putter. Without `requestOrigin`, the node itself puts the events.
     public init(
         account: AccountID,
         arn: String,
         region: String,
         now: Timestamp,
-        context: @escaping @autoclosure () -> [(key: String, values: [String])] = []
+        from requestOrigin: RequestOrigin? = nil
     ) {
         isRoot = PolicyDecider.isRoot(arn)
         origin = EventOrigin(account: account, time: now, region: region)
@@ -119,7 +118,7 @@ public struct EventPutter {
         self.arn = arn
         self.region = region
         self.now = now
-        self.context = context
+        self.requestOrigin = requestOrigin ?? .node(in: region)
     }
 
     /// The caller as the history names it.
@@ -135,7 +134,7 @@ public struct EventPutter {
             name: name,
             isRule: false,
             isRoot: isRoot,
-            context: context
+            origin: requestOrigin
         )
     }
 }

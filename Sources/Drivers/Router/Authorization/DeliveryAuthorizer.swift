@@ -16,9 +16,6 @@ package struct DeliveryAuthorizer {
     package static let openPolicy =
         #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":"*","Action":"*","Resource":"*"}}"#
 
-    /// The condition keys of a service that acts without a role, besides its source. Services call over TLS (spec: control §8.7).
-    package static let serviceContext: [(key: String, values: [String])] = [("aws:SecureTransport", ["true"])]
-
     init(_ context: RouterContext) {
         self.context = context
         isStrict = context.settings.strictCompatibility
@@ -32,8 +29,7 @@ package struct DeliveryAuthorizer {
         from target: RuleTarget,
         isDeadLetter: Bool = false
     ) -> DeliveryFailure? {
-        // A schedule sends its dead letters with its role, too.
-        let role = isDeadLetter && !target.isScheduled ? nil : target.sender.role
+        let role = target.role(forDeadLetter: isDeadLetter)
         guard var resource = role == nil ? checked(resource, access, forRuleOf: target.account) : resource else {
             return nil
         }
@@ -42,18 +38,8 @@ package struct DeliveryAuthorizer {
             resource.aliases.append(given)
         }
         if let role, let failure = refusalToAssume(role) { return failure }
-        let subject: AccessRequest.Subject =
-            if let role {
-                .role(arn: role.arn, session: target.session, account: target.account)
-            } else {
-                .service(name: target.service, sourceARN: target.rule, sourceAccount: target.account)
-            }
-        let request = AccessRequest(
-            subject: subject,
-            action: action,
-            resource: resource,
-            context: role == nil ? Self.serviceContext : target.sourceContext
-        )
+        let subject = target.subject(forDeadLetter: isDeadLetter)
+        let request = AccessRequest(subject: subject, action: action, resource: resource, origin: target.origin)
         guard case .denied(let text) = decider.decide(request) else { return nil }
         return .permanent("NO_PERMISSIONS", text)
     }

@@ -8,15 +8,15 @@ extension IntakePath {
     package func request(sources: [String], detailTypes: [String], _ resources: ResourceResolver) -> AccessRequest {
         let resource = self.resource ?? resources.bus(destination).resource
         self.resource = resource
-        var context = sender.context()
-        context.append(("events:eventBusInvocation", [sender.isRule ? "true" : "false"]))
-        context.append(("events:source", sources))
-        context.append(("events:detail-type", detailTypes))
         return AccessRequest(
             subject: sender.subject,
             action: Self.action,
             resource: resource,
-            context: context
+            origin: sender.origin,
+            keys: [
+                ("events:eventBusInvocation", [sender.isRule ? "true" : "false"]), ("events:source", sources),
+                ("events:detail-type", detailTypes),
+            ]
         )
     }
 }

@@ -85,14 +85,22 @@ package final class RuleTarget {
             role: role,
             isRule: !putsEvents,
             isRoot: role == nil,
-            context: { [sourceContext] in sourceContext }
+            origin: origin
         )
     }()
 
-    /// The condition keys of requests on behalf of the rule.
-    private(set) lazy var sourceContext: [(key: String, values: [String])] = [
-        ("aws:SourceArn", [rule]), ("aws:SourceAccount", [account.description]), ("aws:SecureTransport", ["true"]),
-    ]
+    var origin: RequestOrigin { .service(sourceARN: rule, account: account) }
+
+    /// The role that delivers. A schedule sends its dead letters with it too, but a rule does not.
+    func role(forDeadLetter isDeadLetter: Bool) -> EventSender.AssumedRole? {
+        isDeadLetter && !isScheduled ? nil : sender.role
+    }
+
+    /// Who delivers to anything but a bus, and uses its key.
+    func subject(forDeadLetter isDeadLetter: Bool) -> AccessRequest.Subject {
+        guard role(forDeadLetter: isDeadLetter) == nil else { return sender.subject }
+        return .service(name: service, sourceARN: rule, sourceAccount: account)
+    }
 
     /// The payload that the target's input form makes of an envelope.
     func render(_ envelope: ArraySlice<UInt8>, acceptedAt: Timestamp) -> TransformOutcome {

@@ -80,13 +80,6 @@ struct PeerAuthority {
         _ destination: BusAddress
     ) -> EventSender {
         let account = entry.sourceAccount
-        var context: [(key: String, values: [String])] = [("aws:SecureTransport", ["true"])]
-        if entry.isDirect {
-            context.append(("aws:RequestedRegion", [destination.region]))
-        } else {
-            context.append(("aws:SourceArn", [entry.rule]))
-            context.append(("aws:SourceAccount", [account.description]))
-        }
         return EventSender(
             subject: .remote(
                 arn: entry.principal,
@@ -97,7 +90,7 @@ struct PeerAuthority {
             name: entry.principal,
             isRule: !entry.isDirect,
             isRoot: false,
-            context: { [context] in context }
+            origin: entry.isDirect ? .node(in: destination.region) : .service(sourceARN: entry.rule, account: account)
         )
     }
 

@@ -107,8 +107,9 @@ final class TargetReceiver {
             if case .denied(let text) = context.decider.decide(request) {
                 destination.refusal = .denied(text)
             } else if let queue = QueueKey(arn) {
-                let conditions = request.context.filter { !$0.key.hasPrefix("aws:ResourceTag/") }
-                let fault = context.keys.fault(of: queue, .send, by: KeyUser(request.subject, conditions))
+                var user = KeyUser(request.subject, from: request.origin)
+                user.sourceOrganization = request.sourceOrganization
+                let fault = context.keys.fault(of: queue, .send, by: user)
                 destination.refusal = fault.map { PeerVerdict($0) }
             }
         }

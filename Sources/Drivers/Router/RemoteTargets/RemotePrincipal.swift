@@ -71,21 +71,23 @@ package struct RemotePrincipal: Equatable {
         _ action: String,
         on resource: PolicyResource,
         organization: RemoteOrganization,
-        context: ConditionValues = DeliveryAuthorizer.serviceContext,
         host: any TargetHost
     ) -> AccessRequest {
-        var context = context
-        let subject: AccessRequest.Subject
-        if isService {
-            subject = .service(name: name, sourceARN: sourceARN, sourceAccount: account)
-            if !host.hosts(account) { context += organization.sourceContext }
-        } else {
-            subject = .remote(arn: name, session: session, account: account, organization: organization)
-            if !sourceARN.isEmpty {
-                context += [("aws:SourceArn", [sourceARN]), ("aws:SourceAccount", [account.description])]
-            }
-        }
-        return AccessRequest(subject: subject, action: action, resource: resource, context: context)
+        let subject: AccessRequest.Subject =
+            isService
+            ? .service(name: name, sourceARN: sourceARN, sourceAccount: account)
+            : .remote(arn: name, session: session, account: account, organization: organization)
+        let origin = RequestOrigin(remoteSource: sourceARN, of: account, in: resource.region ?? "")
+        var request = AccessRequest(subject: subject, action: action, resource: resource, origin: origin)
+        if !host.hosts(account) { request.sourceOrganization = organization }
+        return request
+    }
+}
+
+extension RequestOrigin {
+    /// What another cell sends for a source, or for a caller if the ARN is empty. The caller's connection is unknown here.
+    package init(remoteSource arn: String, of account: AccountID, in region: String) {
+        self = arn.isEmpty ? .node(in: region) : .service(sourceARN: arn, account: account)
     }
 }
 

@@ -120,7 +120,7 @@ final class OccurrenceRun {
             name: address.arn,
             isRule: true,
             isRoot: false,
-            context: { [] }
+            origin: .service(sourceARN: address.arn, account: address.account)
         )
         let path = IntakePath(to: bus, by: sender)
         path.scheduledTargets = rule.targets.map(\.key)

@@ -39,12 +39,7 @@ extension KeyCatalog {
 }
 
 extension RuleTarget {
-    /// The same principal as in ``DeliveryAuthorizer``.
     fileprivate func keyUser(isDeadLetter: Bool) -> KeyUser {
-        if roleARN != nil, isScheduled || !isDeadLetter { return KeyUser(sender.subject, sourceContext) }
-        return KeyUser(
-            .service(name: service, sourceARN: rule, sourceAccount: account),
-            DeliveryAuthorizer.serviceContext
-        )
+        KeyUser(subject(forDeadLetter: isDeadLetter), from: origin)
     }
 }

@@ -129,7 +129,7 @@ final class ReplayPutter {
             name: arn,
             isRule: false,
             isRoot: true,
-            context: { [] }
+            origin: .node(in: request.archive.region)
         )
         let path = IntakePath(to: request.bus, by: sender)
         path.rules = ruleNames

@@ -31,17 +31,11 @@ struct Asker: Equatable {
 
     /// The request to the policies, with the condition keys that the event had.
     func request(_ action: String, on resource: PolicyResource) -> AccessRequest {
-        var context: ConditionValues = [("aws:SecureTransport", ["true"])]
-        if !rule.isEmpty {
-            context += [("aws:SourceArn", [rule]), ("aws:SourceAccount", [account.description])]
-        } else if let region = resource.region {
-            context.append(("aws:RequestedRegion", [region]))
-        }
-        return AccessRequest(
+        AccessRequest(
             subject: .remote(arn: principal, session: session, account: account, organization: organization),
             action: action,
             resource: resource,
-            context: context
+            origin: RequestOrigin(remoteSource: rule, of: account, in: resource.region ?? "")
         )
     }
 

@@ -70,7 +70,7 @@ final class HopResponder {
             if member == .id { id = value.text(in: event.bytes) }
             return id.isEmpty
         }
-        let rule = path.sender.context().first { $0.key == "aws:SourceArn" }?.values.first ?? ""
+        let rule = path.sender.origin.sourceARN ?? ""
         guard !id.isEmpty, id != HypotheticalEvent.noID,
             case .remote(let principal, let session, _, let organization) = path.sender.subject,
             var sender = Asker(principal: principal, session: session, rule: rule)

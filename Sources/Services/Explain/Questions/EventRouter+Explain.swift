@@ -73,7 +73,10 @@ public struct AccessQuestion: Sendable, Equatable {
         }
         let parts = arn.resource.split(separator: "/", omittingEmptySubsequences: false)
         switch (arn.service, parts[0]) {
-        case ("iam", "role"): return (.role(arn: principal, session: "explain", account: account), account)
+        case ("iam", "role"):
+            // A rule, a pipe or a group of schedules gives its name to the session.
+            let session = first("aws:SourceArn")?.split(separator: "/").dropFirst().last ?? "explain"
+            return (.role(arn: principal, session: String(session), account: account), account)
         case ("sts", "assumed-role") where parts.count == 3:
             let role = roleARN ?? "arn:\(arn.partition):iam::\(account):role/\(parts[1])"
             return (.role(arn: role, session: String(parts[2]), account: account), account)
@@ -83,21 +86,20 @@ public struct AccessQuestion: Sendable, Equatable {
 
     /// The first value of a condition key, in upper or lower case.
     func first(_ key: String) -> String? {
-        context.first { $0.key.lowercased() == key.lowercased() }?.values.first
+        context.first { $0.key.isSameConditionKey(as: key) }?.values.first
     }
 
-    func requestContext(of subject: AccessRequest.Subject) -> [(key: String, values: [String])] {
-        var context = context
-        switch subject {
-        case .service:
-            context.removeAll { ["aws:sourcearn", "aws:sourceaccount"].contains($0.key.lowercased()) }
-            if first("aws:SecureTransport") == nil { context += DeliveryAuthorizer.serviceContext }
-        case .principal, .session:
-            guard action == "events:PutEvents", first("events:eventBusInvocation") == nil else { break }
-            context.append(("events:eventBusInvocation", ["false"]))
-        default: break
-        }
-        return context
+    /// The origin that the context implies: a service if it names a source, otherwise a caller that uses TLS.
+    func origin(of subject: AccessRequest.Subject) -> RequestOrigin {
+        guard let source = first("aws:SourceArn") else { return .node(in: first("aws:RequestedRegion") ?? "") }
+        return .service(sourceARN: source, account: ARN(source).flatMap { AccountID($0.account) } ?? subject.account)
+    }
+
+    /// The keys of the action that follow from the origin.
+    fileprivate var impliedKeys: ConditionValues {
+        guard action == "events:PutEvents" else { return [] }
+        let isRule = first("aws:SourceArn").flatMap { BusAddress.rule(arn: $0) } != nil
+        return [("events:eventBusInvocation", ["\(isRule)"])]
     }
 }
 
@@ -164,25 +166,28 @@ extension EventRouter {
             }
             resource = checked
         }
-        // Values in the question replace those of the resource, so that an operator can try others.
-        resource.tags.removeAll { question.first("aws:ResourceTag/\($0.key)") != nil }
-        resource.attributes.removeAll { question.first($0.key) != nil }
-        var (keys, aliases) = (question.requestContext(of: subject), ConditionValues())
-        for index in keys.indices where keys[index].key.lowercased() == "events:targetarn" {
-            let names = resources.targetNames(keys[index].values, caller: subject.account)
-            keys[index].values = names.arns
-            aliases.append((keys[index].key, names.aliases))
+        // Values in the question replace the true ones, so that an operator can try others. The resource determines the region.
+        var assumed = question.context.filter { !$0.key.isSameConditionKey(as: "aws:RequestedRegion") }
+        var aliases = ConditionValues()
+        for index in assumed.indices where assumed[index].key.isSameConditionKey(as: "events:TargetArn") {
+            let names = resources.targetNames(assumed[index].values, caller: subject.account)
+            assumed[index].values = names.arns
+            aliases.append((assumed[index].key, names.aliases))
         }
-        if case .principal = subject, region == nil, question.first("aws:SourceArn") == nil, let own = resource.region {
-            keys.append(("aws:RequestedRegion", [own]))
+        var checks = AccessRequest.checks(
+            subject: subject,
+            action: question.action,
+            resource: resource,
+            origin: question.origin(of: subject),
+            keys: question.impliedKeys
+        )
+        for index in checks.indices {
+            checks[index].assumedKeys = assumed
+            checks[index].contextAliases += aliases
+            if context.isRemote(subject.account) {
+                checks[index].sourceOrganization = context.statedOrganizations[subject.account]
+            }
         }
-        if case .service(_, _, let account) = subject, context.isRemote(account),
-            question.first("aws:SourceOrgID") == nil
-        {
-            keys += context.statedOrganizations[account].sourceContext
-        }
-        var checks = AccessRequest.checks(subject: subject, action: question.action, resource: resource, context: keys)
-        for index in checks.indices { checks[index].contextAliases += aliases }
         return checks.first { !decider.decide($0).isAllowed } ?? checks[0]
     }
 
@@ -201,14 +206,11 @@ extension EventRouter {
 extension AccessQuestion {
     /// Asks whether a rule may deliver to a target, with the target's role or else as the service.
     package init(delivery action: String, to arn: String, by rule: String, on bus: BusAddress, role: String?) {
-        let source: ConditionValues = [
-            ("aws:SourceArn", [bus.ruleARN(rule)]), ("aws:SourceAccount", ["\(bus.account)"]),
-        ]
         self.init(
             principal: role ?? ServicePrincipal.events,
             action: action,
             resource: arn,
-            context: source + DeliveryAuthorizer.serviceContext
+            context: [("aws:SourceArn", [bus.ruleARN(rule)])]
         )
     }
 }

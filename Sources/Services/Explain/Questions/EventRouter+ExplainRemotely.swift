@@ -67,16 +67,17 @@ extension AccessQuestion {
     /// determines all other condition keys itself.
     fileprivate func untold(by entry: ForwardEntry) -> [String] {
         let (source, type) = sourceAndType
-        var said = ["events:source": source, "events:detail-type": type, "aws:securetransport": "true"]
-        said["events:eventbusinvocation"] = entry.isDirect ? "false" : "true"
-        if entry.isDirect {
-            said["aws:requestedregion"] = BusAddress(arn: entry.bus)?.region
-        } else {
-            said["aws:sourcearn"] = entry.rule
-            said["aws:sourceaccount"] = entry.sourceAccount.description
+        var said = ["events:source": source, "events:detail-type": type, "aws:SecureTransport": "true"]
+        said["events:eventBusInvocation"] = entry.isDirect ? "false" : "true"
+        said["aws:RequestedRegion"] = BusAddress(arn: entry.bus)?.region
+        if !entry.isDirect {
+            said["aws:SourceArn"] = entry.rule
+            said["aws:SourceAccount"] = entry.sourceAccount.description
         }
         return context.compactMap { key, values in
-            guard let value = said[key.lowercased()], values.first == value else { return key }
+            guard said.contains(where: { $0.key.isSameConditionKey(as: key) && $0.value == values.first }) else {
+                return key
+            }
             return values.count > 1 ? "further values of \(key)" : nil
         }
     }

@@ -8,9 +8,10 @@ extension EventRouter {
         guard question.action.lowercased().hasPrefix("sts:"), let role = ARN(question.resource), role.service == "iam",
             role.resource.hasPrefix("role/"), let account = AccountID(role.account)
         else { return nil }
-        let (action, keys) = (question.action, question.requestContext(of: subject))
+        var request = TrustRequest(question.action, on: question.resource, origin: question.origin(of: subject))
+        request.assumedKeys = question.context
         guard !context.isRemote(account) else {
-            let verdict = decider.decideOwnPolicies(of: subject, action: action, role: question.resource, context: keys)
+            let verdict = decider.decideOwnPolicies(of: subject, request)
             let line =
                 "only the caller's policies are known here; ask the cell of account \(account) about the trust policy"
             var explanation = AccessExplanation(verdict: verdict, lines: [line])
@@ -24,6 +25,6 @@ extension EventRouter {
         let isProvider = ARN(question.principal)?.resource.hasPrefix("oidc-provider/") ?? false
         let caller: TrustCaller =
             isProvider ? .federated(providerARN: question.principal) : .local(subjectAsSeenHere(subject))
-        return decider.explainTrust(caller, action: action, role: question.resource, context: keys)
+        return decider.explainTrust(caller, request)
     }
 }

@@ -50,19 +50,8 @@ extension EventRouter {
             let principal = RemotePrincipal(fields, of: source)
             if let fault = principal.fault { return respond(.rejected(fault)) }
             let resource = resources.resource(named: arn, caller: source, region: nil)
-            var keys: ConditionValues = Self.carriedKeys.compactMap { key in fields[key]?.string.map { (key, [$0]) } }
-            if principal.sourceARN.isEmpty {
-                keys.append(("aws:RequestedRegion", [resource.region ?? ""]))
-            } else if fields["aws:SecureTransport"] == nil {
-                keys += DeliveryAuthorizer.serviceContext
-            }
-            let request = principal.request(
-                action,
-                on: resource,
-                organization: call.organization,
-                context: keys,
-                host: context
-            )
+            var request = principal.request(action, on: resource, organization: call.organization, host: context)
+            request.assumedKeys = Self.carriedKeys.compactMap { key in fields[key]?.string.map { (key, [$0]) } }
             guard case .denied(let text) = decider.decide(request) else { return respond(.success([])) }
             respond(.success(Array(text.utf8)))
         }

@@ -39,16 +39,7 @@ struct EventWalk {
         of account: AccountID,
         to address: BusAddress
     ) -> WalkStep {
-        let context: [(key: String, values: [String])] = [
-            ("aws:SecureTransport", ["true"]), ("aws:RequestedRegion", [address.region]),
-        ]
-        let putter = EventPutter(
-            account: account,
-            arn: caller,
-            region: address.region,
-            now: router.now,
-            context: context
-        )
+        let putter = EventPutter(account: account, arn: caller, region: address.region, now: router.now)
         var sender = putter.sender
         sender.subject = router.subjectAsSeenHere(sender.subject)
         let path = IntakePath(to: address, by: sender)

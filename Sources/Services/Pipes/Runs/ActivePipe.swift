@@ -78,11 +78,10 @@ final class ActivePipe: BatchHandler {
     /// Why the role cannot decrypt the parameters now.
     private func keyFailure(in router: EventRouter) -> DeliveryFailure? {
         guard let bound = pipe.boundKey else { return nil }
-        let conditions =
-            DeliveryAuthorizer.serviceContext + [
-                ("aws:SourceArn", [key.pipeARN]), ("aws:SourceAccount", ["\(key.account)"]),
-            ]
-        let user = KeyUser(.role(arn: pipe.role, session: key.name, account: key.account), conditions)
+        let user = KeyUser(
+            .role(arn: pipe.role, session: key.name, account: key.account),
+            from: .service(sourceARN: key.pipeARN, account: key.account)
+        )
         guard let fault = router.keys.fault(of: bound, .receive, for: .pipe(key.pipeARN), by: user) else { return nil }
         router.keys.note(fault, holding: key.pipeARN)
         return DeliveryFailure(fault)

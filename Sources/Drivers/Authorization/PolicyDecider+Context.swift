@@ -1,0 +1,116 @@
+import AccessPolicy
+import EventModel
+import SansIO
+
+/// The only place that builds a condition context. `docs/reference/condition-keys.md` lists its keys.
+extension PolicyDecider {
+    /// A request as the policy engine takes it. The principal brings the keys that describe it.
+    func authorizationRequest(_ request: AccessRequest, by principal: Principal) -> AuthorizationRequest {
+        var context = ContextBuilder()
+        addOrigin(of: request, to: &context.values)
+        addSource(of: request, to: &context.values)
+        context.values.add(.viaAWSService, false)
+        context.values.addTime(clock.now)
+        if request.action.hasBytePrefix("kms:") {
+            context.values.add(conditionKey("kms:CallerAccount"), request.subject.account.description)
+        }
+        for tag in request.resourceTags { context.add(conditionKey("aws:ResourceTag/\(tag.key)"), tag.value) }
+        for (name, values) in request.resourceKeys { context.add(conditionKey(name), values) }
+        for (name, values) in request.keys { context.add(conditionKey(name), values) }
+        if request.action.hasBytePrefix("iam:") { addReplacedTagKeys(request.resourceTags, to: &context.values) }
+        for (name, _) in request.assumedKeys { context.values.remove(conditionKey(name)) }
+        for (name, values) in request.assumedKeys { context.add(conditionKey(name), values) }
+
+        var question = AuthorizationRequest(
+            principal: principal,
+            action: request.action == PolicyAction.assumeRole.name ? .assumeRole : PolicyAction(request.action),
+            resource: request.resource,
+            context: context.values
+        )
+        question.resourceAliases = request.resourceAliases
+        question.contextAliases = aliases(of: request, context)
+        question.unknownKeys = request.unknownKeys(in: directory)
+        return question
+    }
+
+    private func addOrigin(of request: AccessRequest, to context: inout RequestContext) {
+        switch request.origin {
+        case .client(let connection):
+            context.add(.secureTransport, connection.isSecure)
+            context.add(.requestedRegion, ifPresent: request.region ?? connection.region)
+            context.add(.sourceIP, ifPresent: connection.address)
+            context.add(.userAgent, ifPresent: connection.userAgent)
+            context.add(.referer, ifPresent: connection.referer)
+        case .service(let arn, _):
+            // Services call over TLS (spec: control §8.7).
+            context.add(.secureTransport, true)
+            context.add(.requestedRegion, ifPresent: request.region ?? Self.region(ofARN: arn))
+        case .simulation: break
+        }
+    }
+
+    private func addSource(of request: AccessRequest, to context: inout RequestContext) {
+        guard let (arn, account) = request.source else { return }
+        context.add(.sourceARN, ifPresent: arn)
+        context.add(.sourceAccount, account.description)
+        if let organization = directory.attributes(of: account).organizationID {
+            context.add(.sourceOrganizationID, organization)
+        } else if case .proven(let place) = request.statedOrganization(in: directory) {
+            context.add(.sourceOrganizationID, place.id)
+        }
+    }
+
+    /// IAM's tag keys ignore case, so `aws:TagKeys` also has the spellings that a request replaces or removes.
+    private func addReplacedTagKeys(_ tags: [Tag], to context: inout RequestContext) {
+        // IAM compares the keys of its stored tags in this form.
+        let changed = Set(context.values(of: .tagKeys).map { $0.lowercased() })
+        for tag in tags where changed.contains(tag.key.lowercased()) { context.add(.tagKeys, tag.key) }
+    }
+
+    /// The values that can only restrict access.
+    private func aliases(of request: AccessRequest, _ context: ContextBuilder) -> RequestContext? {
+        guard !request.contextAliases.isEmpty || !context.ambiguous.isEmpty else { return nil }
+        var aliases = RequestContext()
+        for (name, values) in request.contextAliases {
+            for value in values { aliases.add(conditionKey(name), value) }
+        }
+        for key in context.ambiguous {
+            for value in context.values.values(of: key) { aliases.add(key, value) }
+        }
+        return aliases
+    }
+
+    /// Parsing the whole ARN would allocate for each delivery.
+    private static func region(ofARN arn: String) -> String {
+        let colon = UInt8(ascii: ":")
+        var rest = arn.utf8[...]
+        for _ in 0..<3 { rest = rest.drop { $0 != colon }.dropFirst() }
+        return String(Substring(rest.prefix { $0 != colon }))
+    }
+}
+
+/// Collects keys whose names a tenant chooses, such as those of tags.
+private struct ContextBuilder {
+    var values: RequestContext = RequestContext()
+    /// The keys that were given under several spellings. Several values never equal a single one, so without aliases a tag `ENV`
+    /// would hide the tag `env` from a Deny.
+    private(set) var ambiguous: [ConditionKey] = []
+
+    mutating func add(_ key: ConditionKey, _ value: String) { add(key, CollectionOfOne(value)) }
+
+    mutating func add(_ key: ConditionKey, _ added: some Sequence<String>) {
+        if !ambiguous.contains(key), !values.values(of: key).isEmpty { ambiguous.append(key) }
+        for value in added { values.add(key, value) }
+    }
+}
+
+extension RequestContext {
+    fileprivate mutating func add(_ key: ConditionKey, ifPresent value: String) {
+        if !value.isEmpty { add(key, value) }
+    }
+}
+
+extension String {
+    /// Whether two texts name the same condition key, in the case folding of the policy engine.
+    package func isSameConditionKey(as other: String) -> Bool { ConditionKey(self) == ConditionKey(other) }
+}
