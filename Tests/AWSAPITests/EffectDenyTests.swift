@@ -98,7 +98,6 @@ extension EffectScene {
         case .schedule, .universalTarget: ("scheduler", base.arn("scheduler", "schedule-group/default"), "default")
         case .pipeSource, .pipeEnrichment, .pipeTarget: ("pipes", base.arn("pipes", "pipe/x"), "x")
         case .mapping: ("lambda", base.arn("lambda", "function:deployed"), "deployed")
-        case .sessionCall: ("", "", "job")
         default: ("events", base.arn("events", "rule/r"), "r")
         }
     }
@@ -131,7 +130,8 @@ extension EffectScene {
         add("aws:SourceOrgID", Self.organization, if: hasSource)
         add("aws:PrincipalArn", principal?.arn)
         add("aws:PrincipalType", principal?.type)
-        add("aws:userid", principal?.id)
+        let issued = route.way == .session ? assumeRole()["AssumedRoleUser"]?.object?["AssumedRoleId"]?.string : nil
+        add("aws:userid", issued ?? principal?.id)
         add("aws:username", "alice", if: route.isByUser)
         add("aws:PrincipalAccount", account, if: principal != nil)
         add("aws:PrincipalOrgID", Self.organization, if: principal != nil)

@@ -61,8 +61,9 @@ final class EffectScene {
         deny(conditions)
         let before = effects()
         cause()
-        // Long enough for a schedule, and for a poller that has backed off.
-        return [1, 3, 60, 3].contains { seconds in
+        // Long enough for a schedule, and for a poller that has backed off. A mapping reads only while its worker polls.
+        let pauses = route.cause == .mapping ? Array(repeating: 1, count: 13) : [1, 3, 60, 3]
+        return pauses.contains { seconds in
             base.api.shard.advance(by: .seconds(seconds))
             return effects() > before
         }
@@ -232,6 +233,10 @@ extension EffectScene {
         }
     }
 
+    func assumeRole() -> JSONObject {
+        base.root("sts:AssumeRole", "'RoleArn':'\(base.role)','RoleSessionName':'job','SourceIdentity':'me'")
+    }
+
     /// Sends a signed request of alice or of a session. `operation` is a path for the asynchronous invocation of a function.
     private func call(_ service: String, _ operation: String, _ fields: String) {
         var request = base.api.plain(operation, "{\(fields)}".replacing("'", with: "\""))
@@ -242,11 +247,7 @@ extension EffectScene {
         request.connection.remoteAddress = Self.client["aws:SourceIp"] ?? ""
         request.headers.append(HTTPField("user-agent", Self.client["aws:UserAgent"] ?? ""))
         request.headers.append(HTTPField("referer", Self.client["aws:Referer"] ?? ""))
-        var session: JSONObject?
-        if route.cause == .sessionCall {
-            let fields = "'RoleArn':'\(base.role)','RoleSessionName':'job','SourceIdentity':'me'"
-            session = base.root("sts:AssumeRole", fields)["Credentials"]?.object
-        }
+        let session = route.cause == .sessionCall ? assumeRole()["Credentials"]?.object : nil
         var signer = SigV4Signer(
             accessKeyID: session?["AccessKeyId"]?.string ?? "AKIABBBBBBBBBBBBBBBB",
             secret: session?["SecretAccessKey"]?.string ?? APIScene.secret,
