@@ -24,8 +24,10 @@ struct RemoteOperation {
     /// The key that the caller's own policies allow: see ``RemoteKeyCheck``.
     var checkedKey: String?
 
-    var encoded: [UInt8] {
-        var fields = RemotePrincipal(call.caller.subject, sourceARN: call.caller.source).json
+    func encoded(by decider: PolicyDecider) -> [UInt8] {
+        var principal = RemotePrincipal(call.caller.subject, sourceARN: call.caller.source)
+        principal.session = decider.remoteSession(of: call.caller.subject)
+        var fields = principal.json
         fields.put("operation", name)
         fields.put("userID", call.caller.userID)
         fields.put("region", call.region)

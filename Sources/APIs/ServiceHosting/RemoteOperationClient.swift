@@ -101,7 +101,7 @@ final class RemoteOperationClient: APIService {
                 answer(RemoteOperation.result(bytes, of: operation) ?? .failure(AWSError(.outcomeUnknown, text)))
             }
         }
-        let body = request.encoded
+        let body = request.encoded(by: router.decider)
         guard body.count <= CallFrame.maximumBodyBytes else {
             let text = "A request for another cell can have at most \(CallFrame.maximumBodyBytes) bytes as JSON."
             return answer(.failure(AWSError(.requestTooLarge, text)))

@@ -10,6 +10,8 @@ public struct PrincipalAttributes: Sendable, Equatable {
     public var tags: [(key: String, value: String)]
     /// Its unique id; nil derives one from the name.
     public var userID: String?
+    /// The names that a user had before it was renamed or got another path. They restrict access, and never grant it.
+    public var formerNames: [String] = []
 
     /// Creates attributes.
     public init(
@@ -27,7 +29,7 @@ public struct PrincipalAttributes: Sendable, Equatable {
     /// Compares member by member.
     public static func == (left: PrincipalAttributes, right: PrincipalAttributes) -> Bool {
         left.organizationID == right.organizationID && left.organizationPaths == right.organizationPaths
-            && left.userID == right.userID
+            && left.userID == right.userID && left.formerNames == right.formerNames
             && left.tags.elementsEqual(right.tags) { $0.key == $1.key && $0.value == $1.value }
     }
 }

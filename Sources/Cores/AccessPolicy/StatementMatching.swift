@@ -18,6 +18,9 @@ enum PrincipalMatch: UInt8, Comparable, Sendable {
 extension PolicyTables {
     func principalMatch(_ statement: CompiledStatement, _ principal: Principal.Storage) -> PrincipalMatch {
         guard statement.hasPrincipals else { return .direct }
+        if statement.isDeny != statement.notPrincipals, namesFormerly(statement, principal) {
+            return statement.isDeny ? .direct : .none
+        }
         if principal.kind == .federated, !statement.isDeny {
             // A provider may issue tokens to anybody, so no wildcard admits them.
             let isNamed = principals[statement.principals.range].contains {
@@ -53,6 +56,19 @@ extension PolicyTables {
             guard principal.kind == .federated else { return .none }
             return matches(pool.span.extracting(named.text.range), principal.arn, principal) ? .direct : .none
         case .nobody: return .none
+        }
+    }
+
+    /// Whether a statement names a user by a name that it had earlier, with any path.
+    private func namesFormerly(_ statement: CompiledStatement, _ principal: Principal.Storage) -> Bool {
+        guard !principal.attributes.formerNames.isEmpty, let account = principal.account else { return false }
+        let users = ":iam::\(account):user/".utf8
+        return principals[statement.principals.range].contains { named in
+            let arn = pool[named.text.range]
+            guard named.kind == .arn, arn.starts(with: users), let slash = arn.lastIndex(of: UInt8(ascii: "/")) else {
+                return false
+            }
+            return principal.attributes.formerNames.contains { $0.utf8.elementsEqual(arn[(slash + 1)...]) }
         }
     }
 

@@ -36,7 +36,7 @@ extension AccessRequest {
         // Rules and schedules have neither a connection nor a session of STS.
         if source != nil { return keys }
         keys.insert(.sourceAddress)
-        if !session.isEmpty { keys.insert(.session) }
+        if !session.isEmpty, FormerNames.read(session).isEmpty { keys.insert(.session) }
         if !action.hasPrefix("sqs:"), !action.hasPrefix("lambda:") { keys.insert(.clientHeaders) }
         return keys
     }

@@ -151,6 +151,7 @@ final class IdentityResolver {
         var attributes = directory.attributes(of: name.account)
         attributes.tags = declaration.tags.map { ($0.key, $0.value) }
         attributes.userID = stored.id
+        attributes.formerNames = stored.formerNames
         let compiled = declaration.policies.compactMap { compile($0) }
         let boundary = declaration.permissionsBoundary.flatMap { compile($0) }
         return Identity(
@@ -222,6 +223,7 @@ final class IdentityResolver {
         }
         guard let name = PrincipalName(arn), name.account == account else { return nil }
         guard name.kind == .role else {
+            attributes.formerNames = FormerNames.read(session)
             return .user(name.name, path: name.path, of: account, attributes: attributes, partition: name.partition)
         }
         guard !session.isEmpty else { return nil }

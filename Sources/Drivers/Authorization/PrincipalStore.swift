@@ -22,6 +22,8 @@ package struct StoredPrincipal {
     package var declaration: PrincipalDeclaration
     package var id: String
     package var maximumSessionSeconds: Int = RoleFacts.defaultSessionSeconds
+    /// See ``PrincipalAttributes/formerNames``.
+    package var formerNames: [String] = []
     /// The name or ARN of each identity policy.
     package var policyNames: [String] = []
     /// Whether one of its groups or policies is missing. That may have had a Deny, so all requests are refused.

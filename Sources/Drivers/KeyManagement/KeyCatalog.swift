@@ -59,6 +59,9 @@ package final class KeyCatalog {
     /// Creates the services that own the rows of keys. Call it once.
     package func makeServices() -> [any DurableService] { [keys, aliases, KeyLifecycle(self)] }
 
+    /// The keys of all accounts, in no order.
+    package var allKeys: [ResourceKey] { Array(addresses.values) }
+
     package subscript(address: ResourceKey) -> ManagedKey? { keys[address] }
 
     package subscript(arn arn: String) -> ManagedKey? { addresses[arn].flatMap { keys[$0] } }

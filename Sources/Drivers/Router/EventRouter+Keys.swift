@@ -17,6 +17,27 @@ extension EventRouter {
         }
         keys.isInUse = { [weak context] in context?.isInUse($0) ?? true }
         queues.keyFault = { [keys] queue in keys.key(of: KeyedResource(queue)).flatMap(keys.fault(of:)) }
+        registerPolicies { [keys] in keys.storedPolicies }
+    }
+}
+
+extension KeyCatalog {
+    fileprivate var storedPolicies: [StoredPolicy] {
+        allKeys.compactMap { address in
+            guard let text = self[address]?.policy else { return nil }
+            return StoredPolicy(of: address.kmsARN, text: text) { [keys] edit, completion in
+                keys.put(address) { current throws(ResourceError) in
+                    guard var key = current else { throw .notFound(address) }
+                    key.policy = key.policy.map(edit)
+                    return key
+                } completion: { result in
+                    switch result {
+                    case .success, .failure(.notFound): completion(nil)
+                    case .failure(let error): completion(error)
+                    }
+                }
+            }
+        }
     }
 }
 

@@ -101,7 +101,9 @@ extension EventRouter {
                 id: DeliveryID(event: sequence, target: 0),
                 sourceAccount: putter.account,
                 principal: putter.arn,
-                session: putter.session,
+                session: putter.session.isEmpty
+                    ? context.decider.remoteSession(of: .principal(arn: putter.arn, account: putter.account))
+                    : putter.session,
                 bus: address.arn,
                 traceHeader: entry.traceHeader ?? "",
                 envelope: envelope

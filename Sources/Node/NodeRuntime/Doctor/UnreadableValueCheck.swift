@@ -1,7 +1,6 @@
 import AccessPolicy
 import EventModel
 import IAM
-import KeyManagement
 import Router
 import SansIO
 import ServiceKit
@@ -34,9 +33,6 @@ final class UnreadableValueCheck {
             }
             guard let account = accounts.popLast() else { return completion(findings) }
             pending = router.iam.namedPolicies(of: account)
-            for address in router.keys.keys.keys(of: account) {
-                if let text = router.keys[address]?.policy { pending.append(Self.policy(of: address.kmsARN, text)) }
-            }
         }
         router.context.clock.yield { [self] in run(completion: completion) }
     }

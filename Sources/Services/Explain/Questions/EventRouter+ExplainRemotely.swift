@@ -27,7 +27,7 @@ extension EventRouter {
         else { return completion(explanation) }
         let entry: ForwardEntry
         do throws(AccessQuestion.Fault) {
-            entry = try question.entry(for: bus, now: now)
+            entry = try question.entry(for: bus, now: now, decider)
         } catch {
             explanation.lines.insert("that cell was not asked: \(error)", at: 0)
             return completion(explanation)
@@ -87,7 +87,8 @@ extension AccessQuestion {
     }
 
     /// An event of the principal as a remote cell would get it: from a rule if the context says so, otherwise from a caller.
-    fileprivate func entry(for bus: BusAddress, now: Timestamp) throws(Fault) -> ForwardEntry {
+    fileprivate func entry(for bus: BusAddress, now: Timestamp, _ decider: PolicyDecider) throws(Fault) -> ForwardEntry
+    {
         guard action.lowercased() == "events:putevents" else {
             throw Fault(description: "another cell can be asked only about events:PutEvents")
         }
@@ -95,7 +96,7 @@ extension AccessQuestion {
         var session = ""
         let principal: String
         switch subject {
-        case .principal(let arn, _): principal = arn
+        case .principal(let arn, _): (principal, session) = (arn, decider.remoteSession(of: subject))
         case .role(let arn, let name, _), .remote(let arn, let name, _, _):
             principal = arn
             session = name

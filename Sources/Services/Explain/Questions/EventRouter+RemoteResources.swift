@@ -20,7 +20,9 @@ extension EventRouter {
         completion: @escaping (AccessExplanation) -> Void
     ) {
         guard let forwarder, catalog.state.accounts.contains(subject.account) else { return completion(explanation) }
-        var fields = RemotePrincipal(subject, sourceARN: question.first("aws:SourceArn")).json
+        var sender = RemotePrincipal(subject, sourceARN: question.first("aws:SourceArn"))
+        sender.session = decider.remoteSession(of: subject)
+        var fields = sender.json
         fields["action"] = .string(question.action)
         fields["resource"] = .string(question.resource)
         for key in Self.carriedKeys { fields[key] = question.first(key).map(JSONValue.string) }

@@ -26,6 +26,8 @@ package struct IAMIdentity {
     package let id: String
     package var name: String
     package var path: String
+    /// The names under which a user had another ARN. A Deny of any of them still holds.
+    var formerNames: Set<String> = []
     /// In seconds since 1970, like all times in IAM's records.
     package let created: Int
     package var tags: [Tag] = []
@@ -78,6 +80,7 @@ extension IAMIdentity: IAMRecord, TaggedRecord {
         self.init(kind: kind, id: id, name: name, path: path, created: created)
         (inlinePolicies, attachedPolicies, self.groups) = (inline, Set(attached), Set(groups))
         (boundary, description) = (object["boundary"]?.string, object["description"]?.string)
+        formerNames = Set(object["formerNames"]?.texts ?? [])
         guard kind == .role else { return }
         guard let text = object["trust"]?.string, let ids = object["trustedIDs"]?.textMap,
             let seconds = object["sessionSeconds"]?.integer
@@ -93,6 +96,7 @@ extension IAMIdentity: IAMRecord, TaggedRecord {
         ]
         object["boundary"] = boundary.map(JSONValue.string)
         object["description"] = description.map(JSONValue.string)
+        if !formerNames.isEmpty { object["formerNames"] = JSONValue(texts: formerNames.sorted()) }
         guard let trust else { return object }
         object["trust"] = .string(trust.text)
         object["trustedIDs"] = JSONValue(textMap: trust.principalIDs)

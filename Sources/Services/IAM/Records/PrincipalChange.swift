@@ -8,7 +8,7 @@ struct PrincipalChange: Equatable {
     private let new: String
     /// How the resource part of a role's sessions begins.
     private let sessionPrefix: String?
-    private let isDeletion: Bool
+    let isDeletion: Bool
 
     /// `renamed` is nil for a deletion. The result is nil if no policy can be affected.
     init?(_ identity: IAMIdentity, to renamed: IAMIdentity?, in account: AccountID) {
@@ -35,13 +35,11 @@ struct PrincipalChange: Equatable {
 
     private func statement(_ value: JSONValue) -> JSONValue {
         guard var statement = value.object else { return value }
-        // A deletion edits only where being named is an advantage, so that recreating a principal escapes no Deny.
-        let granting = statement["Effect"]?.string == "Allow" ? "Principal" : "NotPrincipal"
-        for field in isDeletion ? [granting] : ["Principal", "NotPrincipal"] {
-            guard var principals = statement[field]?.object, let names = principals["AWS"] else { continue }
-            principals["AWS"] = Self.map(names, principal)
-            statement[field] = .object(principals)
-        }
+        // Only where being named is an advantage. A Deny keeps the name: it holds for a namesake, and follows the former names.
+        let field = statement["Effect"]?.string == "Allow" ? "Principal" : "NotPrincipal"
+        guard var principals = statement[field]?.object, let names = principals["AWS"] else { return value }
+        principals["AWS"] = Self.map(names, principal)
+        statement[field] = .object(principals)
         return .object(statement)
     }
 

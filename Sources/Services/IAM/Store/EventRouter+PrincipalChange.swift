@@ -1,4 +1,6 @@
 import AccessPolicy
+import Authorization
+import EventModel
 import Router
 import SansIO
 import ServiceKit
@@ -27,10 +29,15 @@ extension EventRouter {
                 ["resource": policy.resourceARN(), "reason": reason]
             )
         }
-        let edit = { (text: String) -> String in
+        let edit = { [self] (text: String) -> String in
             let edited = change.applied(to: text) ?? text
-            guard edited.utf8.count > PolicyDocument.maximumBytes else { return edited }
-            skip("the policy would be too long")
+            if edited.utf8.count > PolicyDocument.maximumBytes {
+                skip("the policy would be too long")
+            } else if change.isDeletion, locksKey(edited, of: policy.resourceARN()) {
+                skip("nobody else could change the policy of the key")
+            } else {
+                return edited
+            }
             return text
         }
         policy.update(edit) { [self] failure in
@@ -42,6 +49,30 @@ extension EventRouter {
                 return completion(IAMError(error.code, "A resource policy names this principal. \(error.message)"))
             }
             clock.yield { [self] in update(policies.dropFirst(), for: change, completion: completion) }
+        }
+    }
+
+    /// Whether a resource is a key, and none of the principals in a policy could replace it. Nobody can undo that.
+    private func locksKey(_ policy: String, of arn: String) -> Bool {
+        guard let parsed = ARN(arn), parsed.service == "kms", let account = AccountID(parsed.account) else {
+            return false
+        }
+        var key = resources.resource(named: arn, caller: account, region: nil)
+        key.policy = policy
+        let statements = PolicyDocument(stored: policy, attachment: .resource)?.statements ?? []
+        let named = statements.flatMap { $0.principals?.names ?? [] }.compactMap { PrincipalName($0.text) }
+        let subjects: [AccessRequest.Subject] = named.filter { iam.principalID($0.arn, in: account) != nil }.map {
+            $0.kind == .role
+                ? .role(arn: $0.arn, session: "any", account: account) : .principal(arn: $0.arn, account: account)
+        }
+        return !(subjects + [.principal(arn: "arn:aws:iam::\(account):root", account: account)]).contains {
+            let request = AccessRequest(
+                subject: $0,
+                action: "kms:PutKeyPolicy",
+                resource: key,
+                origin: .node(in: parsed.region)
+            )
+            return decider.decideResourcePolicy(request).isAllowed
         }
     }
 }

@@ -20,6 +20,7 @@ extension IAMStore: PrincipalStore {
         declaration.trustPolicy = identity.trust?.text
         var principal = StoredPrincipal(declaration, id: identity.id)
         principal.maximumSessionSeconds = identity.maximumSessionSeconds
+        principal.formerNames = identity.formerNames.sorted()
         principal.policyNames = policies.map(\.name)
         principal.isIncomplete =
             groups.count < identity.groups.count || declaration.policies.count < policies.count

@@ -17,6 +17,8 @@ package final class IAMStore {
     let providers: ResourceTable<OIDCProvider>
     package let placeholders: PlaceholderRoles
     private(set) var indexes: [AccountID: AccountIndex] = [:]
+    /// For each account in which a user is being renamed, the changes that wait for that.
+    var awaitingRename: [AccountID: [() -> Void]] = [:]
     /// The keys that requests have named since the start.
     var openKeys: [String: OpenKey] = [:]
     /// Changes whenever an ``OpenKey`` may be out of date.

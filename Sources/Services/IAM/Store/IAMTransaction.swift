@@ -36,6 +36,7 @@ package final class IAMTransaction {
 
     package func save(_ identity: IAMIdentity) throws(IAMError) {
         try requireStored(identity)
+        var identity = identity
         let (kind, limits) = (identity.kind, identity.kind.traits)
         if let other = store.identity(kind, named: identity.name, in: account), other.id != identity.id {
             let place = other.declaration == nil ? "" : " The operator has declared it in the configuration."
@@ -43,6 +44,8 @@ package final class IAMTransaction {
         }
         if let former = store.identity(id: identity.id, in: account) {
             principalChange = PrincipalChange(former, to: identity, in: account)
+            if principalChange != nil { identity.formerNames.insert(former.name) }
+            try IAMError.check(identity.formerNames.count, atMost: FormerNames.maximum, "FormerNamesPerUser")
         } else {
             let count = store.indexes[account]?.names[kind]?.count ?? 0
             try IAMError.check(count + 1, atMost: limits.perAccount, "\(kind.title)sPerAccount")
@@ -230,6 +233,15 @@ extension IAMStore {
         completion: @escaping (Result<Output, IAMError>) -> Void
     ) {
         router.credentialStorage.changes.run(for: account.number) { [self, router] end in
+            // A rename edits policies between two turns. Another change must not take either name meanwhile.
+            if applied?.isDeletion == false {
+                for resume in awaitingRename.removeValue(forKey: account) ?? [] { router.clock.yield(then: resume) }
+            } else if awaitingRename[account] != nil {
+                awaitingRename[account]?.append { [self] in
+                    change(account, remoteIDs: remoteIDs, after: applied, body, completion: completion)
+                }
+                return end {}
+            }
             let transaction = IAMTransaction(self, account)
             transaction.remoteIDs = remoteIDs
             let output: Output
@@ -252,10 +264,14 @@ extension IAMStore {
                 }
             }
             if let pending = transaction.principalChange, pending != applied {
+                if !pending.isDeletion { awaitingRename[account] = [] }
                 return end {
                     router.updatePolicies(for: pending) { [self] error in
-                        if let error { return completion(.failure(error)) }
-                        change(account, remoteIDs: remoteIDs, after: pending, body, completion: completion)
+                        let rest = { (change: IAMTransaction) throws(IAMError) -> Output in
+                            if let error { throw error }
+                            return try body(change)
+                        }
+                        change(account, remoteIDs: remoteIDs, after: pending, rest, completion: completion)
                     }
                 }
             }
