@@ -1,5 +1,5 @@
 # An event goes from account a (111122223333) to a queue of account b (444455556666). Sourced by deploy/run, which sets
-# $data and $endpoint. Everything may exist from an earlier run.
+# $busbar, $data and $endpoint. Everything may exist from an earlier run.
 
 # `aws`, or its path when it is not the one on the PATH.
 display_aws() {
@@ -40,10 +40,9 @@ show_instructions() {
 
 ==> The node keeps running (process $node_pid); Ctrl-C stops it. In another terminal:
 
-  export AWS_CONFIG_FILE=$data/aws/config
-  export AWS_SHARED_CREDENTIALS_FILE=$data/aws/credentials
-  $(display_aws) --endpoint-url $endpoint --profile a events list-event-buses
-  $(display_aws) --endpoint-url $endpoint --profile b sqs list-queues
+  eval "\$($(printf '%q env --data %q' "$busbar" "$data"))"
+  aws --profile a events list-event-buses
+  aws --profile b sqs list-queues
   curl -s $endpoint/metrics
 
 INSTRUCTIONS

@@ -52,12 +52,13 @@ struct DevCommand: AsyncParsableCommand {
         configuration.serviceEvents = [ServiceEventGrant(account: nil, name: nil, sources: serviceEvents)]
         try configuration.addIdentities(environment: ProcessInfo.processInfo.environment)
         let ready = environment
+        let setup = DevelopmentTerminal(data: data).invocation
         try await NodeProcess(
             configuration,
             ready: { node in
                 do {
                     try ready.writeProfiles(endpoint: "http://127.0.0.1:\(node.listeners.servers[0].port)")
-                    StandardStreams.printLines(ready.instructions(node) + "\n")
+                    StandardStreams.printLines(ready.instructions(node, setup: setup) + "\n")
                     fflush(nil)
                 } catch {
                     print("The AWS profiles could not be written: \(error)")

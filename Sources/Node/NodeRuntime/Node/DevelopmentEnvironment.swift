@@ -127,10 +127,15 @@ package struct DevelopmentEnvironment: Sendable {
         return configuration
     }
 
-    private var profileDirectory: URL { directory.appendingPathComponent("aws", isDirectory: true) }
+    /// The AWS profiles in a data directory.
+    package static func profileFiles(in directory: URL) -> (config: URL, credentials: URL) {
+        (directory.appendingPathComponent("aws/config"), directory.appendingPathComponent("aws/credentials"))
+    }
 
     package func writeProfiles(endpoint: String) throws {
-        try FileManager.default.createDirectory(at: profileDirectory, withIntermediateDirectories: true)
+        let files = Self.profileFiles(in: directory)
+        let folder = files.config.deletingLastPathComponent()
+        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         // Otherwise, version 1 of the `aws` command fetches values that begin with http://, such as the URL of a webhook.
         let config = profiles.map { profile in
             "[profile \(profile.name)]\nregion = us-east-1\noutput = json\nendpoint_url = \(endpoint)\n"
@@ -139,18 +144,12 @@ package struct DevelopmentEnvironment: Sendable {
         let credentials = profiles.map { profile in
             "[\(profile.name)]\naws_access_key_id = \(profile.accessKeyID)\naws_secret_access_key = \(profile.secret)\n"
         }
-        try Self.write(
-            Data(config.joined(separator: "\n").utf8),
-            to: profileDirectory.appendingPathComponent("config")
-        )
-        try Self.write(
-            Data(credentials.joined(separator: "\n").utf8),
-            to: profileDirectory.appendingPathComponent("credentials")
-        )
+        try Self.write(Data(config.joined(separator: "\n").utf8), to: files.config)
+        try Self.write(Data(credentials.joined(separator: "\n").utf8), to: files.credentials)
     }
 
-    /// The text that `busbar dev` prints when the node is ready.
-    package func instructions(_ node: RunningNode) -> String {
+    /// The text that `busbar dev` prints when the node is ready. `setup` is the command that sets up a terminal.
+    package func instructions(_ node: RunningNode, setup: String) -> String {
         let http = "http://127.0.0.1:\(node.listeners.servers[0].port)"
         let https =
             node.listeners.servers.count > 1
@@ -169,12 +168,10 @@ package struct DevelopmentEnvironment: Sendable {
               as b   \(http)/console/#/link/\(linkCodes[1])
 
             In another terminal:
-              export AWS_CONFIG_FILE=\(profileDirectory.appendingPathComponent("config").path)
-              export AWS_SHARED_CREDENTIALS_FILE=\(profileDirectory.appendingPathComponent("credentials").path)
+              \(setup)
             and then for example:
-              aws --endpoint-url \(http) --profile b sqs list-queues
-              aws --endpoint-url \(http) --profile a events list-event-buses
-            (some versions of aws ignore the endpoint of the profile and call AWS without --endpoint-url)
+              aws --profile b sqs list-queues
+              aws --profile a events list-event-buses
 
             """
     }
