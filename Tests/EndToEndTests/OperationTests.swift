@@ -51,6 +51,12 @@ private let members = (1...3).map { "west/west-\($0)=*" }
         )
     }
 
+    @Test(arguments: ["manual_examples.py", "manual_programs.py", "terminal.py"])
+    func theExamplesWorkAsWritten(script: String) async throws {
+        let busbar = try Tools.busbar().path
+        expectSuccess(try await withNode { node in try node.run(script, [busbar]) })
+    }
+
     @Test func theCommandReferenceIsCurrent() async throws {
         expectSuccess(try await runWithOwnNodes("command_reference.py"))
     }

@@ -1,7 +1,6 @@
 """Types the `sh` blocks of a page into one shell: `tutorial.py PAGE AWS_COMMAND`.
 
-Every command must succeed. The output of a block must contain each line of the `text` block after it, where `…` matches anything.
-Only the ports 8200 to 8299 are replaced, by free ones.
+pages.py says what must hold. Only the ports 8200 to 8299 are replaced, by free ones.
 """
 
 import collections
@@ -14,6 +13,7 @@ import subprocess
 import sys
 
 import by_hand  # noqa: F401
+import pages
 from harness import check
 from runbook import ROOT, WORK, unused_ports
 
@@ -34,8 +34,7 @@ checkout.mkdir()
 
 ports = collections.defaultdict(unused_ports().__next__)
 text = re.sub(r"\b82\d\d\b", lambda port: str(ports[port[0]]), (ROOT / page).read_text())
-steps = re.findall(r"^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```)?", text, re.MULTILINE | re.DOTALL)
-check(sum(bool(expected) for _, expected in steps) == text.count("```text") > 0, "each text block must follow an sh block")
+steps = pages.steps(text)
 script = WORK / "typed.sh"
 script.write_text("".join(f"{commands}echo '{END}'\n" for commands, _ in steps))
 
@@ -43,6 +42,8 @@ script.write_text("".join(f"{commands}echo '{END}'\n" for commands, _ in steps))
 signal.pthread_sigmask(signal.SIG_SETMASK, ())
 environment = {**os.environ, "PATH": f"{programs}:{os.environ['PATH']}", "no_proxy": "*"}
 environment.update(TMPDIR=str(WORK), HOME=str(WORK))
+# Readers come from the quickstart's terminal, which names another node.
+environment.update(AWS_PROFILE="a", AWS_ENDPOINT_URL="http://127.0.0.1:1", BUSBAR_ADMIN="http://127.0.0.1:1")
 with (WORK / "printed").open("w") as printed:
     shell = subprocess.Popen(
         ["timeout", "200", "bash", "-e", script], cwd=checkout, env=environment,
@@ -57,6 +58,6 @@ with (WORK / "printed").open("w") as printed:
 outputs = (WORK / "printed").read_text().split(END)
 logs = "".join(f"\n{log.name}:\n{log.read_text()[-2000:]}" for log in WORK.glob("*/*.log"))
 for (commands, expected), output in zip(steps, outputs[:-1], strict=False):
-    for line in expected.splitlines():
-        check(re.search(".*".join(map(re.escape, line.split("…"))), output), f"{commands}\ndid not print\n{line}\nbut{output}{logs}")
+    line = pages.missing_line(expected, output)
+    check(line is None, f"{commands}\ndid not print\n{line}\nbut{output}{logs}")
 check(status == 0, f"block {len(outputs)} ended with status {status}:{outputs[-1]}{logs}")
