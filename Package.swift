@@ -173,7 +173,7 @@ let modules: [Target] = [
     library(.apis, "PipesAPI", ["Pipes", "ServiceHosting"]),
     library(.apis, "QueuesAPI", ["AWSWire", "Checksums", "KeyManagement"]),
     library(.apis, "SchedulerAPI", ["AWSWire", "Router"]),
-    library(.apis, "ServiceHosting", ["AWSWire", "Polling"]),
+    library(.apis, "ServiceHosting", ["AWSWire", "Polling", "Sessions"]),
     library(
         .apis,
         "ServiceRegistry",

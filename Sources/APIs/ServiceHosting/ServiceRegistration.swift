@@ -1,4 +1,6 @@
 import AWSWire
+import AccessPolicy
+import Authorization
 import EventModel
 import Router
 import Schedules
@@ -70,5 +72,6 @@ extension [ServiceRegistration] {
             front.serve(RemoteOperationClient(api, router: router))
             RemoteOperationServer(model, front: front, router: router)
         }
+        router.decider.vocabulary = PolicyVocabulary(of: front.services.all.map(\.model))
     }
 }

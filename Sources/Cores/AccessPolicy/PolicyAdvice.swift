@@ -63,16 +63,18 @@ extension PolicyAdvice.Warning: CustomStringConvertible {
 
 extension PolicyDocument {
     /// The search for a similar name is slow, so only the first warnings get one.
-    private static let maximumSuggestions: Int = 20
+    private static let maximumSuggestions: Int = 50
 
     /// Warnings about the policy, by statement in order.
     public func advice(with vocabulary: PolicyVocabulary) -> [PolicyAdvice] {
-        var advice: [PolicyAdvice] = []
+        var (advice, count): ([PolicyAdvice], Int) = ([], 0)
         for (index, statement) in statements.enumerated() {
             let advisor = StatementAdvisor(statement: statement, version: version)
             var seen: Set<PolicyAdvice.Warning> = []
             for warning in advisor.warnings(with: vocabulary) where seen.insert(warning).inserted {
-                let complete = advice.count < Self.maximumSuggestions ? vocabulary.suggesting(warning) : warning
+                count += 1
+                let complete = count <= Self.maximumSuggestions ? vocabulary.suggesting(warning) : warning
+                if vocabulary.excuses(complete) { continue }
                 advice.append(PolicyAdvice(statementIndex: index, warning: complete))
             }
         }

@@ -40,6 +40,8 @@ public struct PolicyVocabulary: Sendable {
     /// The global keys and those of all actions.
     private let allKeys: [Name]
     private let claims: [String]
+    /// The services of which Busbar has only a part. Only a name that resembles one of its actions is a mistake there.
+    public var partialServices: Set<String> = []
 
     /// Creates a vocabulary without actions, with which no name gets a warning.
     public init() { self.init(actions: [:], globalKeys: [], identityClaims: []) }
@@ -62,7 +64,13 @@ public struct PolicyVocabulary: Sendable {
 
     /// Why no request has an action; nil for one that may exist.
     public func fault(inAction name: String) -> String? {
-        warning(aboutAction: name).map { suggesting($0).description }
+        warning(aboutAction: name).map(suggesting).flatMap { excuses($0) ? nil : $0.description }
+    }
+
+    /// Whether a warning is about an action that AWS may have.
+    func excuses(_ warning: PolicyAdvice.Warning) -> Bool {
+        guard case .unknownAction(let name, nil) = warning else { return false }
+        return partialServices.contains(Name(name).service)
     }
 
     func serves(_ service: String) -> Bool { services[service] != nil }
@@ -101,7 +109,11 @@ public struct PolicyVocabulary: Sendable {
     func suggesting(_ warning: PolicyAdvice.Warning) -> PolicyAdvice.Warning {
         switch warning {
         case .unknownAction(let name, nil):
-            return .unknownAction(name, meant: Self.closest(to: name, among: services[Name(name).service] ?? []))
+            let (given, most) = (Name(name), partialServices.contains(Name(name).service) ? 2 : name.utf8.count / 3)
+            let names = (services[given.service] ?? []).filter { abs($0.lowered.count - given.lowered.count) <= most }
+            let meant = Self.closest(to: name, among: names)
+            let isNear = meant.map { Suggestion.distance($0.lowercased(), name.lowercased()) <= most } ?? false
+            return .unknownAction(name, meant: isNear ? meant : nil)
         case .unknownConditionKey(let key, let holds, let effect, nil):
             return .unknownConditionKey(key, holds: holds, effect: effect, meant: closestKey(to: key))
         default: return warning

@@ -4,6 +4,13 @@ import SansIO
 
 /// The only place that builds a condition context. `docs/reference/condition-keys.md` lists its keys.
 extension PolicyDecider {
+    /// The keys that any action may have, besides those of the principal. One that ends in `/` is a prefix.
+    package static let globalKeys: [String] = [
+        "aws:SecureTransport", "aws:RequestedRegion", "aws:SourceIp", "aws:UserAgent", "aws:Referer", "aws:SourceArn",
+        "aws:SourceAccount", "aws:SourceOrgID", "aws:ViaAWSService", "aws:CurrentTime", "aws:EpochTime",
+        "aws:ResourceTag/", "aws:TokenIssueTime", "aws:SourceIdentity", "aws:FederatedProvider",
+    ]
+
     /// A request as the policy engine takes it. The principal brings the keys that describe it.
     func authorizationRequest(_ request: AccessRequest, by principal: Principal) -> AuthorizationRequest {
         var context = ContextBuilder()

@@ -20,6 +20,9 @@ package struct WebIdentity {
         "repository_owner_id", "workflow",
     ]
 
+    /// The claims that become condition keys `ISSUER:CLAIM`.
+    package static let conditionClaims: [String] = ["sub", "aud", "oaud", "amr", "email"] + gitHubClaims
+
     /// Checks the claims of a token whose signature is valid.
     init(_ claims: JSONObject, provider: IdentityProvider, now: Timestamp) throws(WebIdentityFailure) {
         let isListed = { (text: String) in provider.clientIDs.contains { $0.utf8.elementsEqual(text.utf8) } }
