@@ -89,7 +89,7 @@ struct StoryCause {
             advice: isForPeer
                 ? "if the account has moved since then, ask its former cell, which keeps the history: busbar explain \(id)"
                 : "take the EventId from the response of PutEvents, and ask the cell or edge where the event was put. An entry that was "
-                    + "refused has no id; its response has the reason."
+                    + "refused has no id; its response has the reason. If it was put on another account's bus, its owner can ask."
         )
     }
 }
