@@ -1,8 +1,10 @@
 import AccessPolicy
 import Authorization
 import EventModel
+import KeyManagement
 import MemoryPorts
 import Router
+import ServiceKit
 import Testing
 
 /// Condition values that cannot be read, and warnings about policies, through the APIs.
@@ -52,6 +54,20 @@ import Testing
         scene.root("events:PutPermission", "'StatementId':'s','Action':'events:PutEvents','Principal':'*'")
         scene.root("events:RemovePermission", "'StatementId':'s'")
         #expect(scene.error("events:PutEvents", "'Entries':[{\(DenyScene.event)}]").contains("explicit deny"))
+    }
+
+    @Test(arguments: [("$NOW", true), ("2999-01-01", false)])
+    func theRootCanRepairOnlyAKeyPolicyThatFailsClosed(time: String, isRepairable: Bool) throws {
+        let scene = DenyScene()
+        let arn = try #require(scene.root("kms:CreateKey", "")["KeyMetadata"]?.object?["Arn"]?.string)
+        let address = try #require(scene.router.keys.allKeys.first { $0.kmsARN == arn })
+        var key = try #require(scene.router.keys[address])
+        key.policy = Self.denial("'Principal':'*','Action':'*','Resource':'*'", before: time).replacing("'", with: "\"")
+        scene.router.keys.keys.put(address) { [key] _ throws(ResourceError) in key } completion: { _ in }
+        scene.api.shard.run()
+        let root = "arn:aws:iam::\(DenyScene.account):root"
+        #expect(try scene.explain("kms:PutKeyPolicy", arn, as: root) == isRepairable)
+        #expect(try !scene.explain("kms:Decrypt", arn, as: root) && !scene.explain("kms:PutKeyPolicy", arn))
     }
 
     @Test func aDeclaredPolicyLoadsAndDenies() {

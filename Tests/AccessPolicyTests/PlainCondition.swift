@@ -9,7 +9,7 @@ struct PlainCondition {
     private static let unreadable: Set<String> = ["later", "never", "yes", "arn:aws:events:*:rule/*"]
 
     func holds(in effect: PolicyStatement.Effect) -> Bool {
-        let isClosed = effect == .deny || condition.comparison.isNegated
+        let isClosed = (effect == .deny) != condition.comparison.isNegated
         return isClosed && condition.values.contains(where: Self.unreadable.contains) ? effect == .deny : holds
     }
 

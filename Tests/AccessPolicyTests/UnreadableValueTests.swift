@@ -40,7 +40,7 @@ import Testing
 
     @Test(arguments: [
         ("Deny", "DateLessThan", "$NOW"), ("Deny", "DateLessThan", "${aws:CurrentTime}"), ("Deny", "Bool", "yes"),
-        ("Deny", "ForAnyValue:NumericEquals", "1,000"), ("Deny", "NotIpAddress", "10/8"), ("Deny", "Null", "maybe"),
+        ("Deny", "ForAnyValue:NumericEquals", "1,000"), ("Deny", "IpAddress", "10/8"), ("Deny", "Null", "maybe"),
         ("Deny", "BinaryEquals", "%"), ("Deny", "ArnLike", "arn:aws:sqs:*:q"), ("Allow", "NumericNotEquals", ""),
         ("Allow", "DateNotEqualsIfExists", "soon"), ("Allow", "NotIpAddress", "10.0.0.0/33"),
         ("Allow", "ForAllValues:ArnNotLike", "$ROLE"),
@@ -61,6 +61,13 @@ import Testing
 
     @Test func theOtherAlternativesOfAnAllowStillGrant() throws {
         let policy = try policy("Allow", "IpAddress", ["10/8", "11.0.0.0/8"])
+        #expect(try PolicyDocument(parsing: policy.document.text).unreadableValues.count == 1)
+        #expect(explain(policy, "11.0.0.1").decision.isAllowed)
+        #expect(!explain(policy, "10.0.0.1").decision.isAllowed)
+    }
+
+    @Test func theOtherExceptionsOfADenyStillHold() throws {
+        let policy = try policy("Deny", "NotIpAddress", ["10/8", "11.0.0.0/8"])
         #expect(try PolicyDocument(parsing: policy.document.text).unreadableValues.count == 1)
         #expect(explain(policy, "11.0.0.1").decision.isAllowed)
         #expect(!explain(policy, "10.0.0.1").decision.isAllowed)

@@ -36,9 +36,9 @@ public struct UnreadableValue: Sendable, Hashable, CustomStringConvertible {
 }
 
 extension ConditionOperator {
-    /// Whether an unreadable value decides the condition against the caller. Among the alternatives of an `Allow`, leaving it
-    /// out only grants less, so the other values still count.
-    func failsClosed(isDeny: Bool) -> Bool { isDeny || isNegated }
+    /// Whether an unreadable value decides the condition against the caller. Among the alternatives of an `Allow`, or the exceptions
+    /// of a `Deny`, leaving it out only grants less, so the other values still count.
+    func failsClosed(isDeny: Bool) -> Bool { isDeny != isNegated }
 }
 
 extension PolicyStatement.Condition {

@@ -149,7 +149,8 @@ public final class PolicyDecider: AccessDecider {
         }
         // A remote node owns no resource, even if its certificate covers the owner: the resource's policy must allow it.
         if case .remote = request.subject { policies.demandsResourceGrant = true }
-        switch Self.isAboveThePolicy(request) ? nil : entry(request.policy) {
+        let isAbove = Self.isAboveThePolicy(request) || repairsKeyPolicy(request)
+        switch isAbove ? nil : entry(request.policy) {
         case nil: break
         case .policy(let compiled)?: policies.resource = compiled
         // A policy that cannot be read allows nothing.
@@ -162,7 +163,7 @@ public final class PolicyDecider: AccessDecider {
                     + "values of the request with the policies exceeds the limit of comparisons"
             )
         }
-        if request.policy != nil, request.action.hasBytePrefix("kms:") {
+        if request.policy != nil, !isAbove, request.action.hasBytePrefix("kms:") {
             // Identity policies and the root count only where the key policy allows them (spec: kms §3).
             var alone = ApplicablePolicies(
                 resource: policies.resource,
@@ -210,6 +211,16 @@ public final class PolicyDecider: AccessDecider {
             return false
         }
         return request.action.hasBytePrefix("sqs:") && isRoot(arn) && rootActions.contains(request.action)
+    }
+
+    /// A stored value that fails closed can deny everything to everybody, and a locked key would take its data with it.
+    private func repairsKeyPolicy(_ request: AccessRequest) -> Bool {
+        guard request.action.hasBytePrefix("kms:"), ["kms:GetKeyPolicy", "kms:PutKeyPolicy"].contains(request.action),
+            case .principal(let arn, request.resourceAccount) = request.subject, Self.isRoot(arn),
+            case .policy(let compiled)? = entry(request.policy)
+        else { return false }
+        // No request can store such a policy, so nobody can use this to get around a valid one.
+        return (try? PolicyDocument(parsingQueuePolicy: compiled.document.text)) == nil
     }
 
     private static func refusal(_ question: AuthorizationRequest, missing: PolicyKind) -> String {
