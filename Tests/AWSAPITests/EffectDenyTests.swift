@@ -124,7 +124,7 @@ extension EffectScene {
         for name in ["aws:SourceIp", "aws:UserAgent", "aws:Referer"] { add(name, Self.client[name], if: hasClient) }
         add("aws:CurrentTime", time)
         add("aws:EpochTime", "\(start.seconds)")
-        add("aws:ViaAWSService", "false")
+        add("aws:ViaAWSService", "false", if: hasClient || route.isByRoot)
         add("aws:SourceArn", actor.source, if: hasSource)
         add("aws:SourceAccount", account, if: hasSource)
         add("aws:SourceOrgID", Self.organization, if: hasSource)

@@ -107,6 +107,12 @@ import Testing
         #expect(scene.error("sqs:TagQueue", "'QueueUrl':'dead','Tags':{'env':'prod','ENV':'test'}").contains(denied))
     }
 
+    @Test func theKeysOfTagsIgnoreCaseBeyondASCII() {
+        let scene = DenyScene()
+        scene.deny("'Action':'*','Resource':'*','Condition':{'StringEquals':{'aws:RequestTag/équipe':'prod'}}")
+        #expect(scene.error("sqs:TagQueue", "'QueueUrl':'dead','Tags':{'Équipe':'prod'}").contains(denied))
+    }
+
     @Test func aDenyOnTheDeclaredNameOfAPrincipalHoldsInEveryPartition() {
         let scene = DenyScene("cn-north-1")
         scene.deny("'Action':'iam:*','Resource':'*','Condition':{'ArnEquals':{'aws:PrincipalArn':'\(scene.alice)'}}")

@@ -60,4 +60,8 @@ private let members = (1...3).map { "west/west-\($0)=*" }
     @Test func theCommandReferenceIsCurrent() async throws {
         expectSuccess(try await runWithOwnNodes("command_reference.py"))
     }
+
+    @Test func theOperationsAgreeWithAWSsAuthorizationReference() async throws {
+        expectSuccess(try await runWithOwnNodes("authorization_reference.py"))
+    }
 }

@@ -207,7 +207,7 @@ install_python_tools() {
     if [ -x "$place/bin/python3" ] && cmp -s "$pins" "$place/requirements.txt"; then return; fi
     # Tests import only a small part of these large packages, so compiling all of them takes longer than it saves.
     local bytecode=--compile
-    case $1 in moto | webhooks | lint) bytecode=--no-compile ;; esac
+    case $1 in moto | webhooks | lint | reference) bytecode=--no-compile ;; esac
     say "Python tools: installing ${pins#"$root"/} into ${place#"$root"/}"
     python3 -m venv --clear "$place" &&
         "$place/bin/pip" install --quiet --disable-pip-version-check --no-deps "$bytecode" --requirement "$pins" &&

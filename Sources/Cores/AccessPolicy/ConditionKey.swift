@@ -7,7 +7,8 @@ public struct ConditionKey: Hashable, Sendable, CustomStringConvertible {
 
     /// Creates a key from its name in any letter case.
     public init(_ name: String) {
-        let lowered = Bytes.lowercasedASCII(name)
+        // The keys of tags can have any letters.
+        let lowered = name.utf8.allSatisfy { $0 < 0x80 } ? Bytes.lowercasedASCII(name) : Array(name.lowercased().utf8)
         known = KnownConditionKey.byName[lowered]
         custom = known == nil ? lowered : []
     }

@@ -16,7 +16,11 @@ extension PolicyDecider {
         var context = ContextBuilder()
         addOrigin(of: request, to: &context.values)
         addSource(of: request, to: &context.values)
-        context.values.add(.viaAWSService, false)
+        switch request.subject {
+        case .principal, .session: context.values.add(.viaAWSService, false)
+        // The usual Deny by address tests this key to spare what services do.
+        case .role, .remote, .service: break
+        }
         context.values.addTime(clock.now)
         if request.action.hasBytePrefix("kms:") {
             context.values.add(conditionKey("kms:CallerAccount"), request.subject.account.description)
