@@ -14,6 +14,11 @@ extension LightNodeTests {
             expectSuccess(try await runWithOwnNodes(script, within: 240))
         }
 
+        @Test(.needsMounts, arguments: ["bubblewrap", "plain"])
+        func functionsDoNotReachEachOther(host: String) async throws {
+            expectSuccess(try await runWithOwnNodes("function_isolation.py", [host]))
+        }
+
         @Test(.long) func largeZipsPassStandbysAndGateways() async throws {
             expectSuccess(try await runWithOwnNodes("function_uploads.py", within: 900))
         }

@@ -130,6 +130,7 @@ class Run:
                 return
             for name in ["python", "moto", "lambda", "cloudevents", "webhooks"] + (["celery"] if self.options.long else []):
                 self.step("install_python_tools", name)
+            self.step("install_function_tools")
             self.step("install_old_aws_clients")
             self.step("install_promtool")
             if self.options.long:

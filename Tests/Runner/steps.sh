@@ -56,6 +56,11 @@ install_web_linters() {
     install_from_conda biome biome=2.4.10
 }
 
+install_function_tools() {
+    install_packages bubblewrap
+    command -v node >/dev/null || install_packages nodejs
+}
+
 install_tinyproxy() {
     [ -x "$tools/tinyproxy/usr/bin/tinyproxy" ] || unpack_packages tinyproxy tinyproxy-bin
 }

@@ -163,7 +163,7 @@ Architecture: $2
 Maintainer: The Busbar developers <busbar@busbar.invalid>
 Installed-Size: $(installed_kilobytes "$tree")
 Depends: $depends, ca-certificates, passwd, tzdata
-Recommends: curl, openssl
+Recommends: bubblewrap, curl, openssl
 Suggests: awscli
 Section: net
 Priority: optional

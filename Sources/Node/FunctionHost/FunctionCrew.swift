@@ -47,7 +47,8 @@ package final class FunctionCrew: Sendable {
                 workers: concurrency,
                 eventLoop: eventLoop
             )
-            let launcher = job.workspace.map { Launcher(job, node: node, workspace: $0, eventLoop: eventLoop) }
+            let workspace = job.command.isEmpty ? job.workspace : nil
+            let launcher = workspace.map { Launcher(job, node: node, workspace: $0, eventLoop: eventLoop) }
             let workers = promises.enumerated().map { index, promise in
                 FunctionWorker(job, node: node, launcher: launcher, name: "\(name)/\(index)", eventLoop: eventLoop) {
                     reason in

@@ -1,6 +1,7 @@
 /// What the workers of one `busbar function run` have in common.
 package struct FunctionJob: Sendable {
     package var name: String
+    /// Empty to run the deployed code.
     package var command: [String]
     /// The variables of the program, without the address of its Runtime API.
     package var environment: [String: String]
@@ -8,7 +9,7 @@ package struct FunctionJob: Sendable {
     /// How long the program may take until it asks for its first event.
     var initTimeout: Duration
     package var handler: String?
-    /// Set to run the deployed code instead of a command.
+    /// Set for deployed code, and for a command that is isolated.
     package var workspace: Workspace?
     /// Tells something to the person who runs the command.
     var say: @Sendable (String) -> Void

@@ -61,6 +61,8 @@ final class FunctionWorker: HTTPRequestHandler {
     private var watchdog: TimerToken?
     /// Doubles whenever it is exceeded, so that a program that is only slow starts in the end.
     private var initTimeout: Duration
+    /// Only the first foreign client is reported, so that it cannot flood the output.
+    private var hasReportedStranger: Bool = false
 
     private static let longestInitTimeout: Duration = .seconds(3_600)
     private static let wait = 20
@@ -131,7 +133,17 @@ extension FunctionWorker {
         var environment = job.environment
         environment["AWS_LAMBDA_RUNTIME_API"] = address
         do {
-            program = try Program(job.command, environment: environment, onEnd: endHandler)
+            if let workspace = job.workspace {
+                program = try Program(
+                    job.command,
+                    environment: environment,
+                    code: nil,
+                    in: workspace,
+                    onEnd: endHandler
+                )
+            } else {
+                program = try Program(job.command, environment: environment, onEnd: endHandler)
+            }
             hasStarted = true
             resetWatchdog()
         } catch {
@@ -255,7 +267,15 @@ extension FunctionWorker {
             switch result {
             case .success(let launch):
                 do {
-                    program = try Program(launch, address: address, onEnd: endHandler)
+                    var environment = launch.environment
+                    environment["AWS_LAMBDA_RUNTIME_API"] = address
+                    program = try Program(
+                        launch.command,
+                        environment: environment,
+                        code: launch.folder,
+                        in: launch.workspace,
+                        onEnd: endHandler
+                    )
                     (current, hasAsked) = (launch, false)
                 } catch {
                     failStart("Runtime.InvalidEntrypoint", "\(error)")
@@ -388,6 +408,10 @@ extension FunctionWorker {
     private static let prefix = "/2018-06-01/runtime/"
 
     func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
+        guard let connection = reply.carrier, admits(connection) else {
+            reply.carrier?.endSoon()
+            return refuse(403, "AccessDenied", "This Runtime API belongs to another program.", reply)
+        }
         guard request.target.hasPrefix(Self.prefix) else { return refuse(404, "NotFound", request.target, reply) }
         let path = request.target.dropFirst(Self.prefix.count).split(separator: "/")
         switch (request.method, path.first, path.last) {
@@ -404,8 +428,22 @@ extension FunctionWorker {
         }
     }
 
+    /// Checks each connection once for each program.
+    private func admits(_ connection: any HTTPConnection) -> Bool {
+        guard let program else { return false }
+        if connection.claim === program { return true }
+        guard let peer = RuntimePeer(connection) else { return false }
+        guard program.admits(peer) else {
+            if !hasReportedStranger { job.say("the Runtime API refused a foreign process of user \(peer.user)") }
+            hasReportedStranger = true
+            return false
+        }
+        connection.claim = program
+        return true
+    }
+
     private func next(_ reply: any HTTPReply) {
-        if launcher != nil, program == nil || isReplacing { return withdraw(reply) }
+        if isReplacing { return withdraw(reply) }
         if let invocation = task?.pending {
             task?.timer.map(clock.cancel)
             (asking, hasAsked) = (reply, true)

@@ -1,7 +1,5 @@
 import EventModel
-import Foundation
 import Functions
-import Glibc
 import NIOCore
 import SansIO
 import Transport
@@ -78,8 +76,8 @@ final class Launcher {
     {
         let (runtime, credentials) = (fields["Runtime"]?.string ?? "", fields["Credentials"]?.object)
         var environment = job.environment
-        environment["HOME"] = workspace.path
-        environment["LD_LIBRARY_PATH"] = "\(folder.path):\(folder.path)/lib"
+        let root = workspace.sandbox == nil ? folder.path : Sandbox.codeFolder
+        environment["LD_LIBRARY_PATH"] = "\(root):\(root)/lib"
         for variable in fields["Environment"]?.object?["Variables"]?.object?.members ?? [] {
             environment[variable.key] = variable.value.string
         }
@@ -87,14 +85,14 @@ final class Launcher {
         environment["AWS_EXECUTION_ENV"] = "AWS_Lambda_\(runtime)"
         environment["AWS_LAMBDA_FUNCTION_VERSION"] = fields["Version"]?.string
         environment["AWS_LAMBDA_FUNCTION_MEMORY_SIZE"] = fields["MemorySize"]?.text
-        environment["LAMBDA_TASK_ROOT"] = folder.path
-        environment["LAMBDA_RUNTIME_DIR"] = workspace.path
+        environment["LAMBDA_TASK_ROOT"] = root
+        environment["LAMBDA_RUNTIME_DIR"] = workspace.runtimeFolder
         environment["AWS_ACCESS_KEY_ID"] = credentials?["AccessKeyId"]?.string
         environment["AWS_SECRET_ACCESS_KEY"] = credentials?["SecretAccessKey"]?.string
         environment["AWS_SESSION_TOKEN"] = credentials?["SessionToken"]?.string
         return Launch(
             id: fields["LaunchId"]?.string ?? "",
-            command: try command(for: runtime, in: folder),
+            command: try command(for: runtime, in: root),
             environment: environment,
             folder: folder,
             workspace: workspace,
@@ -103,21 +101,20 @@ final class Launcher {
         )
     }
 
-    private func command(for runtime: String, in folder: CodeFolder) throws(FunctionNode.Failure) -> [String] {
+    private func command(for runtime: String, in root: String) throws(FunctionNode.Failure) -> [String] {
         switch FunctionRuntime(runtime) {
-        case .python?: [try find("python3", for: runtime), "-u", "-B", workspace.pythonRuntime]
-        case .node?: [try find("node", for: runtime), workspace.nodeRuntime]
-        case .provided?: [folder.path + "/bootstrap"]
+        case .python?: [try find("python3", for: runtime), "-u", "-B", workspace.runtimeFolder + Workspace.pythonName]
+        case .node?: [try find("node", for: runtime), workspace.runtimeFolder + Workspace.nodeName]
+        case .provided?: [root + "/bootstrap"]
         case nil: throw .permanent("this worker does not support the runtime \(runtime)")
         }
     }
 
     /// Searches the worker's `PATH`, not one that the function sets.
     private func find(_ program: String, for runtime: String) throws(FunctionNode.Failure) -> String {
-        let candidates = (job.environment["PATH"] ?? "").split(separator: ":").map { "\($0)/\(program)" }
-        guard let path = candidates.first(where: { access($0, X_OK) == 0 }) else {
+        guard let path = Program.find(program, in: job.environment) else {
             throw .permanent("the runtime \(runtime) needs \(program) on the PATH of the worker on \(Program.hostName)")
         }
-        return path.hasPrefix("/") ? path : "\(FileManager.default.currentDirectoryPath)/\(path)"
+        return path
     }
 }

@@ -11,7 +11,11 @@ package final class Program: Sendable {
         let description: String
     }
 
+    static let missingInterpreter: String = "its interpreter is missing, or its first line ends with CRLF"
+
     private let identifier: pid_t
+    /// Nil for a command that is not isolated.
+    private let workspace: Workspace?
 
     /// The name of this host. Foundation would ask the name servers for it.
     package static var hostName: String {
@@ -33,32 +37,74 @@ package final class Program: Sendable {
         let identifier = try Self.spawn(command, environment) { files in
             posix_spawn_file_actions_addopen(&files, 0, "/dev/null", O_RDONLY, 0)
         }
-        self.init(identifier, onEnd: onEnd)
+        self.init(identifier, workspace: nil, onEnd: onEnd)
     }
 
-    /// Starts deployed code in its folder, as the user of its workspace. `address` is that of its Runtime API.
-    convenience init(_ launch: Launch, address: String, onEnd: @escaping @Sendable (End) -> Void) throws {
-        var environment = launch.environment
-        environment["AWS_LAMBDA_RUNTIME_API"] = address
-        let arguments = launch.command.map { strdup($0) }
+    /// Starts a program as the user of a workspace, with a temporary folder that ends with it. `code` is nil for a command.
+    convenience init(
+        _ command: [String],
+        environment: [String: String],
+        code: CodeFolder?,
+        in workspace: Workspace,
+        onEnd: @escaping @Sendable (End) -> Void
+    ) throws {
+        let scratch = try workspace.makeScratch()
+        let temporary = workspace.sandbox == nil ? scratch : "/tmp"
+        var environment = environment
+        if code == nil { environment["TMPDIR"] = nil }
+        environment.merge(["TMPDIR": temporary, "HOME": temporary]) { given, _ in given }
+        let identifier: pid_t
+        do {
+            identifier =
+                try workspace.sandbox?.spawn(
+                    command,
+                    environment: environment,
+                    code: code?.path,
+                    scratch: scratch,
+                    workspace: workspace.path
+                ) ?? Self.spawn(command, environment, in: code?.path ?? ".", as: workspace.user)
+        } catch {
+            busbar_remove_tree(scratch)
+            throw error
+        }
+        self.init(identifier, workspace: workspace) { end in
+            busbar_remove_tree(scratch)
+            onEnd(end)
+        }
+    }
+
+    private init(_ identifier: pid_t, workspace: Workspace?, onEnd: @escaping @Sendable (End) -> Void) {
+        (self.identifier, self.workspace) = (identifier, workspace)
+        let (watch, isSandboxed) = (ProgramWatch(group: identifier), workspace?.sandbox != nil)
+        Thread { onEnd(Self.wait(for: identifier, watch, isSandboxed: isSandboxed)) }.start()
+    }
+
+    /// The absolute path of an executable file. A name without a slash is looked for on the `PATH` of `environment`.
+    static func find(_ name: String, in environment: [String: String]) -> String? {
+        let folders = (environment["PATH"] ?? "/usr/bin:/bin").split(separator: ":")
+        let candidates = name.contains("/") ? [name] : folders.map { "\($0)/\(name)" }
+        guard let path = candidates.first(where: { access($0, X_OK) == 0 }) else { return nil }
+        return path.hasPrefix("/") ? path : "\(FileManager.default.currentDirectoryPath)/\(path)"
+    }
+
+    /// Starts a process in a session of its own and without privileges. It inherits `file`.
+    static func spawn(
+        _ command: [String],
+        _ environment: [String: String],
+        in folder: String,
+        as user: CodeUser,
+        file: Int32 = -1
+    ) throws -> pid_t {
+        let arguments = command.map { strdup($0) }
         let variables = environment.sorted { $0.key < $1.key }.map { strdup("\($0.key)=\($0.value)") }
         defer { for text in arguments + variables { free(text) } }
-        let (user, group) = (launch.workspace.user, launch.workspace.group)
-        let identifier = busbar_spawn_confined(arguments + [nil], variables + [nil], launch.folder.path, user, group)
+        let identifier = busbar_spawn_confined(arguments + [nil], variables + [nil], folder, user.id, user.group, file)
         guard identifier > 0 else {
-            var reason = String(cString: strerror(-identifier))
-            if identifier == -ENOENT, access(launch.command[0], F_OK) == 0 {
-                reason = "its interpreter is missing, or its first line ends with CRLF"
-            }
-            throw Failure(description: "cannot start \(launch.command[0]): \(reason)")
+            let exists = identifier == -ENOENT && access(command[0], F_OK) == 0
+            let reason = exists ? missingInterpreter : String(cString: strerror(-identifier))
+            throw Failure(description: "cannot start \(command[0]): \(reason)")
         }
-        self.init(identifier, onEnd: onEnd)
-    }
-
-    private init(_ identifier: pid_t, onEnd: @escaping @Sendable (End) -> Void) {
-        self.identifier = identifier
-        let watch = ProgramWatch(group: identifier)
-        Thread { onEnd(Self.wait(for: identifier, watch)) }.start()
+        return identifier
     }
 
     /// Starts a process in a group of its own. `open` sets up its files.
@@ -95,15 +141,17 @@ package final class Program: Sendable {
     }
 
     /// Waits for the end of a program, and ends what is left of its group.
-    private static func wait(for identifier: pid_t, _ watch: ProgramWatch?) -> End {
+    private static func wait(for identifier: pid_t, _ watch: ProgramWatch?, isSandboxed: Bool) -> End {
         var information = siginfo_t()
         // The group keeps its number until the program is taken from the table of processes.
         while waitid(P_PID, id_t(identifier), &information, WEXITED | WNOWAIT) != 0, errno == EINTR {}
         Glibc.kill(-identifier, SIGKILL)
         watch?.end()
         let status = status(of: identifier)
-        let signal = status & 0x7F
-        return signal == 0 ? "exit status \(status >> 8 & 0xFF)" : "signal: \(String(cString: strsignal(signal)))"
+        let code = status >> 8 & 0xFF
+        // Bubblewrap reports a signal as a shell does.
+        let signal = isSandboxed && (129...159).contains(code) ? code - 128 : status & 0x7F
+        return signal == 0 ? "exit status \(code)" : "signal: \(String(cString: strsignal(signal)))"
     }
 
     /// Waits for a process, takes it from the table, and returns how it ended.
@@ -115,7 +163,30 @@ package final class Program: Sendable {
     }
 
     /// Sends a signal to the program and to what it started.
-    func signal(_ number: Int32) { Glibc.kill(-identifier, number) }
+    func signal(_ number: Int32) {
+        guard workspace?.sandbox != nil, number != SIGKILL else {
+            Glibc.kill(-identifier, number)
+            return
+        }
+        // Bubblewrap itself would end at once, and leave the program no time to handle the signal.
+        for process in ProcessTree.members(of: identifier).dropFirst() { Glibc.kill(process, number) }
+    }
+
+    /// Whether a client may use this program's Runtime API.
+    func admits(_ peer: RuntimePeer) -> Bool {
+        guard let workspace else {
+            // A command may change its user, or have a daemon start a container.
+            return [0, geteuid()].contains(peer.user) || hasMember { ProcessTree.user(of: $0) == peer.user }
+        }
+        guard peer.user == workspace.user.id else { return false }
+        return workspace.sandbox == nil || hasMember { ProcessTree.process($0, holdsSocket: peer.inode) }
+    }
+
+    /// Looks twice, because the first look may miss a process.
+    private func hasMember(where test: (pid_t) -> Bool) -> Bool {
+        ProcessTree.members(of: identifier).contains(where: test)
+            || ProcessTree.members(of: identifier).contains(where: test)
+    }
 }
 
 /// Ends a process group when this process is gone, also if that was killed: a shell reads from a pipe that only this process can

@@ -3,32 +3,42 @@ import Foundation
 import Glibc
 import Synchronization
 
-/// The private folder in which a worker keeps deployed code and its runtimes, and the user who runs them.
+/// The private folder with a worker's deployed code, runtimes and temporary files, and the way its programs are isolated.
 package final class Workspace: Sendable {
+    static let runtimeName: String = "/runtime"
+    static let pythonName: String = "/busbar_runtime.py"
+    static let nodeName: String = "/busbar_runtime.cjs"
     private static let prefix: String = "busbar-function-"
-    private static let pythonName: String = "/busbar_runtime.py"
 
     let path: String
-    let user: uid_t
-    let group: gid_t
+    let user: CodeUser
+    /// Nil where bubblewrap does not work.
+    let sandbox: Sandbox?
     /// Locked while this process lives. That keeps other workers and systemd-tmpfiles from removing the folder.
     private let lock: Int32
     private let changes: Mutex<Void> = Mutex(())
 
-    var pythonRuntime: String { path + Self.pythonName }
-    var nodeRuntime: String { path + "/busbar_runtime.cjs" }
+    /// Where programs see the runtimes.
+    var runtimeFolder: String { sandbox == nil ? path + Self.runtimeName : Sandbox.runtimeFolder }
 
-    /// Creates the folder in `parent`. `name` is the user who runs the code; nil for the user of this process.
-    package init(in parent: String, user name: String?) throws {
-        (user, group) = try name.map(Self.identity) ?? (geteuid(), getegid())
+    /// Creates the folder. `name` is the user who runs the code, or nil for the worker's own, and `variables` are the worker's.
+    package init(for job: FunctionJob, user name: String?, needsSandbox: Bool, variables: [String: String]) throws {
+        let user = try CodeUser(name)
         try Self.require(busbar_hide_memory() == 0, "protect the worker's key")
-        let parent = URL(fileURLWithPath: parent).path
+        var sandbox: Sandbox?
+        do { sandbox = try Sandbox(for: job, user: user) } catch {
+            if needsSandbox { throw Program.Failure(description: "--isolate: \(error)") }
+            job.say(
+                "warning: \(error). The code shares /tmp with the host, though not $TMPDIR, and can leave processes behind. "
+                    + "Processes of its user can read its credentials and files, and take its events"
+            )
+        }
+        let parent = Self.parent(for: user, isSandboxed: sandbox != nil, variables: variables, say: job.say)
         Self.removeAbandoned(in: parent)
-        var template = Array("\(parent)/\(Self.prefix)XXXXXX".utf8CString)
-        try Self.require(mkdtemp(&template) != nil, "create a folder in \(parent)")
-        path = String(decoding: template.dropLast().map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
+        let path = try Self.makeFolder("\(parent)/\(Self.prefix)")
+        (self.path, self.user, self.sandbox) = (path, user, sandbox)
         lock = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        do { try fill() } catch {
+        do { try fill(say: job.say) } catch {
             remove()
             throw error
         }
@@ -38,31 +48,68 @@ package final class Workspace: Sendable {
 
     package func remove() { remove(path) }
 
-    func remove(_ folder: String) { try? change { try FileManager.default.removeItem(atPath: folder) } }
+    func remove(_ folder: String) { try? change { busbar_remove_tree(folder) } }
 
-    /// Runs one change of the files at a time, because a removal gives up if they change meanwhile.
+    /// Runs one change of the code at a time, because a removal misses files that are added meanwhile.
     func change(_ body: () throws -> Void) throws { try changes.withLock { _ in try body() } }
 
-    private func fill() throws {
+    /// Creates the temporary folder of one process.
+    func makeScratch() throws -> String {
+        let scratch = try Self.makeFolder(path + "/tmp-")
+        try Self.require(user.id == geteuid() || chown(scratch, user.id, user.group) == 0, "share \(scratch)")
+        return scratch
+    }
+
+    private func fill(say: (String) -> Void) throws {
         try Self.require(flock(lock, LOCK_EX) == 0, "lock \(path)")
-        if user != geteuid() {
-            try Self.require(fchown(lock, 0, group) == 0 && fchmod(lock, 0o750) == 0, "share \(path)")
+        if user.id != geteuid(), busbar_share_folder(lock, user.id) != 0 {
+            try Self.require(fchown(lock, 0, user.group) == 0 && fchmod(lock, 0o750) == 0, "share \(path)")
+            say("warning: \(path) does not support ACLs, so all users of group \(user.group) can read the code")
         }
-        for (file, text) in [(pythonRuntime, RuntimeScript.python), (nodeRuntime, RuntimeScript.node)] {
+        let runtimes = path + Self.runtimeName
+        try Self.require(mkdir(runtimes, 0o755) == 0 && chmod(runtimes, 0o755) == 0, "create \(runtimes)")
+        let files = [
+            (runtimes + Self.pythonName, RuntimeScript.python), (runtimes + Self.nodeName, RuntimeScript.node),
+            // Ends Node.js's search for the type of a module.
+            (path + "/package.json", "{}"),
+        ]
+        for (file, text) in files {
             try Data(text.utf8).write(to: URL(fileURLWithPath: file))
             try Self.require(chmod(file, 0o444) == 0, "share \(file)")
         }
     }
 
-    private static func identity(of name: String) throws -> (uid_t, gid_t) {
-        guard let entry = getpwnam(name)?.pointee else {
-            throw Program.Failure(description: "--user: there is no user \(name)")
+    /// Node.js searches all parent folders for modules, so without a sandbox no other user may add anything to them.
+    private static func parent(
+        for user: CodeUser,
+        isSandboxed: Bool,
+        variables: [String: String],
+        say: (String) -> Void
+    )
+        -> String
+    {
+        let wanted = variables["TMPDIR"].flatMap { $0.isEmpty ? nil : $0 } ?? "/tmp"
+        let homes = variables["HOME"].map { [$0 + "/.cache", $0] } ?? []
+        let found = ([wanted, "/var/cache"] + homes).first {
+            access($0, W_OK) == 0 && user.reaches($0) && CodeUser.isProtected($0, allowsSticky: isSandboxed)
         }
-        guard geteuid() == 0 else { throw Program.Failure(description: "--user needs a worker that runs as root") }
-        return (entry.pw_uid, entry.pw_gid)
+        if found == nil {
+            say(
+                "warning: other users may be able to plant modules in or above \(wanted). Set TMPDIR to a private folder"
+            )
+        } else if let found, found != wanted {
+            say("using \(found), because \(wanted) is inaccessible, or other users can write in or above it")
+        }
+        return CodeUser.resolve(found ?? wanted) ?? wanted
     }
 
-    /// Removes the folders of this user's workers that were killed. One without a runtime may not be locked yet.
+    private static func makeFolder(_ prefix: String) throws -> String {
+        var template = Array("\(prefix)XXXXXX".utf8CString)
+        try require(mkdtemp(&template) != nil, "create a folder \(prefix)*")
+        return String(decoding: template.dropLast().map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
+    }
+
+    /// Removes the folders of this user's workers that were killed. An empty one may not be locked yet.
     private static func removeAbandoned(in parent: String) {
         for name in (try? FileManager.default.contentsOfDirectory(atPath: parent)) ?? [] where name.hasPrefix(prefix) {
             let path = "\(parent)/\(name)"
@@ -70,14 +117,15 @@ package final class Workspace: Sendable {
             guard folder >= 0 else { continue }
             defer { close(folder) }
             var status = stat()
-            guard fstat(folder, &status) == 0, status.st_uid == geteuid(), access(path + pythonName, F_OK) == 0,
+            guard fstat(folder, &status) == 0, status.st_uid == geteuid(),
+                [runtimeName, pythonName].contains(where: { access(path + $0, F_OK) == 0 }),
                 flock(folder, LOCK_EX | LOCK_NB) == 0
             else { continue }
-            try? FileManager.default.removeItem(atPath: path)
+            busbar_remove_tree(path)
         }
     }
 
-    private static func require(_ succeeded: Bool, _ step: @autoclosure () -> String) throws {
+    static func require(_ succeeded: Bool, _ step: @autoclosure () -> String) throws {
         guard !succeeded else { return }
         let reason = String(cString: strerror(errno))
         throw Program.Failure(description: "cannot \(step()): \(reason)")

@@ -4,13 +4,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <linux/capability.h>
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 /* Runs between fork and exec, so it makes only system calls. */
-static int confine(const char *directory, uid_t user, gid_t group, long file_limit) {
+static int confine(const char *directory, uid_t user, gid_t group, int kept_file, long file_limit) {
     for (int number = 1; number < NSIG; number++) signal(number, SIG_DFL);
     int input = open("/dev/null", O_RDONLY);
     if (input < 0 || dup2(input, STDIN_FILENO) < 0 || setsid() < 0) return -1;
@@ -18,6 +19,7 @@ static int confine(const char *directory, uid_t user, gid_t group, long file_lim
         /* Linux before 5.11. */
         for (int file = 3; file < file_limit; file++) fcntl(file, F_SETFD, FD_CLOEXEC);
     }
+    if (kept_file >= 0 && fcntl(kept_file, F_SETFD, 0) != 0) return -1;
     if (user != geteuid() && (setgroups(0, NULL) != 0 || setresgid(group, group, group) != 0 || setresuid(user, user, user) != 0)) {
         return -1;
     }
@@ -29,7 +31,8 @@ static int confine(const char *directory, uid_t user, gid_t group, long file_lim
     return sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
-pid_t busbar_spawn_confined(char *const *arguments, char *const *environment, const char *directory, uid_t user, gid_t group) {
+pid_t busbar_spawn_confined(char *const *arguments, char *const *environment, const char *directory, uid_t user, gid_t group,
+                            int kept_file) {
     /* The child reports a failure through this pipe. A successful exec closes it. */
     int report[2];
     if (pipe2(report, O_CLOEXEC) != 0) return -errno;
@@ -40,7 +43,7 @@ pid_t busbar_spawn_confined(char *const *arguments, char *const *environment, co
     pid_t child = fork();
     int error = child < 0 ? errno : 0;
     if (child == 0) {
-        if (confine(directory, user, group, file_limit) == 0) execve(arguments[0], arguments, environment);
+        if (confine(directory, user, group, kept_file, file_limit) == 0) execve(arguments[0], arguments, environment);
         error = errno;
         _exit(write(report[1], &error, sizeof error) < 0 ? 126 : 127);
     }
@@ -49,6 +52,10 @@ pid_t busbar_spawn_confined(char *const *arguments, char *const *environment, co
     close(report[0]);
     pthread_sigmask(SIG_SETMASK, &former, NULL);
     return error == 0 ? child : -error;
+}
+
+bool busbar_may_inspect_others(void) {
+    return prctl(PR_CAPBSET_READ, CAP_SYS_PTRACE, 0, 0, 0) == 1;
 }
 
 int busbar_hide_memory(void) {

@@ -39,6 +39,8 @@ struct FunctionCommand: AsyncParsableCommand {
         var concurrency = 1
         @Option(help: "The system user who runs deployed code. The worker must run as root.")
         var user: String?
+        @Flag(help: "Require bubblewrap, and use it for a program behind -- too.")
+        var isolate: Bool = false
         @Option(help: "The URL of the node's API listener.")
         var endpoint: String?
         @Option(help: "The region of the function.")
@@ -103,7 +105,11 @@ struct FunctionCommand: AsyncParsableCommand {
                 // A terminal or a pipe that is gone must not end the worker.
                 StandardStreams.say("busbar function \(name): \(line)")
             }
-            if command.isEmpty { job.workspace = try Workspace(in: variables["TMPDIR"] ?? "/tmp", user: user) }
+            if command.isEmpty || isolate {
+                job.workspace = try Workspace(for: job, user: user, needsSandbox: isolate, variables: variables)
+            } else if concurrency > 1 {
+                StandardStreams.say("busbar function \(name): the copies share /tmp; --isolate gives each its own")
+            }
             defer { job.workspace?.remove() }
             let signals = await UnixSignalsSequence(trapping: Self.signals)
             let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)

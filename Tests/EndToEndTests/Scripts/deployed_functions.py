@@ -7,6 +7,7 @@ import concurrent.futures
 import os
 import re
 import shutil
+import socket
 
 import cluster
 import session_tools as tools
@@ -57,15 +58,15 @@ check("cannot be assumed by Lambda" in run("1")["errorMessage"])
 iam.update_assume_role_policy(RoleName="code", PolicyDocument=tools.policy({"Action": "sts:AssumeRole", **TRUST}))
 seen = run("dict(os.environ)")
 check(scene.SECRET not in seen.values() and "AWS_PROFILE" not in seen and "AWS_SESSION_TOKEN" in seen)
-equal(run("os.getpid()"), run("os.getpid()"))
+run("os.environ.update(MARK='the same process')")
+equal(run("os.environ['MARK']"), "the same process")
 
 part("an update does not interrupt an event")
-os.mkfifo(WORK / "gate")
-with concurrent.futures.ThreadPoolExecutor() as pool:
-    running = pool.submit(run, f"open('{WORK}/gate').read()")
-    with open(WORK / "gate", "w") as gate:
+with concurrent.futures.ThreadPoolExecutor() as pool, socket.create_server(("127.0.0.1", 0)) as gate:
+    running = pool.submit(run, f"__import__('socket').create_connection({gate.getsockname()}).makefile().read()")
+    with gate.accept()[0] as held:
         deploy({"app.py": "def handler(event, context): return 'new'"})
-        gate.write("old")
+        held.sendall(b"old")
     equal([running.result(), run()], ["old", "new"])
 
 part("failures end only their event")

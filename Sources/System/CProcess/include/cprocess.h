@@ -1,13 +1,32 @@
 #ifndef BUSBAR_CPROCESS_H
 #define BUSBAR_CPROCESS_H
 
+#include <stdbool.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 /* Starts the program at arguments[0] in a new session and in `directory`, which posix_spawn cannot do for another user. It gets
-   empty input, no other open file than the output, and no way to gain privileges. Returns its ID, or a negated errno. */
-pid_t busbar_spawn_confined(char *const *arguments, char *const *environment, const char *directory, uid_t user, gid_t group);
+   empty input, no other open file than the output and `kept_file` (-1 for none), and no way to gain privileges. Returns its ID, or a
+   negated errno. */
+pid_t busbar_spawn_confined(char *const *arguments, char *const *environment, const char *directory, uid_t user, gid_t group,
+                            int kept_file);
+
+/* Whether this process, which runs as root, may see the open files of other users' processes. */
+bool busbar_may_inspect_others(void);
 
 /* Keeps unprivileged processes of the same user from reading the memory and the environment of this one. Returns 0 or -1. */
 int busbar_hide_memory(void);
+
+/* Finds the socket at address:port that is connected to 127.0.0.1:own_port. Returns its inode, or 0 if no process has it open. */
+unsigned long busbar_find_peer(const char *address, uint16_t port, uint16_t own_port, uid_t *user);
+
+/* Returns a file without a name that contains the bytes, or -1. */
+int busbar_memory_file(const void *bytes, size_t count);
+
+/* Lets one user besides the owner read a folder, with an ACL. Returns 0 or -1. */
+int busbar_share_folder(int folder, uid_t user);
+
+/* Removes a folder. It follows no link, even if another user's process swaps entries meanwhile. */
+void busbar_remove_tree(const char *path);
 
 #endif

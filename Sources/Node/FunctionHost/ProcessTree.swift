@@ -1,0 +1,41 @@
+import Foundation
+import Glibc
+
+/// What `/proc` tells about a process and its descendants.
+enum ProcessTree {
+    static var isAvailable: Bool { access("/proc/thread-self/children", R_OK) == 0 }
+
+    /// The process and its descendants, parents first. One may be missing if its sibling exits meanwhile.
+    static func members(of root: pid_t) -> [pid_t] {
+        var (members, index) = ([root], 0)
+        while index < members.count {
+            let tasks = "/proc/\(members[index])/task"
+            for task in entries(of: tasks) {
+                guard let file = fopen("\(tasks)/\(task)/children", "re") else { continue }
+                defer { fclose(file) }
+                var (line, capacity): (UnsafeMutablePointer<CChar>?, Int) = (nil, 0)
+                defer { free(line) }
+                guard getline(&line, &capacity, file) > 0, let text = line else { continue }
+                members += String(cString: text).split(separator: " ").compactMap { pid_t($0) }
+            }
+            index += 1
+        }
+        return members
+    }
+
+    static func user(of process: pid_t) -> uid_t? {
+        var status = stat()
+        return stat("/proc/\(process)", &status) == 0 ? status.st_uid : nil
+    }
+
+    static func process(_ process: pid_t, holdsSocket inode: UInt) -> Bool {
+        entries(of: "/proc/\(process)/fd").contains { file in
+            (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/\(process)/fd/\(file)"))
+                == "socket:[\(inode)]"
+        }
+    }
+
+    private static func entries(of folder: String) -> [String] {
+        (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
+    }
+}

@@ -1,0 +1,121 @@
+import CProcess
+import Foundation
+import Glibc
+
+/// Starts programs with bubblewrap. Each has its own processes, IPC and temporary folders, and shares the host's network and other files.
+struct Sandbox: Sendable {
+    static let codeFolder: String = "/var/task"
+    static let runtimeFolder: String = "/var/runtime"
+    /// The folders to which every user may write.
+    private static let diskFolders: [String] = ["/tmp", "/var/tmp"]
+    private static let memoryFolders: [String] = ["/dev/shm", "/dev/mqueue", "/run/lock"]
+
+    private let bubblewrap: String
+    private let user: CodeUser
+    /// What the program needs from the host's temporary folders, such as a virtual environment.
+    private let kept: [String]
+
+    /// Starts a sandbox once, because containers often forbid namespaces. The error says why there can be none.
+    init(for job: FunctionJob, user: CodeUser) throws {
+        guard let bubblewrap = Program.find("bwrap", in: job.environment) else {
+            throw Program.Failure(description: "bubblewrap (bwrap) is not on the PATH")
+        }
+        guard ProcessTree.isAvailable, user.id == geteuid() || busbar_may_inspect_others() else {
+            throw Program.Failure(
+                description:
+                    "the worker cannot inspect a sandbox without /proc/PID/task/TID/children and CAP_SYS_PTRACE"
+            )
+        }
+        (self.bubblewrap, self.user) = (bubblewrap, user)
+        kept = Self.neededPaths(of: job).filter { Self.isHidden($0) && user.reaches($0) }
+        let probe = try spawn(["/bin/sh", "-c", ":"], environment: [:], options: ["--chdir", "/"], scratch: nil)
+        guard Program.status(of: probe) == 0 else {
+            throw Program.Failure(description: "bubblewrap cannot create a sandbox on this host")
+        }
+    }
+
+    /// Starts a command, or deployed code if `code` is its folder. `scratch` becomes its `/tmp`.
+    func spawn(_ command: [String], environment: [String: String], code: String?, scratch: String, workspace: String)
+        throws -> pid_t
+    {
+        try Self.checkProgram(command[0], environment: environment, code: code)
+        let isVisible = !Self.isHidden(workspace) || kept.contains { workspace.hasPrefix($0 + "/") }
+        var options = isVisible ? ["--tmpfs", workspace] : []
+        if let code {
+            options += ["--ro-bind", code, Self.codeFolder]
+            options += ["--ro-bind", workspace + Workspace.runtimeName, Self.runtimeFolder]
+        }
+        options += ["--chdir", code == nil ? FileManager.default.currentDirectoryPath : Self.codeFolder]
+        return try spawn(command, environment: environment, options: options, scratch: scratch)
+    }
+
+    private func spawn(_ command: [String], environment: [String: String], options own: [String], scratch: String?)
+        throws -> pid_t
+    {
+        // No --new-session: bubblewrap has its own session already, and the sandbox's first process must stay in its group.
+        var options = ["--unshare-pid", "--unshare-ipc", "--die-with-parent", "--cap-drop", "ALL"]
+        // Root keeps its access to files, and loses the capability to undo the mounts.
+        if user.id == 0 { options += ["--cap-add", "CAP_DAC_OVERRIDE"] }
+        // The host has no mount point for the code, so / and /var are built from their entries.
+        options += Self.mirror("") + Self.mirror("/var") + ["--dev-bind", "/dev", "/dev", "--proc", "/proc"]
+        for folder in Self.diskFolders { options += scratch.map { ["--bind", $0, folder] } ?? ["--tmpfs", folder] }
+        for folder in Self.memoryFolders.compactMap(CodeUser.resolve) { options += ["--tmpfs", folder] }
+        for path in kept { options += ["--bind-try", path, path] }
+        options += own + ["--remount-ro", "/"]
+        // As arguments, every user could read the variables. As bubblewrap's own, LD_PRELOAD would run code outside the sandbox.
+        for (name, value) in environment.sorted(by: { $0.key < $1.key }) { options += ["--setenv", name, value] }
+        let bytes = options.flatMap { Array($0.utf8.prefix { $0 != 0 }) + [0] }
+        let file = busbar_memory_file(bytes, bytes.count)
+        try Workspace.require(file >= 0, "pass the options to bubblewrap")
+        defer { close(file) }
+        return try Program.spawn([bubblewrap, "--args", "\(file)", "--"] + command, [:], in: "/", as: user, file: file)
+    }
+
+    private static func mirror(_ folder: String) -> [String] {
+        let own = diskFolders + ["/dev", "/proc", "/var", codeFolder, runtimeFolder]
+        let names = (try? FileManager.default.contentsOfDirectory(atPath: folder + "/")) ?? []
+        return names.map { "\(folder)/\($0)" }.filter { !own.contains($0) }.flatMap { path in
+            let target = try? FileManager.default.destinationOfSymbolicLink(atPath: path)
+            return target.map { ["--symlink", $0, path] } ?? ["--bind-try", path, path]
+        }
+    }
+
+    private static func isHidden(_ path: String) -> Bool {
+        (diskFolders + memoryFolders).contains { path.hasPrefix($0 + "/") }
+    }
+
+    /// The files that the worker's settings name. A program in a folder `bin` needs the libraries beside that.
+    private static func neededPaths(of job: FunctionJob) -> [String] {
+        let variables = job.environment.filter {
+            job.command.isEmpty ? ["PATH", "AWS_CA_BUNDLE"].contains($0.key) : $0.key != "TMPDIR"
+        }
+        var words = variables.values.flatMap { $0.split(separator: ":").map(String.init) }.filter { $0.hasPrefix("/") }
+        // These may be links, or on a relative part of the PATH.
+        words += (job.command.first.map { [$0] } ?? ["python3", "node"]).compactMap {
+            Program.find($0, in: job.environment)
+        }
+        if !job.command.isEmpty { words += job.command + [FileManager.default.currentDirectoryPath] }
+        let paths = words.flatMap { [URL(fileURLWithPath: $0).standardized.path, CodeUser.resolve($0) ?? ""] }
+        let roots = paths.map { path in
+            let prefix = "/" + path.split(separator: "/").prefix { $0 != "bin" }.joined(separator: "/")
+            return isHidden(prefix) ? prefix : path
+        }
+        return Set(roots).filter { path in !roots.contains { isHidden($0) && path.hasPrefix($0 + "/") } }.sorted()
+    }
+
+    /// Bubblewrap reports a program that cannot start like one that has failed, so the usual causes are checked first.
+    private static func checkProgram(_ name: String, environment: [String: String], code: String?) throws {
+        let onHost = { (path: String) in
+            code.flatMap { path.hasPrefix(codeFolder + "/") ? $0 + path.dropFirst(codeFolder.count) : nil } ?? path
+        }
+        guard let path = Program.find(onHost(name), in: environment) else {
+            throw Program.Failure(description: "cannot start \(name): it is missing or not executable")
+        }
+        let head = (try? FileHandle(forReadingAtPath: path)?.read(upToCount: 256)) ?? Data()
+        guard head.starts(with: "#!".utf8) else { return }
+        let word = head.dropFirst(2).drop { $0 == 0x20 || $0 == 0x09 }.prefix { ![0x20, 0x09, 0x0A].contains($0) }
+        let interpreter = String(decoding: word, as: UTF8.self)
+        guard interpreter.hasPrefix("/"), access(onHost(interpreter), F_OK) != 0 else { return }
+        throw Program.Failure(description: "cannot start \(name): \(Program.missingInterpreter)")
+    }
+}
