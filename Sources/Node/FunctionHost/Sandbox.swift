@@ -39,8 +39,11 @@ struct Sandbox: Sendable {
         throws -> pid_t
     {
         try Self.checkProgram(command[0], environment: environment, code: code)
-        let isVisible = !Self.isHidden(workspace) || kept.contains { workspace.hasPrefix($0 + "/") }
-        var options = isVisible ? ["--tmpfs", workspace] : []
+        let named = code == nil ? [] : namedPaths(in: environment)
+        var options = named.flatMap { ["--bind-try", $0, $0] }
+        if !Self.isHidden(workspace) || (kept + named).contains(where: { workspace.hasPrefix($0 + "/") }) {
+            options += ["--tmpfs", workspace]
+        }
         if let code {
             options += ["--ro-bind", code, Self.codeFolder]
             options += ["--ro-bind", workspace + Workspace.runtimeName, Self.runtimeFolder]
@@ -101,6 +104,26 @@ struct Sandbox: Sendable {
             return isHidden(prefix) ? prefix : path
         }
         return Set(roots).filter { path in !roots.contains { isHidden($0) && path.hasPrefix($0 + "/") } }.sorted()
+    }
+
+    /// The host's files that a function's variables name, with their folders, unless another user could have planted them.
+    private func namedPaths(in environment: [String: String]) -> [String] {
+        let words = environment.filter {
+            !["PATH", "AWS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS", "TMPDIR", "HOME"].contains($0.key)
+        }
+        .values.flatMap { $0.split(separator: ":").map(String.init) }
+        let paths = words.filter(Self.isHidden).compactMap { word in
+            let file = URL(fileURLWithPath: word).standardized
+            return (file.hasDirectoryPath ? [file] : [file.deletingLastPathComponent(), file]).map(\.path).first {
+                path in
+                var status = stat()
+                return Self.isHidden(path) && stat(path, &status) == 0 && status.st_mode & 0o022 == 0
+                    && [0, geteuid(), user.id].contains(status.st_uid) && user.reaches(path)
+                    && CodeUser.isProtected(path, allowsSticky: true, owner: user.id)
+                    && CodeUser.resolve(path)?.contains(Workspace.prefix) == false
+            }
+        }
+        return Set(paths).sorted()
     }
 
     /// Bubblewrap reports a program that cannot start like one that has failed, so the usual causes are checked first.

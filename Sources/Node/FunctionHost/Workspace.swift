@@ -8,7 +8,7 @@ package final class Workspace: Sendable {
     static let runtimeName: String = "/runtime"
     static let pythonName: String = "/busbar_runtime.py"
     static let nodeName: String = "/busbar_runtime.cjs"
-    private static let prefix: String = "busbar-function-"
+    static let prefix: String = "busbar-function-"
 
     let path: String
     let user: CodeUser

@@ -172,6 +172,17 @@ equal(run("bob", plant.format(shared)), "FileNotFoundError" if SANDBOXED else "p
 (shared / "package.json").write_text('{"type": "module"}')
 equal(run("node", "planted"), "MODULE_NOT_FOUND")
 
+if SANDBOXED:
+    part("variables can name the host's temporary folders, but not those of others")
+    for name, owner in (("own", ALICE), ("foreign", BOB)):
+        (shared / name).mkdir()
+        (shared / name).chmod(0o755)
+        os.chown(shared / name, owner.pw_uid, owner.pw_gid)
+    named = {"OWN": f"{shared}/own/new", "FOREIGN": f"{shared}/foreign", "OPEN": str(shared), "CODE": str(workspace), "UP": "/tmp/."}
+    functions.update_function_configuration(FunctionName="twin", Environment={"Variables": named})
+    equal(run("twin", f"Path(os.environ['OWN']).touch() or os.listdir('{shared}')"), ["own"])
+    check((shared / "own/new").exists())
+
 part("copies have their own temporary files, and cannot change their common code")
 start("pair", "--concurrency", "2", *([] if SANDBOXED else ["--user", BOB.pw_name]))
 write_at_once("pair", ["$TMPDIR/a", "$HOME/b"] + ["/tmp/c", "/var/tmp/d", "/dev/shm/e"] * SANDBOXED)
