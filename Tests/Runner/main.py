@@ -128,7 +128,7 @@ class Run:
             self.step("install_packages", "git")
             if END_TO_END not in targets:
                 return
-            for name in ["python", "moto", "lambda", "cloudevents", "webhooks"] + (["celery"] if self.options.long else []):
+            for name in ["python", "moto", "lambda", "cloudevents", "webhooks", "reference"] + (["celery"] if self.options.long else []):
                 self.step("install_python_tools", name)
             self.step("install_function_tools")
             self.step("install_old_aws_clients")
