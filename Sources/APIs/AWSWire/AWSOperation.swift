@@ -36,6 +36,7 @@ package struct AWSOperation<Address: Sendable, Fields> {
     private var validations: [Step] = []
     private var checks: [Step] = []
     private var foreignWait: ((APICall) -> Duration)?
+    private var mayBeForeign: (APICall) -> Bool = { _ in true }
 
     /// Declares an operation.
     ///
@@ -142,8 +143,12 @@ package struct AWSOperation<Address: Sendable, Fields> {
     package func ignoring(_ fields: [IgnoredField]) -> Self { with { $0.operation.ignoredFields += fields } }
 
     /// Runs calls for a resource of another cell there. `wait` is how long the handler may wait, for a message or a function.
-    package func acrossCells(wait: @escaping (APICall) -> Duration = { _ in .zero }) -> Self {
-        with { $0.foreignWait = wait }
+    /// `mayBeForeign` is a quick test that saves a frequent operation from resolving the caller's own resources twice.
+    package func acrossCells(
+        wait: @escaping (APICall) -> Duration = { _ in .zero },
+        if mayBeForeign: @escaping (APICall) -> Bool = { _ in true }
+    ) -> Self {
+        with { ($0.foreignWait, $0.mayBeForeign) = (wait, mayBeForeign) }
     }
 
     /// Completes the declaration with a handler that either throws or responds once.
@@ -199,7 +204,7 @@ package struct AWSOperation<Address: Sendable, Fields> {
     }
 
     private func foreignAccess(_ call: APICall, _ policies: OperationPolicies) -> ForeignAccess? {
-        guard let foreignWait, let request = try? decoded(call, policies),
+        guard let foreignWait, mayBeForeign(call), let request = try? decoded(call, policies),
             request.resource.account != call.caller.account
         else { return nil }
         return ForeignAccess(action: policies.actions[0].name, resource: request.resource, wait: foreignWait(call)) {

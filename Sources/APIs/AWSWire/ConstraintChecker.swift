@@ -48,6 +48,9 @@ public struct ConstraintChecker {
         self.index = index
     }
 
+    /// The members as they are, for a service that reads them with errors of its own.
+    package var unchecked: JSONObject { object }
+
     /// Reads a string member.
     public mutating func string(
         _ name: String,
