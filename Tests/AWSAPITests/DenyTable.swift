@@ -182,6 +182,13 @@ struct DenyTable {
         add("StartMessageMoveTask", arn, "'SourceArn':'@'", action: "sqs:DeleteMessage")
         let move = "'SourceArn':'\(scene.arn("sqs", "dead"))','DestinationArn':'@'"
         add("StartMessageMoveTask", arn, move, action: "sqs:SendMessage")
+        let redrive = { (target: String) in
+            #"'Attributes':{'RedrivePolicy':'{\'deadLetterTargetArn\':\'\#(target)\',\'maxReceiveCount\':1}'}"#
+        }
+        let other = "'QueueName':'new','QueueUrl':'dead',\(redrive("@"))"
+        add("CreateQueue SetQueueAttributes", arn, other, action: "sqs:SendMessage")
+        let drain = "'QueueUrl':'@',\(redrive(scene.arn("sqs", "dead")))"
+        add("SetQueueAttributes", queue, drain, action: "sqs:ReceiveMessage")
         queue.spellings = [
             scene.root("sqs:StartMessageMoveTask", "'SourceArn':'\(arn.arn)'")["TaskHandle"]?.string ?? ""
         ]

@@ -62,6 +62,7 @@ final class QueueBench {
     let ledger: AccountLedger
     let driver: QueueDriver
     let service: QueueService
+    private lazy var operations = service.model.operations
     let account: AccountID
     let other: AccountID
     let region = "eu-west-1"
@@ -102,7 +103,7 @@ final class QueueBench {
         as caller: AccountID? = nil,
         drain: Bool = true
     ) throws -> Pending {
-        let operation = try #require(service.model.operations[name]?.run)
+        let operation = try #require(operations[name]?.run)
         let pending = Pending()
         let call = APICall(
             caller: .root(of: caller ?? account),

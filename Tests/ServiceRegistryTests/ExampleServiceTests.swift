@@ -56,7 +56,8 @@ import Testing
             #expect(try ann.send("notes", "GetNote", "'Name':'untagged'").body.contains("AccessDenied"))
             try ann.call("notes", "GetNote", "'Name':'a/b'")
             let model = try #require(root.node.front.services["notes"]).model
-            #expect(model.operations.allSatisfy { $0.value.audit === model.audit[$0.key] })
+            let changes = model.operations.filter { $0.value.audit.kind == .change }
+            #expect(changes.keys.sorted() == ["DeleteNote", "PutNote"])
         }
     }
 

@@ -5,8 +5,24 @@ import Router
 import SansIO
 
 extension MetricService {
-    func getMetricData(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        try authorise(call, "GetMetricData")
+    var dataOperation: DeclaredOperation {
+        AWSOperation(
+            "GetMetricData",
+            on: .account,
+            audit: .read,
+            input: [
+                WireMember("MetricDataQueries", .list(.structure(WireMember.query), isFlattened: false)), .start, .end,
+                WireMember("MaxDatapoints", .literal), WireMember("LabelOptions", .structure([])),
+            ],
+            output: [WireMember("MetricDataResults", .list(.structure(WireMember.result), isFlattened: false))]
+        ).ignoring([
+            IgnoredField("LabelOptions.Timezone", "labels are returned as given"),
+            IgnoredField("MetricDataQueries.Period", "the Period of MetricStat applies"),
+        ]).run(getMetricData)
+    }
+
+    private func getMetricData(_ request: Request<AccountID, Void>, _ answer: @escaping Respond) throws(AWSError) {
+        let call = request.call
         let input = MetricInput(call.input)
         var queries: [MetricQuery] = []
         var ids: Set<String> = []
@@ -26,7 +42,7 @@ extension MetricService {
             queries,
             times: try input.times(),
             isAscending: order == "TimestampAscending",
-            skipped: try MetricPage.skipped(input),
+            page: try MetricPage(input),
             room: try input.integer("MaxDatapoints", 1...100_800) ?? 100_800
         )
         page.read(metrics, queries[...], answer)
@@ -72,9 +88,8 @@ private struct MetricQuery {
 private final class MetricDataPage {
     private let times: (start: Timestamp, end: Timestamp)
     private let isAscending: Bool
-    /// The datapoints that were on the pages before.
-    private let former: Int
-    /// Those of them that are still to come.
+    private let page: MetricPage
+    /// The datapoints of the pages before that are still to come.
     private var skipped: Int
     private var room: Int
     private var shown = 0
@@ -84,12 +99,12 @@ private final class MetricDataPage {
         _ queries: [MetricQuery],
         times: (start: Timestamp, end: Timestamp),
         isAscending: Bool,
-        skipped: Int,
+        page: MetricPage,
         room: Int
     ) {
         self.times = times
         self.isAscending = isAscending
-        (former, self.skipped) = (skipped, skipped)
+        (self.page, skipped) = (page, page.skipped)
         self.room = room
         results.reserveCapacity(queries.count)
     }
@@ -131,8 +146,8 @@ private final class MetricDataPage {
     }
 
     private func output(isLast: Bool) -> JSONObject {
-        var output: JSONObject = ["MetricDataResults": .array(results), "Messages": .array([])]
-        if !isLast { output.put("NextToken", MetricPage.token(former + shown)) }
+        var output = page.output("MetricDataResults", results, shown: isLast ? nil : page.skipped + shown)
+        output["Messages"] = .array([])
         return output
     }
 }

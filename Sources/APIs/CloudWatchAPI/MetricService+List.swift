@@ -5,13 +5,21 @@ import Router
 import SansIO
 
 extension MetricService {
-    private static let metricsPerPage = 500
+    var listOperation: DeclaredOperation {
+        AWSOperation(
+            "ListMetrics",
+            on: .account,
+            audit: .read,
+            input: [.dimensions, WireMember("IncludeLinkedAccounts", .literal)],
+            output: [WireMember("Metrics", .list(.structure([.dimensions]), isFlattened: false))]
+        ).ignoring([IgnoredField("IncludeLinkedAccounts", "only the caller's metrics are listed")]).run(listMetrics)
+    }
 
-    func listMetrics(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        try authorise(call, "ListMetrics")
+    private func listMetrics(_ request: Request<AccountID, Void>, _ answer: @escaping Respond) throws(AWSError) {
+        let call = request.call
         let input = MetricInput(call.input)
         let filter = try MetricFilter(input, of: call)
-        let skipped = try MetricPage.skipped(input)
+        let page = try MetricPage(input)
         metrics.subjects(of: call.caller.account, region: call.region) { result in
             answer(
                 result.mapError(Self.error).map { subjects in
@@ -20,14 +28,14 @@ extension MetricService {
                     for subject in subjects where filter.matches(subject) {
                         for metric in Metric.allCases where subject.entry.has(metric) && filter.matches(metric) {
                             seen += 1
-                            guard seen > skipped else { continue }
-                            guard found.count < Self.metricsPerPage else {
-                                return ["Metrics": .array(found), "NextToken": .string(MetricPage.token(seen - 1))]
+                            guard seen > page.skipped else { continue }
+                            guard found.count < page.limit else {
+                                return page.output("Metrics", found, shown: seen - 1)
                             }
                             found.append(.object(Self.object(metric, subject.entry.subject)))
                         }
                     }
-                    return ["Metrics": .array(found)]
+                    return page.output("Metrics", found, shown: nil)
                 }
             )
         }
@@ -83,13 +91,24 @@ private struct MetricFilter {
 }
 
 /// Pages of results whose order does not change: a token tells how many were on the pages before.
-enum MetricPage {
-    static func token(_ count: Int) -> String { Page.token(String(count)) }
+struct MetricPage {
+    private static let dialect: PageDialect = PageDialect {
+        $0.defaultLimit = 500
+        $0.foreignToken = AWSError(.invalidMetricToken, "The NextToken was not issued by this service.")
+    }
 
-    static func skipped(_ input: MetricInput) throws(AWSError) -> Int {
-        guard let token = try input.string("NextToken", longest: 64) else { return 0 }
-        guard let bytes = Hexadecimal.bytes(token), let count = Int(String(decoding: bytes, as: UTF8.self)), count > 0
-        else { throw AWSError(.invalidMetricToken, "The NextToken was not issued by this service.") }
-        return count
+    private let page: Page
+    let skipped: Int
+    var limit: Int { page.limit }
+
+    init(_ input: MetricInput) throws(AWSError) {
+        page = try Page(limit: nil, token: input.string("NextToken", longest: 64), Self.dialect)
+        skipped = page.after.flatMap { Int($0) } ?? 0
+        guard page.after == nil || skipped > 0 else { throw Self.dialect.foreignToken }
+    }
+
+    /// `shown` counts the results of all pages so far; it is nil on the last page.
+    func output(_ field: String, _ items: [JSONValue], shown: Int?) -> JSONObject {
+        page.output(field, items, continuingAfter: shown.map { String($0) })
     }
 }

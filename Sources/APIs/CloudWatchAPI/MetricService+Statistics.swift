@@ -7,8 +7,19 @@ extension MetricService {
     /// The most datapoints of an answer.
     private static let maximumDatapoints = 1_440
 
-    func getMetricStatistics(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        try authorise(call, "GetMetricStatistics")
+    var statisticsOperation: DeclaredOperation {
+        AWSOperation(
+            "GetMetricStatistics",
+            on: .account,
+            audit: .read,
+            input: [.dimensions, .start, .end, .period, .texts("Statistics"), .texts("ExtendedStatistics")],
+            output: [WireMember("Datapoints", .list(.structure(WireMember.datapoint), isFlattened: false))]
+        ).run(getMetricStatistics)
+    }
+
+    private func getMetricStatistics(_ request: Request<AccountID, Void>, _ answer: @escaping Respond) throws(AWSError)
+    {
+        let call = request.call
         let input = MetricInput(call.input)
         let times = try input.times()
         let period = try input.period()

@@ -25,59 +25,14 @@ public final class MetricService: APIService {
 
     /// The names and protocols of the service, without its operations.
     public static var outline: ServiceModel {
-        ServiceModel(name: "cloudwatch", signingName: "monitoring", protocols: protocols)
+        var model = ServiceModel(name: "cloudwatch", signingName: "monitoring", protocols: protocols)
+        model.accessDenied = .metricAccessDenied
+        return model
     }
 
     /// The service as data.
     public var model: ServiceModel {
-        let operations: [String: ServiceOperation] = [
-            "GetMetricStatistics": operation(
-                getMetricStatistics,
-                input: [.dimensions, .start, .end, .period, .texts("Statistics"), .texts("ExtendedStatistics")],
-                output: [WireMember("Datapoints", .list(.structure(WireMember.datapoint), isFlattened: false))]
-            ),
-            "GetMetricData": operation(
-                getMetricData,
-                input: [
-                    WireMember("MetricDataQueries", .list(.structure(WireMember.query), isFlattened: false)),
-                    .start,
-                    .end, WireMember("MaxDatapoints", .literal), WireMember("LabelOptions", .structure([])),
-                ],
-                output: [WireMember("MetricDataResults", .list(.structure(WireMember.result), isFlattened: false))]
-            ),
-            "ListMetrics": operation(
-                listMetrics,
-                input: [.dimensions, WireMember("IncludeLinkedAccounts", .literal)],
-                output: [WireMember("Metrics", .list(.structure([.dimensions]), isFlattened: false))]
-            ),
-        ]
-        return Self.outline.serving(operations, ignoring: IgnoredField.metrics)
-    }
-
-    /// Makes an operation that runs only if the caller's policies allow it (spec: control §8.4).
-    private func operation(
-        _ body: @escaping (APICall, @escaping (APIResult) -> Void) throws(AWSError) -> Void,
-        input: [WireMember],
-        output: [WireMember]
-    ) -> ServiceOperation {
-        ServiceOperation(input: input, output: output) { call, answer in
-            do throws(AWSError) {
-                try body(call, answer)
-            } catch {
-                answer(.failure(error))
-            }
-        }
-    }
-
-    /// Refuses unless the caller's own policies allow `action`, which has no resource.
-    func authorise(_ call: APICall, _ action: String) throws(AWSError) {
-        let request = AccessRequest(
-            subject: call.caller.subject,
-            action: "cloudwatch:\(action)",
-            resource: call.anyResource,
-            context: call.conditionContext
-        )
-        if case .denied(let text) = access.decide(request) { throw AWSError(.metricAccessDenied, text) }
+        Self.outline.serving([statisticsOperation, dataOperation, listOperation], decider: access)
     }
 
     /// The error for a failure of the store.
@@ -86,21 +41,21 @@ public final class MetricService: APIService {
 
 /// The members that forms, XML or CBOR write in a form of their own.
 extension WireMember {
-    fileprivate static let dimensions = WireMember("Dimensions", .list(.structure([]), isFlattened: false))
-    fileprivate static let start = WireMember("StartTime", .time)
-    fileprivate static let end = WireMember("EndTime", .time)
-    fileprivate static let period = WireMember("Period", .literal)
+    static let dimensions = WireMember("Dimensions", .list(.structure([]), isFlattened: false))
+    static let start = WireMember("StartTime", .time)
+    static let end = WireMember("EndTime", .time)
+    static let period = WireMember("Period", .literal)
 
-    fileprivate static func texts(_ name: String) -> WireMember { WireMember(name, .list(.text, isFlattened: false)) }
+    static func texts(_ name: String) -> WireMember { WireMember(name, .list(.text, isFlattened: false)) }
 
-    fileprivate static let datapoint = [
+    static let datapoint = [
         WireMember("Timestamp", .time), WireMember("ExtendedStatistics", .map(.text, isFlattened: false)),
     ]
-    fileprivate static let query = [
+    static let query = [
         WireMember("MetricStat", .structure([WireMember("Metric", .structure([dimensions])), period])), period,
         WireMember("ReturnData", .literal),
     ]
-    fileprivate static let result = [
+    static let result = [
         WireMember("Timestamps", .list(.time, isFlattened: false)), texts("Values"),
         WireMember("Messages", .list(.structure([]), isFlattened: false)),
     ]

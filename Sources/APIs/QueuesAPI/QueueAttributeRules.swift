@@ -4,6 +4,12 @@ import Queues
 
 /// The rules for the attributes of queues (spec: control §13.2).
 enum QueueAttributeRules {
+    typealias Given = [(key: String, value: String)]
+
+    static let ignored: [IgnoredField] = [
+        IgnoredField("Attributes.KmsDataKeyReusePeriodSeconds", "the key is checked at every call")
+    ]
+
     /// Attributes that GetQueueAttributes accepts.
     static let readable = settable + computed + onlyFIFO
 
@@ -53,13 +59,13 @@ enum QueueAttributeRules {
     }
 
     /// The `Attributes` of a request, with booleans in lower case.
-    static func attributes(in input: QueueInput) throws(AWSError) -> [(key: String, value: String)]? {
+    static func attributes(in input: QueueInput) throws(AWSError) -> Given? {
         try input.pairs("Attributes")?.map { ($0.key, contains(booleans, $0.key) ? $0.value.lowercased() : $0.value) }
     }
 
     /// Checks attributes one by one and turns them into changes.
     static func changes(
-        _ given: [(key: String, value: String)],
+        _ given: Given,
         of present: QueueAttributes,
         isFIFO: Bool,
         fault faultInPolicy: (String) -> String?
@@ -78,7 +84,7 @@ enum QueueAttributeRules {
     }
 
     private static func encryptionChanges(
-        impliedBy given: [(key: String, value: String)],
+        impliedBy given: Given,
         of present: QueueAttributes
     ) throws(AWSError) -> [QueueAttributeChange] {
         var changes: [QueueAttributeChange] = []

@@ -1,5 +1,6 @@
 import AWSWire
 import EventModel
+import Queues
 
 /// The entries of a batch operation with their results (spec: control §13.6).
 struct QueueBatch {
@@ -44,6 +45,25 @@ struct QueueBatch {
         }
         self.entries = entries
         outcomes = Array(repeating: nil, count: entries.count)
+    }
+
+    /// Declares a batch operation. It needs the action of its single form, and the query protocol names its lists after it.
+    static func operation(
+        of single: String,
+        on queue: Resolver<Queue?>,
+        entry members: [WireMember] = []
+    ) -> AWSOperation<Queue?, Void> {
+        AWSOperation(
+            "\(single)Batch",
+            action: single,
+            on: queue,
+            audit: .data,
+            input: [WireMember("Entries", as: "\(single)BatchRequestEntry", .list(.structure(members)))],
+            output: [
+                WireMember("Successful", as: "\(single)BatchResultEntry", .list(.structure([]))),
+                WireMember("Failed", as: "BatchResultErrorEntry", .list(.structure([]))),
+            ]
+        )
     }
 
     /// Letters, digits, `-`, `_`.

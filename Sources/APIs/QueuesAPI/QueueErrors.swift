@@ -56,7 +56,7 @@ extension QueueService {
     static func answer<Value>(
         _ result: Result<Value, QueueFault>,
         queue name: String,
-        _ reply: Reply,
+        _ reply: Respond,
         _ output: (Value) -> APIResult
     ) {
         switch result {

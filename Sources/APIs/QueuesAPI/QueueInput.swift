@@ -10,6 +10,10 @@ struct QueueInput {
         self.object = object
     }
 
+    init(_ checker: ConstraintChecker) {
+        object = checker.unchecked
+    }
+
     private func member(_ name: String) -> JSONValue? {
         guard let value = object[name], !value.isNull else { return nil }
         return value

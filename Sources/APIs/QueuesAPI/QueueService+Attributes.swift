@@ -6,9 +6,36 @@ import SansIO
 import StorePorts
 
 extension QueueService {
-    func getQueueAttributes(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
-        let names = try QueueInput(call.input).strings("AttributeNames") ?? []
-        let queue = try queue(of: call, for: .getQueueAttributes)
+    var attributeOperations: [DeclaredOperation] {
+        let get = AWSOperation(
+            "GetQueueAttributes",
+            on: byURL,
+            audit: .read,
+            input: [.attributeNames],
+            output: [.attributes]
+        ) {
+            input throws(AWSError) in try QueueInput(input).strings("AttributeNames") ?? []
+        }
+        let set = AWSOperation(
+            "SetQueueAttributes",
+            on: byURL,
+            audit: .change("QueueUrl Attributes{}"),
+            input: [.attributes]
+        ) {
+            input throws(AWSError) -> QueueAttributeRules.Given in
+            guard let given = try QueueAttributeRules.attributes(in: QueueInput(input)) else {
+                throw QueueInput.missing("Attributes")
+            }
+            return given
+        }
+        return [
+            get.inQueueCell().run(getQueueAttributes),
+            set.inQueueCell().checking(.send, .receive).ignoring(QueueAttributeRules.ignored).run(setQueueAttributes),
+        ]
+    }
+
+    private func getQueueAttributes(_ request: QueueRequest<[String]>, _ reply: @escaping Respond) throws(AWSError) {
+        let (names, queue) = (request.fields, try request.queue)
         let all = names.contains { $0 == "All" }
         for name in names where name != "All" && !QueueAttributeRules.contains(QueueAttributeRules.readable, name) {
             throw QueueAttributeRules.unknown(name)
@@ -24,20 +51,22 @@ extension QueueService {
         }
     }
 
-    func setQueueAttributes(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
-        guard let given = try QueueAttributeRules.attributes(in: QueueInput(call.input)) else {
-            throw QueueInput.missing("Attributes")
-        }
-        let queue = try queue(of: call, for: .setQueueAttributes)
+    private func setQueueAttributes(_ request: QueueRequest<QueueAttributeRules.Given>, _ reply: @escaping Respond)
+        throws(AWSError)
+    {
+        let queue = try request.queue
         let isFIFO = queue.attributes.isFIFO
         let changes = try QueueAttributeRules.changes(
-            given,
+            request.fields,
             of: queue.attributes,
             isFIFO: isFIFO,
             fault: access.fault(inPolicy:)
         )
-        try checkRedrive(changes, of: queue.key)
-        binding(queue.key, isNew: false, changes, call, reply) { [self] reply in
+        if try authorizeRedrive(changes, of: queue.key, request.access) {
+            // Otherwise the caller could read the messages in a dead-letter queue of its own.
+            try request.access.require(DeclaredAction.receive.name, on: request.resource, needsAllow: false)
+        }
+        binding(queue.key, isNew: false, changes, request.call, reply) { [self] reply in
             driver.update(queue.key, attributes: changes) { [self] result in
                 if case .success = result { tellDoubts(changes, of: queue.key) }
                 Self.answer(result, queue: queue.key.name, reply) { .success(nil) }

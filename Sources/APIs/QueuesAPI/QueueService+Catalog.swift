@@ -2,23 +2,48 @@ import AWSWire
 import Authorization
 import EventModel
 import Queues
-import SansIO
 
 extension QueueService {
-    func createQueue(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
-        let input = QueueInput(call.input)
+    private typealias NewQueue = (attributes: QueueAttributeRules.Given, tags: TagList)
+
+    var catalogOperations: [DeclaredOperation] {
+        let named = Resolver<QueueKey>(["queue"]) { [driver] call throws(AWSError) in
+            let name = try QueueInput(call.input).required("QueueName")
+            return Resolved(QueueKey(region: call.region, account: call.caller.account, name: name), in: driver)
+        }
+        let create = AWSOperation(
+            "CreateQueue",
+            on: named,
+            audit: .change("QueueName Attributes{} tags{}"),
+            input: [.attributes, .tags("tags")],
+            decode: Self.newQueue
+        )
+        return [
+            create.tagging(as: "sqs:TagQueue") { $0.fields.tags }.checking(.send)
+                .ignoring(QueueAttributeRules.ignored).run(createQueue),
+            AWSOperation("DeleteQueue", on: byURL, audit: .change("QueueUrl")).inQueueCell().run(deleteQueue),
+            AWSOperation("PurgeQueue", on: byURL, audit: .change("QueueUrl")).inQueueCell().run(purgeQueue),
+            AWSOperation("GetQueueUrl", on: .byName(in: driver), audit: .read).existing().acrossCells()
+                .returning { request throws(AWSError) in
+                    ["QueueUrl": .string(QueueURL.text(try request.queue.key, endpoint: request.call.endpoint))]
+                },
+        ]
+    }
+
+    private static func newQueue(_ checker: inout ConstraintChecker) throws(AWSError) -> NewQueue {
+        let input = QueueInput(checker)
         let name = try input.required("QueueName")
         let given = try QueueAttributeRules.attributes(in: input) ?? []
-        let tags = (try input.pairs("tags") ?? []).map { Tag(key: $0.key, value: $0.value) }
-        try Self.check(queueName: name, given)
-        let key = QueueKey(region: call.region, account: call.caller.account, name: name)
-        let requested = tags.requestContext
+        let tags = tagList(try input.pairs("tags") ?? [], of: name)
+        try check(queueName: name, given)
+        return (given, tags)
+    }
+
+    private func createQueue(_ request: Request<QueueKey, NewQueue>, _ reply: @escaping Respond) throws(AWSError) {
+        let (call, key, given, tags) = (
+            request.call, request.address, request.fields.attributes, request.fields.tags.tags
+        )
         let present = driver.queue(key)
-        let resolved = Resolved(key, in: driver)
-        try authorise(call, .createQueue, resolved, context: requested)
-        if !tags.isEmpty {
-            try authorise(call, .tagQueue, resolved, context: requested)
-        }
         let isFIFO = Self.asksForFIFO(given)
         let changes = try QueueAttributeRules.changes(
             given,
@@ -26,8 +51,8 @@ extension QueueService {
             isFIFO: isFIFO,
             fault: access.fault(inPolicy:)
         )
-        try checkRedrive(changes, of: key)
-        try Self.check(tags: tags)
+        try authorizeRedrive(changes, of: key, request.access)
+        try Self.checkLengths(of: tags)
         binding(key, isNew: true, changes, call, reply) { [self] reply in
             // Empty values go along, because all are compared with those of an existing queue.
             driver.create(
@@ -36,77 +61,33 @@ extension QueueService {
                 tags: tags
             ) { [self] result in
                 if case .success = result, present == nil { tellDoubts(changes, of: key) }
-                Self.answer(result, queue: name, reply) { queue in
+                Self.answer(result, queue: key.name, reply) { queue in
                     .success(["QueueUrl": .string(QueueURL.text(queue.key, endpoint: call.endpoint))])
                 }
             }
         }
     }
 
-    func deleteQueue(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
-        let queue = try queue(of: call, for: .deleteQueue)
+    private func deleteQueue(_ request: QueueRequest<Void>, _ reply: @escaping Respond) throws(AWSError) {
+        let queue = try request.queue
         let reply = releasing(queue.key, reply)
         driver.remove(queue.key) { result in
             Self.answer(result, queue: queue.key.name, reply) { .success(nil) }
         }
     }
 
-    func getQueueURL(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
-        let input = QueueInput(call.input)
-        let name = try input.required("QueueName")
-        var account = call.caller.account
-        if let owner = try input.string("QueueOwnerAWSAccountId") {
-            guard let parsed = AccountID(owner) else {
-                throw QueueInput.invalid(owner, "QueueOwnerAWSAccountId", "Must be an account id of 12 digits.")
-            }
-            account = parsed
-        }
-        let key = QueueKey(region: call.region, account: account, name: name)
-        guard let queue = driver.queue(key) else { throw Self.noSuchQueue }
-        try authorise(call, .getQueueURL, Resolved(queue))
-        reply(.success(["QueueUrl": .string(QueueURL.text(queue.key, endpoint: call.endpoint))]))
-    }
-
-    func listQueues(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
-        let input = QueueInput(call.input)
-        let prefix = try input.string("QueueNamePrefix") ?? ""
-        let page = try QueuePage(input)
-        // The resource is every queue of the caller's account and region.
-        let all = QueueKey(region: call.region, account: call.caller.account, name: "*")
-        try authorise(call, .listQueues, Resolved(all, in: driver))
-        let keys = driver.list(
-            region: call.region,
-            account: call.caller.account,
-            prefix: prefix,
-            after: page.after,
-            limit: page.limit + 1
-        )
-        var output = page.output("QueueUrls", keys, endpoint: call.endpoint)
-        if keys.isEmpty { output["QueueUrls"] = nil }
-        reply(.success(output))
-    }
-
-    func listDeadLetterSourceQueues(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
-        let queue = try queue(of: call, for: .listDeadLetterSourceQueues)
-        let page = try QueuePage(QueueInput(call.input))
-        let sources = driver.sources(ofDeadLetterQueue: queue.key).filter { key in
-            page.after.map { $0.utf8.lexicographicallyPrecedes(key.name.utf8) } ?? true
-        }
-        reply(.success(page.output("queueUrls", sources, endpoint: call.endpoint)))
-    }
-
-    func purgeQueue(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
-        let queue = try queue(of: call, for: .purgeQueue)
+    private func purgeQueue(_ request: QueueRequest<Void>, _ reply: @escaping Respond) throws(AWSError) {
+        let queue = try request.queue
         driver.purge(queue.key) { result in
             Self.answer(result, queue: queue.key.name, reply) { .success(nil) }
         }
     }
 
-    private static func asksForFIFO(_ attributes: [(key: String, value: String)]) -> Bool {
+    private static func asksForFIFO(_ attributes: QueueAttributeRules.Given) -> Bool {
         attributes.contains { $0.key == "FifoQueue" && $0.value == "true" }
     }
 
-    private static func check(queueName name: String, _ attributes: [(key: String, value: String)]) throws(AWSError) {
+    private static func check(queueName name: String, _ attributes: QueueAttributeRules.Given) throws(AWSError) {
         if asksForFIFO(attributes) { return try QueueFIFORules.check(name: name) }
         let isValid = name.utf8.count <= 80 && name.utf8.allSatisfy(QueueBatch.isIDByte)
         guard isValid else {
@@ -117,11 +98,15 @@ extension QueueService {
         }
     }
 
-    /// Checks that the dead-letter queue of a redrive policy is in the same account and region and accepts this queue.
-    func checkRedrive(_ changes: [QueueAttributeChange], of key: QueueKey) throws(AWSError) {
+    /// Checks that the dead-letter queue of a redrive policy is in the same account and region and accepts this queue, and that
+    /// the caller is not denied to send there. Returns whether the policy gives the messages a new destination.
+    @discardableResult
+    func authorizeRedrive(_ changes: [QueueAttributeChange], of key: QueueKey, _ access: CallAuthorizer)
+        throws(AWSError) -> Bool
+    {
         guard let text = changes.first(where: { $0.name == "RedrivePolicy" })?.value,
             let policy = RedrivePolicy(text)
-        else { return }
+        else { return false }
         guard let target = QueueKey(policy.deadLetterTarget), let queue = driver.queue(target) else {
             throw QueueInput.invalid(text, "RedrivePolicy", "Dead letter target does not exist.")
         }
@@ -143,39 +128,9 @@ extension QueueService {
                 "The RedriveAllowPolicy of the dead letter target does not allow \(key)."
             )
         }
-    }
-}
-
-/// One page of a list of queues: `MaxResults` and `NextToken` (spec: control §13.2).
-struct QueuePage {
-    /// The last name of the page before.
-    var after: String?
-    var limit: Int
-    private var isBounded: Bool
-
-    init(_ input: QueueInput) throws(AWSError) {
-        let size = try input.integer("MaxResults", 1...1000, "Must be between 1 and 1000, if provided.")
-        limit = size ?? 1000
-        isBounded = size != nil
-        guard let token = try input.string("NextToken") else { return }
-        guard isBounded, let bytes = Base64.decode(token.utf8.span), !bytes.isEmpty else {
-            throw QueueInput.invalid(
-                token,
-                "NextToken",
-                isBounded ? "The token is not one of this service." : "NextToken needs MaxResults."
-            )
-        }
-        after = String(decoding: bytes, as: UTF8.self)
-    }
-
-    /// The answer with the first `limit` of `keys`.
-    func output(_ name: String, _ keys: [QueueKey], endpoint: String) -> JSONObject {
-        let page = keys.prefix(limit)
-        var output = JSONObject()
-        output[name] = .array(page.map { .string(QueueURL.text($0, endpoint: endpoint)) })
-        if isBounded, keys.count > limit, let last = page.last {
-            output["NextToken"] = .string(Base64.encode(Array(last.name.utf8)))
-        }
-        return output
+        let former = driver.queue(key)?.attributes.redrive.flatMap { QueueKey($0.deadLetterTarget) }
+        guard target != key, target != former else { return false }
+        try access.require(DeclaredAction.send.name, on: Resolved(queue).resource, needsAllow: false)
+        return true
     }
 }

@@ -8,9 +8,12 @@ import StorePorts
 extension QueueService {
     /// Throws unless the caller can use the key of a queue.
     func checkKey(of queue: QueueKey, _ access: KeyAccess, _ call: APICall) throws(AWSError) {
-        if let fault = keys?.fault(of: queue, access, by: KeyUser(call.caller.subject, call.conditionContext)) {
-            throw Self.error(fault)
-        }
+        if let fault = keys?.fault(of: queue, access, by: call.keyUser) { throw Self.error(fault) }
+    }
+
+    /// The check that the caller can use the key of the request's queue.
+    func keyCheck(_ access: KeyAccess) -> (QueueRequest<Void>) throws(AWSError) -> Void {
+        { [self] request throws(AWSError) in try checkKey(of: request.queue.key, access, request.call) }
     }
 
     /// Runs the creation or the update of a queue, and binds it to the key in its attributes.
@@ -19,8 +22,8 @@ extension QueueService {
         isNew: Bool,
         _ changes: [QueueAttributeChange],
         _ call: APICall,
-        _ reply: @escaping Reply,
-        change: @escaping (@escaping Reply) -> Void
+        _ reply: @escaping Respond,
+        change: @escaping (@escaping Respond) -> Void
     ) {
         guard let keys else { return change(reply) }
         if changes.contains(where: { $0.name == "SqsManagedSseEnabled" && $0.value == "true" }) {
@@ -30,7 +33,7 @@ extension QueueService {
             changes.last { $0.name == "KmsMasterKeyId" }.map { $0.value ?? "" },
             former: driver.queue(queue)?.attributes["KmsMasterKeyId"],
             for: .queue(queue.description),
-            by: KeyUser(call.caller.subject, call.conditionContext)
+            by: call.keyUser
         )
         let failure = { (failure: BindingFailure) -> AWSError in
             switch failure {
@@ -43,7 +46,7 @@ extension QueueService {
     }
 
     /// Ends the binding of a queue before the response to its deletion.
-    func releasing(_ queue: QueueKey, _ reply: @escaping Reply) -> Reply {
+    func releasing(_ queue: QueueKey, _ reply: @escaping Respond) -> Respond {
         guard let keys else { return reply }
         return { result in keys.release(KeyedResource(queue)) { reply(result) } }
     }
@@ -58,4 +61,8 @@ extension QueueService {
             }
         return AWSError(AWSErrorKind("com.amazonaws.sqs#Kms\(name)", legacyCode: "KMS.\(name)Exception"), fault.detail)
     }
+}
+
+extension APICall {
+    var keyUser: KeyUser { KeyUser(caller.subject, conditionContext) }
 }

@@ -9,82 +9,91 @@ import StorePorts
 /// Message move tasks (spec: control §13.4). They are in memory only: a restart ends them, and the messages that were not moved
 /// by then stay in the source queue.
 extension QueueService {
-    func startMessageMoveTask(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
-        let input = QueueInput(call.input)
-        let source = try Self.key(ofARN: input.required("SourceArn"), in: call, member: "SourceArn")
-        let destination = try input.string("DestinationArn")
-        let rate = try input.integer(
-            "MaxNumberOfMessagesPerSecond",
-            1...500,
-            "Must be between 1 and 500, if provided."
-        )
-        guard let queue = driver.queue(source) else { throw Self.noSuchResource("SourceArn") }
-        try authorise(call, .startMessageMoveTask, Resolved(queue))
-        try authorise(call, .receiveMessage, Resolved(queue), needsAllow: false)
-        try authorise(call, .deleteMessage, Resolved(queue), needsAllow: false)
-        try checkKey(of: source, .receive, call)
+    private typealias Move = (destination: String?, rate: Int?)
+
+    var moveOperations: [DeclaredOperation] {
+        let source = Resolver<QueueKey>(["queue"]) { [self] call throws(AWSError) in
+            try queue(QueueInput(call.input).required("SourceArn"), in: "SourceArn", call)
+        }
+        let start = AWSOperation(
+            "StartMessageMoveTask",
+            on: source,
+            audit: .change("SourceArn DestinationArn MaxNumberOfMessagesPerSecond -TaskHandle"),
+            input: [WireMember("MaxNumberOfMessagesPerSecond", .literal)]
+        ) { checker throws(AWSError) -> Move in
+            let (input, reason) = (QueueInput(checker), "Must be between 1 and 500, if provided.")
+            _ = try input.required("SourceArn")
+            return (
+                try input.string("DestinationArn"), try input.integer("MaxNumberOfMessagesPerSecond", 1...500, reason)
+            )
+        }
+        let list = AWSOperation(
+            "ListMessageMoveTasks",
+            on: source,
+            audit: .read,
+            input: [.maximumResults],
+            output: [WireMember("Results", as: "ListMessageMoveTasksResultEntry", .list(.structure([])))]
+        ) { input throws(AWSError) -> Int in
+            _ = try QueueInput(input).required("SourceArn")
+            return try QueueInput(input).integer("MaxResults", 1...10, "Must be between 1 and 10, if provided.") ?? 1
+        }
+        return [
+            start.requiring("sqs:ReceiveMessage", on: "queue", needsAllow: false) { $0.resource }
+                .requiring("sqs:DeleteMessage", on: "queue", needsAllow: false) { $0.resource }
+                .checking(.send).returning(startMove),
+            list.returning { [driver] in
+                ["Results": .array(driver.moves(from: $0.address, limit: $0.fields).map { .object(Self.json($0)) })]
+            },
+            AWSOperation("CancelMessageMoveTask", on: Resolver(["queue"], resolve: task), audit: .change("-TaskHandle"))
+                .returning { [driver] request throws(AWSError) in
+                    guard let cancelled = driver.cancelMove(id: request.address) else { throw Self.noSuchTask }
+                    return ["ApproximateNumberOfMessagesMoved": .integer(cancelled.moved)]
+                },
+        ]
+    }
+
+    private func startMove(_ request: Request<QueueKey, Move>) throws(AWSError) -> JSONObject {
+        let (call, access, send) = (request.call, request.access, DeclaredAction.send.name)
+        try checkKey(of: request.address, .receive, call)
         var target: QueueKey?
-        if let destination {
-            let key = try Self.key(ofARN: destination, in: call, member: "DestinationArn")
-            guard let queue = driver.queue(key) else { throw Self.noSuchResource("DestinationArn") }
-            try authorise(call, .sendMessage, Resolved(queue))
-            try checkKey(of: key, .send, call)
-            target = key
+        if let arn = request.fields.destination {
+            let destination = try queue(arn, in: "DestinationArn", call)
+            try access.require(send, on: destination.resource)
+            try checkKey(of: destination.address, .send, call)
+            target = destination.address
         }
-        switch driver.startMove(from: source, to: target, rate: rate, refusal: refusalToSend(call)) {
-        case .success(let task): reply(.success(["TaskHandle": .string(QueueTaskHandle.text(of: task))]))
-        case .failure(let fault): reply(.failure(Self.error(fault)))
+        // The queues that messages return to are known only once the task reads the messages.
+        let refusal = { [keys, user = call.keyUser] (home: Queue) -> String? in
+            access.refusal(of: send, on: Resolved(home).resource, needsAllow: false)
+                ?? keys?.fault(of: home.key, .send, by: user)?.detail
         }
-    }
-
-    /// Checks the queues that messages return to, which are known only once the task reads the messages.
-    private func refusalToSend(_ call: APICall) -> (Queue) -> String? {
-        let (subject, context) = (call.caller.subject, call.conditionContext)
-        return { [access, keys] queue in
-            let (action, resource) = (QueueAction.sendMessage.name, Resolved(queue).resource)
-            var request = AccessRequest(subject: subject, action: action, resource: resource, context: context)
-            request.needsAllow = false
-            guard case .denied(let text) = access.decide(request) else {
-                return keys?.fault(of: queue.key, .send, by: KeyUser(subject, context))?.detail
-            }
-            return text
+        switch driver.startMove(from: request.address, to: target, rate: request.fields.rate, refusal: refusal) {
+        case .success(let task): return ["TaskHandle": .string(QueueTaskHandle.text(of: task))]
+        case .failure(let fault): throw Self.error(fault)
         }
     }
 
-    func listMessageMoveTasks(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
-        let input = QueueInput(call.input)
-        let source = try Self.key(ofARN: input.required("SourceArn"), in: call, member: "SourceArn")
-        let limit = try input.integer("MaxResults", 1...10, "Must be between 1 and 10, if provided.")
-        guard let queue = driver.queue(source) else { throw Self.noSuchResource("SourceArn") }
-        try authorise(call, .listMessageMoveTasks, Resolved(queue))
-        let tasks = driver.moves(from: source, limit: limit ?? 1)
-        reply(.success(["Results": .array(tasks.map { .object(Self.json($0)) })]))
-    }
-
-    func cancelMessageMoveTask(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
+    /// The task in `TaskHandle`, which policies see as its source queue.
+    private func task(_ call: APICall) throws(AWSError) -> Resolved<MessageID> {
         guard let handle = QueueTaskHandle(try QueueInput(call.input).required("TaskHandle")) else {
             throw AWSError(.invalidParameterValue, "Value for parameter TaskHandle is invalid.")
         }
         let named = handle.sourceARN.flatMap { ARN($0) }.flatMap { QueueKey($0) }
         if handle.sourceARN != nil, named.flatMap(driver.queue) == nil { throw Self.noSuchResource("SourceArn") }
-        let noSuchTask = AWSError(.queueResourceNotFound, "Task does not exist.")
         guard let task = driver.move(id: handle.id), let source = QueueKey(task.source), named ?? source == source
-        else { throw noSuchTask }
-        try authorise(call, .cancelMessageMoveTask, Resolved(source, in: driver))
-        guard let cancelled = driver.cancelMove(id: handle.id) else { throw noSuchTask }
-        reply(.success(["ApproximateNumberOfMessagesMoved": .integer(cancelled.moved)]))
+        else { throw Self.noSuchTask }
+        return Resolved(address: handle.id, resource: Resolved<QueueKey>(source, in: driver).resource)
     }
 
-    private static func key(
-        ofARN text: String,
-        in call: APICall,
-        member: String
-    ) throws(AWSError) -> QueueKey {
-        guard let key = ARN(text).flatMap({ QueueKey($0) }), key.region.utf8.elementsEqual(call.region.utf8) else {
-            throw noSuchResource(member)
-        }
-        return key
+    /// The queue with an ARN in the region of the call.
+    private func queue(_ arn: String, in member: String, _ call: APICall) throws(AWSError) -> Resolved<QueueKey> {
+        guard let key = ARN(arn).flatMap({ QueueKey($0) }), key.region.utf8.elementsEqual(call.region.utf8),
+            let queue = driver.queue(key)
+        else { throw Self.noSuchResource(member) }
+        return Resolved(queue)
     }
+
+    private static let noSuchTask: AWSError = AWSError(.queueResourceNotFound, "Task does not exist.")
 
     private static func noSuchResource(_ member: String) -> AWSError {
         AWSError(

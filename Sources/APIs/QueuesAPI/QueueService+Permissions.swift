@@ -5,9 +5,28 @@ import Queues
 
 /// The policy of a queue, statement by statement: AddPermission and RemovePermission (spec: control §13.1).
 extension QueueService {
-    func addPermission(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
-        let queue = try queue(of: call, for: .addPermission)
-        let permission = try QueuePermission(QueueInput(call.input))
+    var permissionOperations: [DeclaredOperation] {
+        let lists = [
+            WireMember("AWSAccountIds", as: "AWSAccountId", .list(.text)),
+            WireMember("Actions", as: "ActionName", .list(.text)),
+        ]
+        return [
+            AWSOperation(
+                "AddPermission",
+                on: byURL,
+                audit: .change("QueueUrl Label AWSAccountIds Actions"),
+                input: lists
+            )
+            .inQueueCell().run(addPermission),
+            AWSOperation("RemovePermission", on: byURL, audit: .change("QueueUrl Label"))
+                .inQueueCell().run(removePermission),
+        ]
+    }
+
+    private func addPermission(_ request: QueueRequest<Void>, _ reply: @escaping Respond) throws(AWSError) {
+        let queue = try request.queue
+        let known = model.operations.values.map { $0.actions[0].name }
+        let permission = try QueuePermission(QueueInput(request.call.input), knownActions: known)
         try editPolicy(of: queue, reply) { [access] (policy) throws(AWSError) in
             guard !policy.contains(permission.label) else {
                 throw QueueInput.invalid(permission.label, "Label", "Already exists.")
@@ -19,9 +38,9 @@ extension QueueService {
         }
     }
 
-    func removePermission(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
-        let queue = try queue(of: call, for: .removePermission)
-        let label = try QueueInput(call.input).required("Label")
+    private func removePermission(_ request: QueueRequest<Void>, _ reply: @escaping Respond) throws(AWSError) {
+        let queue = try request.queue
+        let label = try QueueInput(request.call.input).required("Label")
         try editPolicy(of: queue, reply) { (policy) throws(AWSError) in
             guard policy.contains(label) else {
                 let reason = policy.statements.isEmpty ? "can't find label." : "can't find label on existing policy."
@@ -34,7 +53,7 @@ extension QueueService {
     /// Edits the policy of a queue after all earlier changes. What fails now fails without a change.
     private func editPolicy(
         of queue: Queue,
-        _ reply: @escaping Reply,
+        _ reply: @escaping Respond,
         _ edit: @escaping (inout QueuePolicyText) throws(AWSError) -> Void
     ) throws(AWSError) {
         var attempt = QueuePolicyText(queue.attributes.policy, of: queue.key)
@@ -65,7 +84,7 @@ private struct QueuePermission {
     private var accounts: [AccountID]
     private var actions: [String]
 
-    init(_ input: QueueInput) throws(AWSError) {
+    init(_ input: QueueInput, knownActions: [String]) throws(AWSError) {
         label = try input.required("Label")
         guard label.utf8.count <= 80, label.utf8.allSatisfy(QueueBatch.isIDByte) else {
             let reason = "Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length"
@@ -86,11 +105,11 @@ private struct QueuePermission {
             throw AWSError(.queueOverLimit, text)
         }
         for name in actions where name != "*" {
-            guard let action = QueueAction(rawValue: name) else {
+            guard knownActions.contains("sqs:\(name)") else {
                 let reason = "Please refer to the appropriate WSDL for a list of valid actions."
                 throw QueueInput.invalid("SQS:\(name)", "ActionName", reason)
             }
-            guard !action.isOwnerOnly else {
+            guard !AccessRequest.ownerOnlyActions.contains("sqs:\(name)") else {
                 let reason = "Only the queue owner is allowed to invoke this action."
                 throw QueueInput.invalid("SQS:\(name)", "ActionName", reason)
             }

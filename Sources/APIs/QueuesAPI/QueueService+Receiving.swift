@@ -1,25 +1,41 @@
 import AWSWire
 import Checksums
 import EventModel
+import KeyManagement
 import Queues
 import SansIO
 
 extension QueueService {
-    func receiveMessage(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
+    var receiveOperations: [DeclaredOperation] {
+        let input: [WireMember] = [
+            .attributeNames, .visibilityTimeout,
+            WireMember("MessageAttributeNames", as: "MessageAttributeName", .list(.text)),
+            WireMember("MessageSystemAttributeNames", as: "MessageSystemAttributeName", .list(.text)),
+            WireMember("MaxNumberOfMessages", .literal), WireMember("WaitTimeSeconds", .literal),
+        ]
+        let messages = WireMember("Messages", as: "Message", .list(.structure([.attributes, .messageAttributes])))
+            .inQueryJSON("messages")
+        return [
+            AWSOperation("ReceiveMessage", on: byURL, audit: .data, input: input, output: [messages])
+                .inQueueCell(wait: .seconds(20)).checking(step: keyCheck(.receive)).run(receiveMessage)
+        ]
+    }
+
+    private func receiveMessage(_ request: QueueRequest<Void>, _ reply: @escaping Respond) throws(AWSError) {
+        let (call, queue) = (request.call, try request.queue)
         let input = QueueInput(call.input)
-        let queue = try queue(of: call, for: .receiveMessage)
         let limit = try input.integer("MaxNumberOfMessages", 1...10, "Must be between 1 and 10, if provided.")
         let wait = try input.integer("WaitTimeSeconds", 0...20, "Must be >= 0 and <= 20, if provided.")
         let hidden = try input.integer("VisibilityTimeout", 0...43_200, "Must be >= 0 and <= 43200, if provided.")
         let view = try QueueMessageView(input)
         let attempt = try QueueGroupRules.id(input, "ReceiveRequestAttemptId")
-        let request = QueueReceive(
+        let receive = QueueReceive(
             limit: limit ?? 1,
             visibilityTimeout: hidden.map { .seconds($0) },
             wait: wait.map { .seconds($0) },
             attempt: attempt
         )
-        let token = driver.receive(request, from: queue.key) { [output = call.output] result in
+        let token = driver.receive(receive, from: queue.key) { [output = call.output] result in
             Self.answer(result, queue: queue.key.name, reply) { messages in
                 guard !messages.isEmpty else { return .success([:]) }
                 return .success(output.deferred(bytes: view.estimatedBytes(messages)) { view.output(messages) })

@@ -1,12 +1,28 @@
 import AWSWire
 import Checksums
 import EventModel
+import KeyManagement
 import Queues
 import StorePorts
 
 extension QueueService {
-    func sendMessage(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
-        let queue = try queue(of: call, for: .sendMessage)
+    var sendOperations: [DeclaredOperation] {
+        let lists = ["MessageAttributes", "MessageSystemAttributes"].flatMap {
+            ["\($0).*.StringListValues", "\($0).*.BinaryListValues"]
+        }
+        let dropped = "receivers get only StringValue or BinaryValue"
+        return [
+            AWSOperation("SendMessage", on: byURL, audit: .data, input: WireMember.message)
+                .inQueueCell().checking(step: keyCheck(.send))
+                .ignoring(lists.map { IgnoredField($0, dropped) }).run(sendMessage),
+            QueueBatch.operation(of: "SendMessage", on: byURL, entry: WireMember.message)
+                .inQueueCell().checking(step: keyCheck(.send))
+                .ignoring(lists.map { IgnoredField("Entries.\($0)", dropped) }).run(sendMessageBatch),
+        ]
+    }
+
+    private func sendMessage(_ request: QueueRequest<Void>, _ reply: @escaping Respond) throws(AWSError) {
+        let (call, queue) = (request.call, try request.queue)
         let rules = messageRules(of: queue)
         let message = try rules.message(QueueInput(call.input), sender: call.caller.userID)
         guard QueueMessageRules.size(of: message) <= rules.maximumBytes else { throw rules.tooLong(inBatch: false) }
@@ -22,8 +38,8 @@ extension QueueService {
         }
     }
 
-    func sendMessageBatch(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
-        let queue = try queue(of: call, for: .sendMessage)
+    private func sendMessageBatch(_ request: QueueRequest<Void>, _ reply: @escaping Respond) throws(AWSError) {
+        let (call, queue) = (request.call, try request.queue)
         let rules = messageRules(of: queue)
         var batch = try QueueBatch(QueueInput(call.input), shape: "SendMessageBatchRequestEntry")
         var messages: [(index: Int, message: OutgoingMessage)] = []

@@ -5,9 +5,20 @@ import SansIO
 import StorePorts
 
 extension QueueService {
-    func deleteMessage(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
-        let queue = try queue(of: call, for: .deleteMessage)
-        let handle = try receiptHandle(QueueInput(call.input), of: queue)
+    var settleOperations: [DeclaredOperation] {
+        [
+            AWSOperation("DeleteMessage", on: byURL, audit: .data).inQueueCell().run(deleteMessage),
+            QueueBatch.operation(of: "DeleteMessage", on: byURL).inQueueCell().run(deleteMessageBatch),
+            AWSOperation("ChangeMessageVisibility", on: byURL, audit: .data, input: [.visibilityTimeout])
+                .inQueueCell().run(changeMessageVisibility),
+            QueueBatch.operation(of: "ChangeMessageVisibility", on: byURL, entry: [.visibilityTimeout])
+                .inQueueCell().run(changeMessageVisibilityBatch),
+        ]
+    }
+
+    private func deleteMessage(_ request: QueueRequest<Void>, _ reply: @escaping Respond) throws(AWSError) {
+        let queue = try request.queue
+        let handle = try receiptHandle(QueueInput(request.call.input), of: queue)
         // Deleting is idempotent: a message that does not exist any more is no error.
         driver.delete([handle.deletion(from: queue)], from: queue.key) { result in
             Self.answer(result, queue: queue.key.name, reply) { outcomes in
@@ -16,9 +27,9 @@ extension QueueService {
         }
     }
 
-    func deleteMessageBatch(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
-        let queue = try queue(of: call, for: .deleteMessage)
-        var batch = try QueueBatch(QueueInput(call.input), shape: "DeleteMessageBatchRequestEntry")
+    private func deleteMessageBatch(_ request: QueueRequest<Void>, _ reply: @escaping Respond) throws(AWSError) {
+        let queue = try request.queue
+        var batch = try QueueBatch(QueueInput(request.call.input), shape: "DeleteMessageBatchRequestEntry")
         var handles: [(index: Int, handle: QueueReceiptHandle)] = []
         handles.reserveCapacity(batch.entries.count)
         for (index, entry) in batch.entries.enumerated() {
@@ -32,7 +43,7 @@ extension QueueService {
         guard !handles.isEmpty else { return reply(.success(batch.output)) }
         let checked = batch
         driver.delete(handles.map { $0.handle.deletion(from: queue) }, from: queue.key) {
-            [handles, output = call.output] result in
+            [handles, output = request.call.output] result in
             Self.answer(result, queue: queue.key.name, reply) { outcomes in
                 var batch = checked
                 for (deleted, outcome) in zip(handles, outcomes) where outcome == .expired {
@@ -43,9 +54,9 @@ extension QueueService {
         }
     }
 
-    func changeMessageVisibility(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
-        let queue = try queue(of: call, for: .changeMessageVisibility)
-        let change = try VisibilityChange(QueueInput(call.input), of: queue, in: self)
+    private func changeMessageVisibility(_ request: QueueRequest<Void>, _ reply: @escaping Respond) throws(AWSError) {
+        let queue = try request.queue
+        let change = try VisibilityChange(QueueInput(request.call.input), of: queue, in: self)
         driver.changeVisibility(
             of: change.handle.key,
             receipt: change.handle.receipt(from: queue),
@@ -58,10 +69,12 @@ extension QueueService {
         }
     }
 
-    func changeMessageVisibilityBatch(_ call: APICall, _ reply: @escaping Reply) throws(AWSError) {
-        let queue = try queue(of: call, for: .changeMessageVisibility)
+    private func changeMessageVisibilityBatch(_ request: QueueRequest<Void>, _ reply: @escaping Respond)
+        throws(AWSError)
+    {
+        let queue = try request.queue
         let gathering = QueueBatchGathering(
-            try QueueBatch(QueueInput(call.input), shape: "ChangeMessageVisibilityBatchRequestEntry")
+            try QueueBatch(QueueInput(request.call.input), shape: "ChangeMessageVisibilityBatchRequestEntry")
         )
         var changes: [(index: Int, change: VisibilityChange)] = []
         for (index, entry) in gathering.batch.entries.enumerated() {

@@ -23,7 +23,13 @@ package final class SourceService: APIService {
         return model
     }
 
-    private typealias Respond = (APIResult) -> Void
+    private typealias Call = Request<ResourceKey, Void>
+
+    private static let putEvents: DeclaredAction = DeclaredAction(
+        "events:PutEvents",
+        on: ["event-bus"],
+        keys: ["events:source", "events:detail-type", "events:eventBusInvocation"]
+    )
 
     private let router: EventRouter
     private let digest: any SigV4Digest
@@ -35,56 +41,33 @@ package final class SourceService: APIService {
     }
 
     package var model: ServiceModel {
-        let operations: [String: AuthorizedOperation] = [
-            "CreateSource": .init(
-                action: "busbar:CreateSource",
-                audit: AuditRule(.change, "Name Kind EventBusName Settings -Secret"),
-                resource: named,
-                run: create
+        let source = Resolver<ResourceKey>(["webhook-source"], field: "Name", length: 1...64, pattern: .name) {
+            [sources] name, call throws(AWSError) in
+            guard name != ".", name != ".." else { throw .validation("The name \(name) cannot be part of a URL.") }
+            return Resolved(source: sources.table.key(name, of: call.caller.account, region: call.region))
+        }
+        let operation = { (name: String, audit: AuditRule) in
+            AWSOperation<ResourceKey, Void>(name, action: "busbar:\(name)", on: source, audit: audit)
+        }
+        let operations = [
+            operation("CreateSource", .change("Name Kind EventBusName Settings -Secret")).checking(Self.putEvents).run(
+                create
             ),
-            "UpdateSource": .init(
-                action: "busbar:UpdateSource",
-                audit: AuditRule(.change, "Name EventBusName Settings ResetSettings"),
-                resource: named,
-                run: update
+            operation("UpdateSource", .change("Name EventBusName Settings ResetSettings")).checking(Self.putEvents).run(
+                update
             ),
-            "RotateSourceSecret": .init(
-                action: "busbar:RotateSourceSecret",
-                audit: AuditRule(.change, "Name OverlapSeconds -Secret"),
-                resource: named,
-                run: rotate
+            operation("RotateSourceSecret", .change("Name OverlapSeconds -Secret")).checking(Self.putEvents).run(
+                rotate
             ),
-            "DeleteSource": .init(
-                action: "busbar:DeleteSource",
-                audit: AuditRule(.change, "Name"),
-                resource: named,
-                run: delete
-            ),
-            "DescribeSource": .init(
-                action: "busbar:DescribeSource",
-                audit: AuditRule(.read),
-                resource: named,
-                run: describe
-            ),
-            "ListSources": .init(action: "busbar:ListSources", audit: AuditRule(.read), resource: all, run: list),
+            operation("DeleteSource", .change("Name")).run(delete),
+            operation("DescribeSource", .read).returning(describe),
+            AWSOperation("ListSources", action: "busbar:ListSources", on: .account, audit: .read).returning(list),
         ]
         return Self.outline(sources).serving(operations, decider: router.decider)
     }
 
-    private func named(_ call: APICall) throws(AWSError) -> Resolved<ResourceKey> {
-        var input = ConstraintChecker(call.input)
-        let name = input.string("Name", required: true, length: 1...64, pattern: .name) ?? ""
-        try input.finish()
-        guard name != ".", name != ".." else { throw .validation("The name \(name) cannot be part of a URL.") }
-        let key = sources.table.key(name, of: call.caller.account, region: call.region)
-        return Resolved(source: key)
-    }
-
-    private func all(_ call: APICall) -> Resolved<AccountID> {
-        Resolved(sourcesOf: call.caller.account, in: call.region)
-    }
-
-    private func create(_ key: ResourceKey, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+    private func create(_ request: Call, respond: @escaping Respond) throws(AWSError) {
+        let (key, call) = (request.address, request.call)
         var input = ConstraintChecker(call.input)
         let kindName = input.string("Kind", required: true, oneOf: SourceDefinition.Kind.allCases.map(\.rawValue))
         let reference = input.string("EventBusName", length: 1...1_600, pattern: .ownBusNameOrARN)
@@ -93,13 +76,14 @@ package final class SourceService: APIService {
         guard let kind = kindName.flatMap(SourceDefinition.Kind.init) else {
             throw .validation("Parameter Kind is not valid.")
         }
-        let (definition, bus) = try define(key, kind, settings, bus: reference, call)
+        let (definition, bus) = try define(kind, settings, bus: reference, request)
         let secret = try secret(for: definition, call)
         sources.create(key, definition, bus: bus, secret: secret, completion: reporting(key, secret, call, respond))
     }
 
     /// Changes only what the request names.
-    private func update(_ key: ResourceKey, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+    private func update(_ request: Call, respond: @escaping Respond) throws(AWSError) {
+        let (key, call) = (request.address, request.call)
         var input = ConstraintChecker(call.input)
         let reference = input.string("EventBusName", length: 1...1_600, pattern: .ownBusNameOrARN)
         let changes = input.object("Settings") ?? [:]
@@ -110,7 +94,7 @@ package final class SourceService: APIService {
         do { settings = try source.definition.settings(with: changes, resetting: resets) } catch {
             throw .validation(error.message)
         }
-        let (definition, bus) = try define(key, source.definition.kind, settings, bus: reference ?? source.bus, call)
+        let (definition, bus) = try define(source.definition.kind, settings, bus: reference ?? source.bus, request)
         sources.update(
             key,
             from: source,
@@ -123,12 +107,12 @@ package final class SourceService: APIService {
 
     /// Validates settings and a bus, and checks that the caller may have a source with them.
     private func define(
-        _ key: ResourceKey,
         _ kind: SourceDefinition.Kind,
         _ settings: JSONObject,
         bus reference: String?,
-        _ call: APICall
+        _ request: Call
     ) throws(AWSError) -> (SourceDefinition, bus: String) {
+        let key = request.address
         guard let bus = BusAddress(reference: reference, region: key.region, account: key.account),
             bus == key.bus(named: bus.name)
         else { throw .validation("The bus must belong to the account and the region of the source.") }
@@ -136,7 +120,7 @@ package final class SourceService: APIService {
         do { definition = try SourceDefinition(kind, name: key.name, settings: settings) } catch {
             throw .validation(error.message)
         }
-        try authorizeEvents(of: definition, to: bus, call)
+        try authorizeEvents(of: definition, to: bus, request)
         for source in definition.sources {
             guard let text = sources.grants.refusal(of: source, account: key.account, name: key.name) else { continue }
             throw AWSError(.accessDenied, "\(text). Ask the operator to add it.")
@@ -147,12 +131,13 @@ package final class SourceService: APIService {
         return (definition, bus.name)
     }
 
-    private func rotate(_ key: ResourceKey, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+    private func rotate(_ request: Call, respond: @escaping Respond) throws(AWSError) {
+        let (key, call) = (request.address, request.call)
         var input = ConstraintChecker(call.input)
         let overlap = Duration.seconds(input.integer("OverlapSeconds", range: 0...(7 * 86_400)) ?? 86_400)
         try input.finish()
         guard let source = sources.table[key] else { throw AWSError(ResourceError.notFound(key)) }
-        try authorizeEvents(of: source.definition, to: key.bus(named: source.bus), call)
+        try authorizeEvents(of: source.definition, to: key.bus(named: source.bus), request)
         let secret = try secret(for: source.definition, call)
         sources.rotate(
             key,
@@ -163,49 +148,47 @@ package final class SourceService: APIService {
         )
     }
 
-    private func delete(_ key: ResourceKey, _ call: APICall, respond: @escaping Respond) {
-        sources.table.delete(key) { (result: Result<WebhookSource, AWSError>) in respond(result.map { _ in [:] }) }
+    private func delete(_ request: Call, respond: @escaping Respond) {
+        sources.table.delete(request.address) { (result: Result<WebhookSource, AWSError>) in
+            respond(result.map { _ in [:] })
+        }
     }
 
-    private func describe(_ key: ResourceKey, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
-        guard let output = sources.description(of: key, call) else { throw AWSError(ResourceError.notFound(key)) }
-        respond(.success(output))
+    private func describe(_ request: Call) throws(AWSError) -> JSONObject {
+        guard let output = sources.description(of: request.address, request.call) else {
+            throw AWSError(ResourceError.notFound(request.address))
+        }
+        return output
     }
 
-    private func list(_ account: AccountID, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+    private func list(_ request: Request<AccountID, Void>) throws(AWSError) -> JSONObject {
+        let (account, call) = (request.address, request.call)
         var input = ConstraintChecker(call.input)
         let page = try Page(&input)
         try input.finish()
-        let (names, token) = page.cut(sources.table.names(of: account, region: call.region))
-        let items = names.compactMap {
+        return page.output("Sources", sources.table.names(of: account, region: call.region)) {
             sources.description(of: sources.table.key($0, of: account, region: call.region), call)
         }
-        var output: JSONObject = ["Sources": .array(items.map(JSONValue.object))]
-        output["NextToken"] = token.map(JSONValue.string)
-        respond(.success(output))
     }
 
     /// A secret is a way to put events, so whoever sets one must be allowed to put all events that the source can make.
-    private func authorizeEvents(of definition: SourceDefinition, to bus: BusAddress, _ call: APICall) throws(AWSError)
+    private func authorizeEvents(of definition: SourceDefinition, to bus: BusAddress, _ request: Call) throws(AWSError)
     {
-        let sender = EventSender(subject: call.caller.subject, name: call.caller.arn, isRule: false, isRoot: false) {
-            call.conditionContext
+        let (access, caller, action) = (request.access, request.call.caller.arn, Self.putEvents.name)
+        let resource = router.resources.bus(bus).resource
+        if definition.detailTypes == nil, !PolicyDecider.isRoot(caller),
+            router.decider.policyBytes(ifUsing: "events:detail-type", for: access.question(action, on: resource)) != nil
+        {
+            let text = "The policies for \(caller) depend on events:detail-type, which the sender would choose."
+            throw AWSError(.accessDenied, "\(text) Give the source a fixed DetailType, or use the account's root key.")
         }
-        let path = IntakePath(to: bus, by: sender)
         for source in definition.sources {
             for types in definition.detailTypes?.map({ [$0] }) ?? [[]] {
-                let request = path.request(sources: [source], detailTypes: types, router.resources)
-                if types.isEmpty, !PolicyDecider.isRoot(call.caller.arn),
-                    router.decider.policyBytes(ifUsing: "events:detail-type", for: request) != nil
-                {
-                    let text =
-                        "The policies for \(call.caller.arn) depend on events:detail-type, which the sender would choose."
-                    throw AWSError(
-                        .accessDenied,
-                        "\(text) Give the source a fixed DetailType, or use the account's root key."
-                    )
-                }
-                if case .denied(let text) = router.decider.decide(request) { throw AWSError(.accessDenied, text) }
+                let conditions: ConditionValues = [
+                    ("events:eventBusInvocation", ["false"]), ("events:source", [source]),
+                    ("events:detail-type", types),
+                ]
+                try access.require(action, on: resource, conditions: conditions)
             }
         }
     }

@@ -22,7 +22,14 @@ package final class NoteService: APIService {
         ServiceModel(name: "notes", protocols: [.json(version: "1.1", targetPrefix: "Notes")])
     }
 
-    private typealias Respond = (APIResult) -> Void
+    private struct Content {
+        let text: String
+        let secret: String?
+        let tags: TagList
+    }
+
+    private static let tags: TagDialect = TagDialect(tooMany: AWSError(ResourceError.tooManyTags))
+
     private let notes: ResourceTable<Note>
     private let decider: any AccessDecider
 
@@ -31,81 +38,62 @@ package final class NoteService: APIService {
         decider = router.decider
     }
 
+    /// Each declaration is all there is to an operation. Its action is `notes:NAME`, and its handler runs only if that is allowed.
     package var model: ServiceModel {
-        let operations: [String: AuthorizedOperation] = [
-            "PutNote": .init(
-                action: "notes:PutNote",
-                audit: AuditRule(.change, "Name"),
-                conditions: { call throws(AWSError) in try Self.tags(call).requestContext },
-                resource: note,
-                run: put
-            ),
-            "GetNote": .init(action: "notes:GetNote", audit: AuditRule(.read), resource: note, run: get),
-            "DeleteNote": .init(
-                action: "notes:DeleteNote",
-                audit: AuditRule(.change, "Name"),
-                resource: note,
-                run: delete
-            ),
-            "ListNotes": .init(action: "notes:ListNotes", audit: AuditRule(.read), resource: account, run: list),
+        // The resolver gives handlers and policies the same note, whether or not it exists.
+        let note = Resolver(["note"], field: "Name", length: 1...64, pattern: .busName) { [notes] name, call in
+            notes.resolve(notes.key(name, of: call.caller.account, region: call.region))
+        }
+        let operations = [
+            // The audit log shows only the fields that are named here, so never the secret.
+            AWSOperation("PutNote", on: note, audit: .change("Name Tags"), decode: Self.content)
+                .tagging(as: "notes:TagNote") { $0.fields.tags }.run(put),
+            AWSOperation("GetNote", on: note, audit: .read).returning(get),
+            AWSOperation("DeleteNote", on: note, audit: .change("Name")).run(delete),
+            AWSOperation("ListNotes", on: .account, audit: .read) { input throws(AWSError) in try Page(&input) }
+                .returning(list),
         ]
         return Self.outline.serving(operations, decider: decider)
     }
 
-    private func note(_ call: APICall) throws(AWSError) -> Resolved<ResourceKey> {
-        var input = ConstraintChecker(call.input)
-        let name = input.string("Name", required: true, length: 1...64, pattern: .busName) ?? ""
-        try input.finish()
-        return notes.resolve(notes.key(name, of: call.caller.account, region: call.region))
-    }
-
-    private func account(_ call: APICall) -> Resolved<AccountID> {
-        Resolved(address: call.caller.account, resource: call.anyResource)
-    }
-
-    private static func tags(_ call: APICall) throws(AWSError) -> [Tag] {
-        var input = ConstraintChecker(call.input)
-        let tags = TagList(&input, tooMany: AWSError(ResourceError.tooManyTags))
-        try input.finish()
-        return try tags.checked()
-    }
-
-    private func put(_ key: ResourceKey, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
-        var input = ConstraintChecker(call.input)
+    /// Runs before authorization, so every field has a limit. The pipeline reports all violations in one error.
+    private static func content(_ input: inout ConstraintChecker) -> Content {
         let text = input.string("Text", required: true, length: 0...4_096) ?? ""
         input.secret("Secret", length: 1...256)
-        try input.finish()
-        let tags = try Self.tags(call)
+        return Content(text: text, secret: input.unchecked["Secret"]?.string, tags: tags.read(&input))
+    }
+
+    private func put(_ request: Request<ResourceKey, Content>, respond: @escaping Respond) {
+        let (key, content) = (request.address, request.fields)
         notes.put(key) { [notes] current throws(ResourceError) in
             var note = current ?? Note()
-            note.text = text
-            note.tags = note.tags.merging(tags)
-            if let secret = call.input["Secret"]?.string { note.sealedSecret = try notes.seal(secret, for: key) }
+            note.text = content.text
+            note.tags = note.tags.merging(content.tags.tags)
+            if let secret = content.secret { note.sealedSecret = try notes.seal(secret, for: key) }
             return note
         } completion: {
             respond($0.map { _ in [:] }.mapError { AWSError($0) })
         }
     }
 
-    private func get(_ key: ResourceKey, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+    private func get(_ request: Request<ResourceKey, Void>) throws(AWSError) -> JSONObject {
+        let key = request.address
         guard let note = notes[key] else { throw AWSError(ResourceError.notFound(key)) }
-        let tags = note.tags.map { JSONValue.object(["Key": .string($0.key), "Value": .string($0.value)]) }
-        var output: JSONObject = ["Text": .string(note.text), "Tags": .array(tags)]
+        var output: JSONObject = ["Text": .string(note.text), "Tags": Self.tags.json(note.tags)]
         output["Secret"] = note.sealedSecret.flatMap { notes.open($0, for: key) }.map(JSONValue.string)
-        respond(.success(output))
+        return output
     }
 
-    private func delete(_ key: ResourceKey, _ call: APICall, respond: @escaping Respond) {
-        notes.delete(key) { (result: Result<Note, AWSError>) in respond(result.map { _ in [:] }) }
+    private func delete(_ request: Request<ResourceKey, Void>, respond: @escaping Respond) {
+        notes.delete(request.address) { (result: Result<Note, AWSError>) in respond(result.map { _ in [:] }) }
     }
 
-    private func list(_ account: AccountID, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
-        var input = ConstraintChecker(call.input)
-        let page = try Page(&input)
-        try input.finish()
-        let (names, token) = page.cut(notes.names(of: account, region: call.region))
-        var output: JSONObject = ["Names": .array(names.map(JSONValue.string))]
-        output["NextToken"] = token.map(JSONValue.string)
-        respond(.success(output))
+    private func list(_ request: Request<AccountID, Page>) -> JSONObject {
+        let page = request.fields
+        let (names, last) = page.cut(
+            notes.names(of: request.address, region: request.call.region),
+            item: JSONValue.string
+        )
+        return page.output("Names", names, continuingAfter: last)
     }
 }
