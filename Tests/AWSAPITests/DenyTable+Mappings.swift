@@ -22,10 +22,19 @@ extension DenyTable {
             ("ListTags TagResource UntagResource", one, "'Resource':'@','Tags':{'k':'v'},'TagKeys':['k']"),
             ("GetEventSourceMapping UpdateEventSourceMapping DeleteEventSourceMapping", one, "'UUID':'m'"),
         ]
-        return groups.flatMap { names, resource, fields in
-            names.split(separator: " ").map {
-                DenyRow(operation: "lambda:\($0)", action: "lambda:\($0)", resource: resource, fields: fields)
+        let (role, deployed) = (DenyRow.Resource(arn: scene.role), "'FunctionName':'deployed'")
+        let usingRole = [
+            ("CreateEventSourceMapping", "\(deployed),'EventSourceArn':'\(queue)'"),
+            ("UpdateEventSourceMapping", "\(deployed),'UUID':'m'"),
+            ("UpdateFunctionCode", deployed), ("UpdateFunctionConfiguration", deployed),
+            ("CreateAlias", "\(deployed),'Name':'new','FunctionVersion':'$LATEST'"),
+            ("UpdateAlias", "\(deployed),'Name':'new','FunctionVersion':'$LATEST'"),
+        ].map { DenyRow(operation: "lambda:\($0)", action: "iam:PassRole", resource: role, fields: $1) }
+        return usingRole
+            + groups.flatMap { names, resource, fields in
+                names.split(separator: " ").map {
+                    DenyRow(operation: "lambda:\($0)", action: "lambda:\($0)", resource: resource, fields: fields)
+                }
             }
-        }
     }
 }

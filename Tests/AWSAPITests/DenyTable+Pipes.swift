@@ -18,6 +18,7 @@ extension DenyTable {
                 "'resourceArn':'@','tags':{'k':'v'},'tagKeys':['k']"
             )
             + rows("CreatePipe UpdatePipe", role, "\(route),'RoleArn':'@'", action: "iam:PassRole")
+            + rows("StartPipe", DenyRow.Resource(arn: scene.role), "'Name':'p'", action: "iam:PassRole")
             + rows("CreatePipe", pipe, fields, action: "pipes:TagResource")
             + rows("CreatePipe UpdatePipe DescribePipe StartPipe StopPipe DeletePipe", pipe, fields)
     }

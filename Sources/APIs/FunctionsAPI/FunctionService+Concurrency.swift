@@ -8,26 +8,31 @@ extension FunctionService {
 
     static func concurrency(_ limit: Int) -> JSONObject { [field: .integer(limit)] }
 
-    func addConcurrencyOperations() {
+    var concurrencyOperations: [DeclaredOperation] {
         let path = "/functions/{FunctionName}/concurrency"
-        for (name, method, status) in [
-            ("PutFunctionConcurrency", "PUT", 200), ("DeleteFunctionConcurrency", "DELETE", 204),
-        ] {
-            addChange(name, RESTBinding(method, "/2017-10-31" + path, status: status)) {
-                [unowned self] call, respond throws(AWSError) in
-                var checker = ConstraintChecker(call.input)
-                let limit = method == "PUT" ? checker.integer(Self.field, required: true, range: 0...1_000_000) : nil
-                change(try wholeFunction(call, name, &checker), respond) { edit in
-                    edit.deployment.concurrency = limit
-                    return limit.map(Self.concurrency)
-                }
-            }
-        }
-        add("GetFunctionConcurrency", RESTBinding("GET", "/2019-09-30" + path)) {
-            [unowned self] call throws(AWSError) in
-            var checker = ConstraintChecker(call.input)
-            let address = try existingFunction(call, "GetFunctionConcurrency", &checker)
-            return router.function(address)?.deployment?.concurrency.map(Self.concurrency) ?? JSONObject()
+        return [
+            onFunction(
+                "PutFunctionConcurrency",
+                audit: .change("FunctionName ReservedConcurrentExecutions", name: "PutFunctionConcurrency20171031"),
+                rest: RESTBinding("PUT", "/2017-10-31" + path)
+            ) { $0.integer(Self.field, required: true, range: 0...1_000_000) }
+            .run { [self] in reserve($0.fields, for: $0.address, $1) },
+            onFunction(
+                "DeleteFunctionConcurrency",
+                audit: .change("FunctionName", name: "DeleteFunctionConcurrency20171031"),
+                rest: RESTBinding("DELETE", "/2017-10-31" + path, status: 204)
+            ).run { [self] in reserve(nil, for: $0.address, $1) },
+            onFunction("GetFunctionConcurrency", audit: .read, rest: RESTBinding("GET", "/2019-09-30" + path))
+                .returning { [self] request throws(AWSError) in
+                    try existing(request.address).deployment?.concurrency.map(Self.concurrency) ?? JSONObject()
+                },
+        ]
+    }
+
+    private func reserve(_ limit: Int?, for address: FunctionAddress, _ respond: @escaping Respond) {
+        change(address, respond) { edit in
+            edit.deployment.concurrency = limit
+            return limit.map(Self.concurrency)
         }
     }
 }

@@ -4,55 +4,97 @@ import EventModel
 import Functions
 import Router
 
-/// The operations that create a function and change `$LATEST` (spec: functions §1).
+/// The operations that create and delete a function, and change `$LATEST` (spec: functions §1).
 extension FunctionService {
-    typealias Respond = (APIResult) -> Void
+    static let deploymentFields: AuditMembers = """
+        FunctionName Role Runtime Handler Description Timeout MemorySize Publish DryRun CodeSha256 \
+        RevisionId Tags{} -Environment -Code -ZipFile
+        """
+    private static let architectures: IgnoredField = IgnoredField("Architectures", "any worker runs the function")
+    private static let ignoredSettings: [IgnoredField] = [
+        IgnoredField("MemorySize", "workers do not limit memory") { value, _ in value.integer != 128 },
+        IgnoredField("EphemeralStorage", "the function uses /tmp of its worker's host") { value, _ in
+            value.object?["Size"]?.integer != 512
+        },
+        IgnoredField("TracingConfig", "trace headers are only passed on") { value, _ in
+            value.object?["Mode"]?.string == "Active"
+        },
+        IgnoredField("SnapStart", "every start initializes the function") { value, _ in
+            value.object?["ApplyOn"]?.string == "PublishedVersions"
+        },
+        IgnoredField("LoggingConfig", "the function writes to its worker's output"),
+    ]
 
-    static let functionPath: String = "/2015-03-31/functions/{FunctionName}"
-    static let principal: String = "lambda.amazonaws.com"
+    private typealias Creation = (
+        settings: FunctionSettings, zip: String?, type: String?, publishes: Bool, tags: TagList
+    )
+    private typealias Upload = (settings: FunctionSettings, publishes: Bool, isDryRun: Bool, revision: String?)
 
-    func addDeploymentOperations() {
-        addChange("CreateFunction", RESTBinding("POST", "/2015-03-31/functions", status: 201)) {
-            [unowned self] call, respond throws(AWSError) in try createFunction(call, respond)
-        }
-        addChange("UpdateFunctionCode", RESTBinding("PUT", Self.functionPath + "/code")) {
-            [unowned self] call, respond throws(AWSError) in try updateCode(call, respond)
-        }
-        addChange("UpdateFunctionConfiguration", RESTBinding("PUT", Self.functionPath + "/configuration")) {
-            [unowned self] call, respond throws(AWSError) in try updateConfiguration(call, respond)
-        }
-        add(
-            "GetFunctionCodeSigningConfig",
-            RESTBinding("GET", "/2020-06-30/functions/{FunctionName}/code-signing-config")
-        ) {
-            [unowned self] call throws(AWSError) in
-            var checker = ConstraintChecker(call.input)
-            return ["FunctionName": .string(try existingFunction(call, "GetFunctionCodeSigningConfig", &checker).name)]
+    var deploymentOperations: [DeclaredOperation] {
+        let signing = RESTBinding("GET", "/2020-06-30/functions/{FunctionName}/code-signing-config")
+        return [
+            createFunction, updateCode, updateConfiguration, deleteFunction,
+            onFunction("GetFunctionCodeSigningConfig", audit: .read, rest: signing).returning {
+                [self] request throws(AWSError) in
+                try existing(request.address)
+                return ["FunctionName": .string(request.address.name)]
+            },
+        ]
+    }
+
+    var roleUser: RoleUser<FunctionAddress> {
+        RoleUser(FunctionAuthority.principal) { [router] in
+            router.resources.role($0, in: $1)
+        } names: {
+            ($0.arn, $0.arn)
+        } refusal: { _, reason in
+            .parameter(
+                "The role defined for the function cannot be assumed by Lambda." + (reason.map { " \($0)" } ?? "")
+            )
         }
     }
 
-    private func createFunction(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let settings = FunctionSettings(call.input, &checker, isNew: true)
-        let zip = checker.object("Code", required: true)?["ZipFile"]?.string
-        let type = checker.string("PackageType", oneOf: ["Zip", "Image"])
-        let publishes = checker.bool("Publish") ?? false
-        let tags = try Self.tags(checker.object("Tags"))
-        let address = try wholeFunction(call, "CreateFunction", &checker, context: tags.requestContext)
-        guard address.account == call.caller.account, address.region == call.region else {
-            throw .parameter("A function is created in the account and the region of the request.")
+    var inspector: CodeInspector {
+        get throws(AWSError) {
+            guard let inspector = router.functionCode.inspector else { throw .parameter("This node accepts no code.") }
+            return inspector
         }
-        if !tags.isEmpty { _ = try wholeFunction(call, "TagResource", &checker, context: tags.requestContext) }
-        if let present = router.function(address), present.deployment == nil {
-            // The function has events and policies already, so this is also a change of its code.
-            _ = try wholeFunction(call, "UpdateFunctionCode", &checker)
+    }
+
+    private var createFunction: DeclaredOperation {
+        onFunction(
+            "CreateFunction",
+            audit: .change(Self.deploymentFields, name: "CreateFunction20150331"),
+            rest: RESTBinding("POST", "/2015-03-31/functions", status: 201)
+        ) { input -> Creation in
+            (
+                FunctionSettings(&input, isNew: true), input.object("Code", required: true)?["ZipFile"]?.string,
+                input.string("PackageType", oneOf: ["Zip", "Image"]), input.bool("Publish") ?? false,
+                Self.tags.read(&input)
+            )
         }
-        try checkRole(settings.fields["Role"]?.string, of: address, call)
-        try settings.check()
+        .checking { request throws(AWSError) in
+            guard request.address.account == request.call.caller.account, request.address.region == request.call.region
+            else { throw .parameter("A function is created in the account and the region of the request.") }
+        }
+        .tagging(as: "lambda:TagResource") { $0.fields.tags }
+        .requiring("lambda:UpdateFunctionCode", on: "function") { [router] request in
+            // A function without code has events and policies already, so this is also a change of its code.
+            guard let present = router.function(request.address), present.deployment == nil else { return nil }
+            return request.resource
+        }
+        .passing(roleUser) { [$0.fields.settings.fields["Role"]?.string] }
+        .ignoring(Self.ignoredSettings + [Self.architectures])
+        .run(create)
+    }
+
+    private func create(_ request: Request<FunctionAddress, Creation>, _ respond: @escaping Respond) throws(AWSError) {
+        let (address, (settings, zip, type, publishes, tags)) = (request.address, request.fields)
+        try settings.check(request.call.input)
         guard type != "Image", settings.fields["Runtime"] != nil, settings.fields["Handler"] != nil else {
             throw .parameter("A function needs the package type Zip, a Runtime and a Handler.")
         }
-        try translate(address) { () throws(DeploymentFault) in try router.catalog.state.requireRoom(toDeploy: address) }
+        do { try router.catalog.state.requireRoom(toDeploy: address) } catch { throw AWSError(error, of: address) }
         let defaults = FunctionSettings.defaults(for: address.name)
         try inspect(zip, for: address, respond) { [router] zip, finish in
             router.functionCode.store(
@@ -65,7 +107,7 @@ extension FunctionService {
                         code: code,
                         change: { edit throws(DeploymentFault) in
                             edit.update(settings.fields)
-                            edit.deployment.tags = tags
+                            edit.deployment.tags = tags.tags
                             let name = publishes ? try edit.publish() : FunctionVersion.latest
                             return edit.deployment.latest.configuration(FunctionReference(address), name: name)
                         },
@@ -77,13 +119,27 @@ extension FunctionService {
         }
     }
 
-    private func updateCode(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let settings = FunctionSettings(code: call.input, &checker)
-        let (publishes, isDryRun) = (checker.bool("Publish") ?? false, checker.bool("DryRun") ?? false)
-        let revision = checker.string("RevisionId")
-        let address = try wholeFunction(call, "UpdateFunctionCode", &checker)
-        try settings.check()
+    private var updateCode: DeclaredOperation {
+        onFunction(
+            "UpdateFunctionCode",
+            audit: .change(Self.deploymentFields, name: "UpdateFunctionCode20150331v2"),
+            rest: RESTBinding("PUT", Self.functionPath + "/code")
+        ) { input -> Upload in
+            (
+                FunctionSettings(code: &input), input.bool("Publish") ?? false, input.bool("DryRun") ?? false,
+                input.string("RevisionId")
+            )
+        }
+        .checking(FunctionAuthority.passRole, FunctionAuthority.receive) { [authority] request throws(AWSError) in
+            try authority.checkChange(of: FunctionReference(request.address), request.access)
+        }
+        .ignoring([Self.architectures])
+        .run(upload)
+    }
+
+    private func upload(_ request: Request<FunctionAddress, Upload>, _ respond: @escaping Respond) throws(AWSError) {
+        let (call, address, (settings, publishes, isDryRun, revision)) = (request.call, request.address, request.fields)
+        try settings.check(call.input)
         let latest = try deployment(of: address).latest
         guard revision == nil || revision == latest.revision else { throw AWSError(.otherRevision, of: address) }
         try inspect(call.input["ZipFile"]?.string, for: address, respond) { [router] zip, finish in
@@ -108,17 +164,48 @@ extension FunctionService {
         }
     }
 
-    private func updateConfiguration(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let settings = FunctionSettings(call.input, &checker, isNew: false)
-        let revision = checker.string("RevisionId")
-        let address = try wholeFunction(call, "UpdateFunctionConfiguration", &checker)
-        try checkRole(settings.fields["Role"]?.string, of: address, call)
-        try settings.check()
-        change(address, respond) { edit throws(DeploymentFault) in
-            try edit.require(revision: revision)
-            edit.update(settings.fields)
-            return edit.deployment.latest.configuration(FunctionReference(address))
+    private var updateConfiguration: DeclaredOperation {
+        onFunction(
+            "UpdateFunctionConfiguration",
+            audit: .change(Self.deploymentFields, name: "UpdateFunctionConfiguration20150331v2"),
+            rest: RESTBinding("PUT", Self.functionPath + "/configuration")
+        ) { (settings: FunctionSettings(&$0, isNew: false), revision: $0.string("RevisionId")) }
+        .passing(roleUser) { [$0.fields.settings.fields["Role"]?.string] }
+        .checking(FunctionAuthority.receive) { [authority] request throws(AWSError) in
+            guard request.fields.settings.fields["Role"] == nil else { return }
+            try authority.checkChange(of: FunctionReference(request.address), request.access)
+        }
+        .ignoring(Self.ignoredSettings)
+        .run { [self] request, respond throws(AWSError) in
+            let (address, (settings, revision)) = (request.address, request.fields)
+            try settings.check(request.call.input)
+            change(address, respond) { edit throws(DeploymentFault) in
+                try edit.require(revision: revision)
+                edit.update(settings.fields)
+                return edit.deployment.latest.configuration(FunctionReference(address))
+            }
+        }
+    }
+
+    private var deleteFunction: DeclaredOperation {
+        AWSOperation(
+            "DeleteFunction",
+            on: anyFunction,
+            audit: .change("FunctionName Qualifier", name: "DeleteFunction20150331"),
+            rest: RESTBinding("DELETE", Self.functionPath, query: Self.qualifier, status: 204)
+        )
+        .acrossCells()
+        .run { [self] request, respond in
+            let reference = request.address
+            guard let version = reference.qualifier else {
+                return router.deleteFunction(reference.function) { result in
+                    respond(result.map { nil }.mapError { AWSError($0, reference) })
+                }
+            }
+            change(reference.function, respond) { edit throws(DeploymentFault) in
+                try edit.deleteVersion(version)
+                return nil
+            }
         }
     }
 
@@ -136,74 +223,5 @@ extension FunctionService {
             case .success(let zip): then(zip) { respond($0.map { $0 }.mapError { AWSError($0, of: address) }) }
             }
         }
-    }
-
-    /// Refuses unless the caller may pass the role, and Lambda may assume it for the function.
-    func checkRole(_ text: String?, of function: FunctionAddress, _ call: APICall) throws(AWSError) {
-        guard let text else { return }
-        let refusal = "The role defined for the function cannot be assumed by Lambda."
-        guard let role = router.resources.role(text, in: function.region) else { throw .parameter(refusal) }
-        let context = [("iam:PassedToService", [Self.principal]), ("iam:AssociatedResourceArn", [function.arn])]
-        try ask(call, "iam:PassRole", role.resource, context: context)
-        let verdict = router.decider.assume(
-            role: role.address.description,
-            of: function.account,
-            by: Self.principal,
-            for: function.arn
-        )
-        if case .denied(let reason) = verdict { throw .parameter("\(refusal) \(reason)") }
-    }
-}
-
-/// Steps that all operations on deployed functions share.
-extension FunctionService {
-    var inspector: CodeInspector {
-        get throws(AWSError) {
-            guard let inspector = router.functionCode.inspector else { throw .parameter("This node accepts no code.") }
-            return inspector
-        }
-    }
-
-    /// Authorizes an action on a function as a whole.
-    func wholeFunction(
-        _ call: APICall,
-        _ action: String,
-        _ checker: inout ConstraintChecker,
-        context: ConditionValues = []
-    ) throws(AWSError) -> FunctionAddress {
-        let named = try reference(call, &checker).address
-        guard named.qualifier == nil || named.qualifier == FunctionVersion.latest else {
-            throw .parameter("\(action) applies to the function as a whole: name no version or alias.")
-        }
-        let resolved = router.resources.function(FunctionReference(named.function))
-        try ask(call, "lambda:\(action)", resolved.resource, context: context)
-        return resolved.address.function
-    }
-
-    func existingFunction(_ call: APICall, _ action: String, _ checker: inout ConstraintChecker) throws(AWSError)
-        -> FunctionAddress
-    {
-        let address = try wholeFunction(call, action, &checker)
-        guard router.function(address) != nil else { throw .missingFunction(FunctionReference(address)) }
-        return address
-    }
-
-    func deployment(of address: FunctionAddress) throws(AWSError) -> Deployment {
-        try translate(address) { () throws(DeploymentFault) in try router.catalog.state.deployment(of: address) }
-    }
-
-    /// Changes a deployed function, and responds with what `edit` returns.
-    func change(
-        _ address: FunctionAddress,
-        _ respond: @escaping Respond,
-        edit: @escaping EventRouter.DeploymentChange<JSONObject?>
-    ) {
-        router.changeDeployment(of: address, change: edit) { respond($0.mapError { AWSError($0, of: address) }) }
-    }
-
-    private func translate<Value>(_ address: FunctionAddress, _ body: () throws(DeploymentFault) -> Value)
-        throws(AWSError) -> Value
-    {
-        do { return try body() } catch { throw AWSError(error, of: address) }
     }
 }

@@ -1,4 +1,5 @@
 import AWSWire
+import Authorization
 import EventModel
 import Functions
 import Router
@@ -8,80 +9,80 @@ import SansIO
 extension FunctionService {
     static let pageFields: [WireMember] = [WireMember("Marker"), WireMember("MaxItems", .literal)]
 
-    func addDescribingOperations() {
-        let qualifier = [WireMember("Qualifier")]
-        add("GetFunction", RESTBinding("GET", Self.functionPath, query: qualifier)) {
-            [unowned self] call throws(AWSError) in try getFunction(call)
+    /// AWS returns at most 50 functions, versions or aliases at a time.
+    static let pages: PageDialect = pages(of: 50)
+
+    static func pages(of size: Int) -> PageDialect {
+        PageDialect {
+            ($0.limitField, $0.limits, $0.defaultLimit, $0.maximumItems) = ("MaxItems", 1...10_000, size, size)
+            ($0.tokenField, $0.tokenLength, $0.nextField, $0.coding) = ("Marker", nil, "NextMarker", .plain)
         }
-        add("GetFunctionConfiguration", RESTBinding("GET", Self.functionPath + "/configuration", query: qualifier)) {
-            [unowned self] call throws(AWSError) in
-            var checker = ConstraintChecker(call.input)
-            return try configuration(authorise(call, "GetFunctionConfiguration", reference(call, &checker)))
-        }
+    }
+
+    var describingOperations: [DeclaredOperation] {
+        let whole = RESTBinding("GET", Self.functionPath, query: Self.qualifier)
+        let settings = RESTBinding("GET", Self.functionPath + "/configuration", query: Self.qualifier)
         let query = Self.pageFields + [WireMember("FunctionVersion"), WireMember("MasterRegion")]
-        add("ListFunctions", RESTBinding("GET", "/2015-03-31/functions", query: query)) {
-            [unowned self] call throws(AWSError) in try listFunctions(call)
-        }
-        add("ListVersionsByFunction", RESTBinding("GET", Self.functionPath + "/versions", query: Self.pageFields)) {
-            [unowned self] call throws(AWSError) in
-            var checker = ConstraintChecker(call.input)
-            let (marker, limit) = Self.page(&checker)
-            let address = try existingFunction(call, "ListVersionsByFunction", &checker)
-            return try list([address], withVersions: true, after: marker, limit: limit, as: "Versions")
-        }
+        let all = RESTBinding("GET", "/2015-03-31/functions", query: query)
+        let versions = RESTBinding("GET", Self.functionPath + "/versions", query: Self.pageFields)
+        return [
+            AWSOperation("GetFunction", on: anyFunction, audit: .read, rest: whole)
+                .checking(DeclaredAction("lambda:ListTags", on: ["function"])).acrossCells().returning(getFunction),
+            AWSOperation("GetFunctionConfiguration", on: anyFunction, audit: .read, rest: settings).acrossCells()
+                .returning { [self] request throws(AWSError) in try configuration(request.address) },
+            AWSOperation("ListFunctions", on: .account, audit: .read, rest: all) { input throws(AWSError) in
+                (page: try Page(&input, Self.pages), versions: input.string("FunctionVersion", oneOf: ["ALL"]))
+            }
+            .ignoring([IgnoredField("MasterRegion", "all functions of the request's region are listed")])
+            .returning { [self] request throws(AWSError) in
+                let all = router.functions(of: request.address, region: request.call.region)
+                return try list(all, withVersions: request.fields.versions != nil, request.fields.page, as: "Functions")
+            },
+            onFunction("ListVersionsByFunction", audit: .read, rest: versions) { input throws(AWSError) in
+                try Page(&input, Self.pages)
+            }
+            .returning { [self] request throws(AWSError) in
+                try existing(request.address)
+                return try list([request.address], withVersions: true, request.fields, as: "Versions")
+            },
+        ]
     }
 
-    /// AWS returns at most 50 items at a time.
-    static func page(_ checker: inout ConstraintChecker) -> (marker: String, limit: Int) {
-        (checker.string("Marker") ?? "", min(50, checker.integer("MaxItems", range: 1...10_000) ?? 50))
-    }
-
-    private func getFunction(_ call: APICall) throws(AWSError) -> JSONObject? {
-        var checker = ConstraintChecker(call.input)
-        let reference = try authorise(call, "GetFunction", reference(call, &checker))
+    private func getFunction(_ request: Request<FunctionReference, Void>) throws(AWSError) -> JSONObject? {
+        let reference = request.address
         var output: JSONObject = ["Configuration": .object(try configuration(reference)), "Code": .object([:])]
         guard reference.qualifier == nil, let deployment = router.function(reference.function)?.deployment else {
             return output
         }
-        if !deployment.tags.isEmpty, (try? wholeFunction(call, "ListTags", &checker)) != nil {
-            output["Tags"] = Self.json(deployment.tags)
+        // The cell of a remote caller has not asked its policies about the tags.
+        let isRemote = if case .remote = request.call.caller.subject { true } else { false }
+        if !deployment.tags.isEmpty, !isRemote,
+            request.access.refusal(of: "lambda:ListTags", on: request.resource) == nil
+        {
+            output["Tags"] = Self.tags.json(deployment.tags)
         }
         output["Concurrency"] = deployment.concurrency.map { .object(Self.concurrency($0)) }
         return output
     }
 
-    private func listFunctions(_ call: APICall) throws(AWSError) -> JSONObject? {
-        var checker = ConstraintChecker(call.input)
-        let (marker, limit) = Self.page(&checker)
-        let withVersions = checker.string("FunctionVersion", oneOf: ["ALL"]) != nil
-        try checker.finish()
-        try ask(call, "lambda:ListFunctions", call.anyResource)
-        let all = router.functions(of: call.caller.account, region: call.region)
-        return try list(all, withVersions: withVersions, after: marker, limit: limit, as: "Functions")
-    }
-
     /// One page. A marker is `NAME` or `NAME:VERSION`, and `$LATEST` counts as version 0.
-    private func list(
-        _ functions: [FunctionAddress],
-        withVersions: Bool,
-        after marker: String,
-        limit: Int,
-        as field: String
-    ) throws(AWSError) -> JSONObject {
-        let parts = marker.split(separator: ":")
+    private func list(_ functions: [FunctionAddress], withVersions: Bool, _ page: Page, as field: String)
+        throws(AWSError) -> JSONObject
+    {
+        let parts = (page.after ?? "").split(separator: ":")
         let after = (String(parts.first ?? ""), parts.dropFirst().first.flatMap { Int($0) } ?? 0)
         var items: [JSONValue] = []
         var last = ""
         for address in functions where address.name >= after.0 {
             let numbers = withVersions ? router.catalog.state.versions(of: address).keys.sorted() : []
             for number in [0] + numbers where (address.name, number) > after {
-                guard items.count < limit else { return [field: .array(items), "NextMarker": .string(last)] }
+                guard items.count < page.limit else { return page.output(field, items, continuingAfter: last) }
                 let qualifier = number > 0 ? String(number) : withVersions ? FunctionVersion.latest : nil
                 items.append(.object(try configuration(FunctionReference(address, qualifier: qualifier))))
                 last = number > 0 ? "\(address.name):\(number)" : address.name
             }
         }
-        return [field: .array(items)]
+        return page.output(field, items, continuingAfter: nil)
     }
 
     /// What is known of a function, in the fields that AWS has for it.

@@ -8,7 +8,9 @@ extension FunctionService {
     /// The longest event of an invocation that this cell keeps until a worker takes it.
     private static let maximumEventBytes = 1 << 20
 
-    func addInvoke() {
+    private typealias Call = (type: String?, context: String?, trace: String, payload: String)
+
+    var invoke: DeclaredOperation {
         let payload = RESTPayload(
             "Payload",
             status: "StatusCode",
@@ -32,16 +34,30 @@ extension FunctionService {
             ],
             payload: payload
         )
-        addChange("Invoke", rest) { [unowned self] call, answer throws(AWSError) in try invoke(call, answer) }
+        return AWSOperation("Invoke", action: "lambda:InvokeFunction", on: anyFunction, audit: .data, rest: rest) {
+            input -> Call in
+            (
+                input.string("InvocationType", oneOf: ["Event", "RequestResponse", "DryRun"]),
+                input.string("ClientContext", length: 0...3_583), input.string("TraceHeader", length: 0...500) ?? "",
+                input.string("Payload") ?? ""
+            )
+        }
+        .ignoring([
+            IgnoredField("LogType", "the response has no LogResult") { value, _ in value.string != "None" },
+            IgnoredField("DurableExecutionName", "every call runs the function"),
+            IgnoredField("TenantId", "all invocations share the function's workers"),
+        ])
+        .acrossCells { call in
+            // An invocation may wait a minute for a worker, and then run for 15.
+            call.input["InvocationType"]?.string ?? "RequestResponse" == "RequestResponse" ? .seconds(16 * 60) : .zero
+        }
+        .run(runInvocation)
     }
 
-    private func invoke(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let type = checker.string("InvocationType", oneOf: ["Event", "RequestResponse", "DryRun"])
-        let context = checker.string("ClientContext", length: 0...3_583)
-        let trace = checker.string("TraceHeader", length: 0...500) ?? ""
-        let text = checker.string("Payload") ?? ""
-        let reference = try authorise(call, "InvokeFunction", reference(call, &checker))
+    private func runInvocation(_ request: Request<FunctionReference, Call>, _ answer: @escaping Respond)
+        throws(AWSError)
+    {
+        let (reference, (type, context, trace, text)) = (request.address, request.fields)
         guard router.catalog.state.contains(reference) else { throw .missingFunction(reference) }
         let payload = Array((text.isEmpty ? "{}" : text).utf8)
         do throws(JSONError) {
@@ -60,7 +76,7 @@ extension FunctionService {
                 answer(result.map { ["StatusCode": 202] }.mapError { AWSError($0, reference) })
             }
         default:
-            var invocation = Invocation(reference, requestID: call.requestID, payload: payload[...])
+            var invocation = Invocation(reference, requestID: request.call.requestID, payload: payload[...])
             invocation.traceHeader = trace
             invocation.clientContext = context
             invocation.wantsAnswer = true

@@ -12,36 +12,63 @@ import StorePorts
 /// `lambda:RunFunction` alone yields only events. Code and variables also need `lambda:GetFunction`, and the role's session needs
 /// `iam:PassRole`, like any other way to run code with a role.
 extension FunctionService {
-    func addLaunchOperations() {
-        addChange("LaunchFunction", RESTBinding("POST", Self.place + "/launch")) {
-            [unowned self] call, respond throws(AWSError) in try launch(call, respond)
-        }
-        let code = RESTBinding("POST", Self.place + "/code")
-        addChange("GetCodePart", code) { [unowned self] call, respond throws(AWSError) in try codePart(call, respond) }
+    private static let getFunction: DeclaredAction = DeclaredAction("lambda:GetFunction", on: ["function"])
+
+    private typealias Part = (index: Int, hash: String?, version: String)
+
+    var launchOperations: [DeclaredOperation] {
+        let audit = AuditRule.change(
+            "FunctionName Version -Environment -Credentials.SecretAccessKey -Credentials.SessionToken"
+        )
+        return [
+            ofWorker("LaunchFunction", "/launch", audit: audit, decode: Self.versionName)
+                .checking(Self.getFunction) { [self] request throws(AWSError) in try mayRead(request.fields, request) }
+                .passing(roleUser) { [router] request in
+                    let reference = FunctionReference(request.address, qualifier: request.fields)
+                    let role = router.catalog.state.version(reference)?.version.role
+                    return [role].filter { $0.flatMap(router.decider.role(_:)) != nil }
+                }
+                .run(launch),
+            ofWorker("GetCodePart", "/code", audit: .read) { input -> Part in
+                (
+                    input.integer("Part", required: true, range: 0...1_000_000) ?? 0,
+                    input.string("CodeSha256", required: true), Self.versionName(&input)
+                )
+            }
+            .checking(Self.getFunction) { [self] request throws(AWSError) in
+                try mayRead(request.fields.version, request)
+            }
+            .run(codePart),
+        ]
     }
 
-    private func requestedVersion(_ call: APICall, _ checker: inout ConstraintChecker) throws(AWSError) -> (
-        FunctionReference, name: String, FunctionVersion
-    ) {
-        let name = checker.string("Version", length: 1...32, pattern: .functionVersion) ?? FunctionVersion.latest
-        let address = try ownFunction(call, &checker)
-        _ = try wholeFunction(call, "GetFunction", &checker)
-        let reference = FunctionReference(address, qualifier: name)
+    private static func versionName(_ input: inout ConstraintChecker) -> String {
+        input.string("Version", length: 1...32, pattern: .functionVersion) ?? FunctionVersion.latest
+    }
+
+    private func mayRead<Fields>(_ name: String, _ request: Request<FunctionAddress, Fields>) throws(AWSError) {
+        try request.access.require(Self.getFunction.name, on: request.resource)
         // Workers run all versions, so the function's permission suffices. A Deny on the version still holds.
-        try ask(call, "lambda:GetFunction", router.resources.function(reference).resource, needsAllow: false)
+        let version = router.resources.function(FunctionReference(request.address, qualifier: name)).resource
+        try request.access.require(Self.getFunction.name, on: version, needsAllow: false)
+    }
+
+    private func stored(_ name: String, of address: FunctionAddress) throws(AWSError) -> (
+        FunctionReference, FunctionVersion
+    ) {
+        let reference = FunctionReference(address, qualifier: name)
         _ = try deployment(of: address)
         guard let (_, version) = router.catalog.state.version(reference) else { throw .missingFunction(reference) }
-        return (reference, name, version)
+        return (reference, version)
     }
 
-    private func launch(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let (reference, name, version) = try requestedVersion(call, &checker)
+    private func launch(_ request: Request<FunctionAddress, String>, _ respond: @escaping Respond) throws(AWSError) {
+        let (call, name) = (request.call, request.fields)
+        let (reference, version) = try stored(name, of: request.address)
         var output = version.configuration(reference)
         output["LaunchId"] = .string(router.functions.launchID(name, version))
         // A placeholder role has all rights of its account, so it gets no session.
         guard let role = router.decider.role(version.role) else { return respond(.success(output)) }
-        try checkRole(version.role, of: reference.function, call)
         let claims = SessionClaims(
             name: reference.function.name,
             seconds: RoleFacts.defaultSessionSeconds,
@@ -61,11 +88,9 @@ extension FunctionService {
         }
     }
 
-    private func codePart(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let index = checker.integer("Part", required: true, range: 0...1_000_000) ?? 0
-        let hash = checker.string("CodeSha256", required: true)
-        let (reference, _, version) = try requestedVersion(call, &checker)
+    private func codePart(_ request: Request<FunctionAddress, Part>, _ respond: @escaping Respond) throws(AWSError) {
+        let (index, hash, name) = request.fields
+        let (reference, version) = try stored(name, of: request.address)
         let replaced = AWSError(
             .functionConflict,
             "The code of \(reference.arn) was replaced, or has no part \(index)."

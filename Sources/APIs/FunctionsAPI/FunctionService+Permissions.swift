@@ -1,41 +1,107 @@
 import AWSWire
+import Authorization
 import EventModel
 import Functions
 import Router
 
 /// The policy of a function, statement by statement.
 extension FunctionService {
-    func addPermissionOperations() {
-        let policy = "/2015-03-31/functions/{FunctionName}/policy"
-        let qualifier = [WireMember("Qualifier")]
-        addChange("AddPermission", RESTBinding("POST", policy, query: qualifier, status: 201)) {
-            [unowned self] call, answer throws(AWSError) in try addPermission(call, answer)
+    private static let policyPath: String = functionPath + "/policy"
+    private static let principalKey: String = "lambda:Principal"
+
+    private typealias Addition = Request<FunctionReference, (permission: FunctionPermission, revision: String?)>
+    private typealias Removal = Request<FunctionReference, (sid: String, revision: String?)>
+
+    var permissionOperations: [DeclaredOperation] {
+        let rest = RESTBinding("GET", Self.policyPath, query: Self.qualifier)
+        let getPolicy = AWSOperation("GetPolicy", on: anyFunction, audit: .read, rest: rest).acrossCells().returning {
+            request throws(AWSError) in
+            guard let policy = request.resource.policy else {
+                throw AWSError(.functionNotFound, "The resource you requested does not exist.")
+            }
+            return ["Policy": .string(policy), "RevisionId": .string(Function.revision(of: policy))]
         }
-        let removal = RESTBinding(
-            "DELETE",
-            policy + "/{StatementId}",
-            query: qualifier + [WireMember("RevisionId")],
-            status: 204
-        )
-        addChange("RemovePermission", removal) { [unowned self] call, answer throws(AWSError) in
-            try removePermission(call, answer)
-        }
-        add("GetPolicy", RESTBinding("GET", policy, query: qualifier)) { [unowned self] call throws(AWSError) in
-            try getPolicy(call)
-        }
+        return [addPermission, removePermission, getPolicy]
     }
 
-    private func addPermission(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let sid = checker.string("StatementId", required: true, length: 1...100, pattern: .functionStatement) ?? ""
-        let action = checker.string("Action", required: true, pattern: .functionAction) ?? ""
-        let principal = checker.string("Principal", required: true) ?? ""
-        var permission = FunctionPermission(sid: sid, action: action, principal: principal)
-        permission.sourceARN = checker.string("SourceArn", pattern: .sourceARN)
-        permission.sourceAccount = checker.string("SourceAccount", pattern: .account)
-        permission.organization = checker.string("PrincipalOrgID", length: 12...34)
-        let revision = checker.string("RevisionId")
-        let reference = try authorise(call, "AddPermission", reference(call, &checker))
+    private var addPermission: DeclaredOperation {
+        let fields: AuditMembers = """
+            FunctionName Qualifier StatementId Action Principal SourceArn SourceAccount PrincipalOrgID RevisionId \
+            -EventSourceToken
+            """
+        return AWSOperation(
+            "AddPermission",
+            on: anyFunction,
+            audit: .change(fields, name: "AddPermission20150331v2"),
+            rest: RESTBinding("POST", Self.policyPath, query: Self.qualifier, status: 201)
+        ) { input -> (permission: FunctionPermission, revision: String?) in
+            var permission = FunctionPermission(
+                sid: input.string("StatementId", required: true, length: 1...100, pattern: .functionStatement) ?? "",
+                action: input.string("Action", required: true, pattern: .functionAction) ?? "",
+                principal: input.string("Principal", required: true) ?? ""
+            )
+            permission.sourceARN = input.string("SourceArn", pattern: .sourceARN)
+            permission.sourceAccount = input.string("SourceAccount", pattern: .account)
+            permission.organization = input.string("PrincipalOrgID", length: 12...34)
+            return (permission, input.string("RevisionId"))
+        }
+        .conditions(
+            [Self.principalKey],
+            aliases: { Self.spellings(of: $0.fields.permission.principal, $0.address) },
+            { [(Self.principalKey, [$0.fields.permission.principal])] }
+        )
+        .acrossCells()
+        .run(add)
+    }
+
+    private var removePermission: DeclaredOperation {
+        let query = Self.qualifier + [WireMember("RevisionId")]
+        return AWSOperation(
+            "RemovePermission",
+            on: anyFunction,
+            audit: .change("FunctionName Qualifier StatementId RevisionId", name: "RemovePermission20150331v2"),
+            rest: RESTBinding("DELETE", Self.policyPath + "/{StatementId}", query: query, status: 204)
+        ) { (sid: $0.string("StatementId", required: true, length: 1...100) ?? "", revision: $0.string("RevisionId")) }
+        .conditions(
+            [],
+            aliases: { request in Self.principal(request).map { Self.spellings(of: $0, request.address) } ?? [] },
+            { _ in [] }
+        )
+        .costlyConditions([Self.principalKey]) { [router] request throws(AWSError) in
+            guard !router.context.isRemote(request.resource.account) else {
+                let text = "Your policies use \(Self.principalKey), which is unknown for a statement in another cell."
+                throw AWSError(.functionAccessDenied, text)
+            }
+            return Self.principal(request).map { [(Self.principalKey, [$0])] } ?? []
+        }
+        .acrossCells()
+        .run(remove)
+    }
+
+    /// The principal of the statement to remove, with an account as its ID; nil if there is no such statement.
+    private static func principal(_ request: Removal) -> String? {
+        let policy = request.resource.policy.flatMap { try? JSONValue(parsing: $0) }
+        let statement = policy?.object?["Statement"]?.array?.first { $0.object?["Sid"]?.string == request.fields.sid }
+        let element = statement?.object?["Principal"]
+        guard let name = element?.string ?? element?.object?.members.first?.value.string else { return nil }
+        return ARN(name).flatMap { $0.resource == "root" ? $0.account : nil } ?? name
+    }
+
+    /// The other names of a principal, so that a Deny holds however either is written.
+    private static func spellings(of principal: String, _ reference: FunctionReference) -> ConditionValues {
+        var names = [principal]
+        if let arn = ARN(AccountID(principal) == nil ? principal : "arn:aws:iam::\(principal):root") {
+            let partitions = ["aws", ARN.partition(of: reference.function.region)]
+            names += partitions.map { "arn:\($0):iam::\(arn.account):\(arn.resource)" }
+            if arn.resource == "root" { names.append(arn.account) }
+        } else {
+            names.append(principal.lowercased())
+        }
+        return [(principalKey, names)]
+    }
+
+    private func add(_ request: Addition, _ answer: @escaping Respond) throws(AWSError) {
+        let (call, reference, (permission, revision)) = (request.call, request.address, request.fields)
         // Without its condition, the statement would allow more than its author wants.
         for name in ["EventSourceToken", "FunctionUrlAuthType", "InvokedViaFunctionUrl"] where call.input[name] != nil {
             throw AWSError(.functionParameter, "Busbar does not support \(name): it has no function URLs.")
@@ -54,31 +120,26 @@ extension FunctionService {
             let statement = JSONValue.object(permission.statement(on: reference)).text
             answer(
                 result.map { _ in ["Statement": .string(statement)] }
-                    .mapError { AWSError($0, reference, statement: sid) }
+                    .mapError { AWSError($0, reference, statement: permission.sid) }
             )
         }
     }
 
-    private func removePermission(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let sid = checker.string("StatementId", required: true, length: 1...100) ?? ""
-        let revision = checker.string("RevisionId")
-        let reference = try authorise(call, "RemovePermission", reference(call, &checker))
+    private func remove(_ request: Removal, _ answer: @escaping Respond) throws(AWSError) {
+        let (reference, (sid, revision), policy) = (request.address, request.fields, request.resource.policy)
         guard router.function(reference.function) != nil else {
             throw AWSError(.functionNotFound, "No policy found for: \(reference.function.arn)")
+        }
+        // The policies have not seen the principal of a statement that is still being added.
+        guard Self.principal(request) != nil else {
+            guard revision == nil || revision == policy.map(Function.revision) else {
+                throw AWSError(.otherRevision, reference)
+            }
+            throw AWSError(policy == nil ? .noPolicy : .noSuchStatement, reference, statement: sid)
         }
         router.removePermission(sid, from: reference, revision: revision) { result in
             answer(result.map { _ in nil }.mapError { AWSError($0, reference, statement: sid) })
         }
-    }
-
-    private func getPolicy(_ call: APICall) throws(AWSError) -> JSONObject? {
-        var checker = ConstraintChecker(call.input)
-        let reference = try authorise(call, "GetPolicy", reference(call, &checker))
-        guard let policy = router.function(reference.function)?.policy(reference.qualifier) else {
-            throw AWSError(.functionNotFound, "The resource you requested does not exist.")
-        }
-        return ["Policy": .string(policy), "RevisionId": .string(Function.revision(of: policy))]
     }
 }
 

@@ -2,63 +2,90 @@ import AWSWire
 import Authorization
 import EventModel
 import Functions
+import Mappings
+import Router
+import ServiceKit
 
-/// The tag operations, which serve every resource type of `lambda`.
+/// The tags of functions and mappings.
 extension FunctionService {
-    func addTagOperations() {
-        let path = "/2017-03-31/tags/{Resource}"
-        let keys = [WireMember("TagKeys", as: "tagKeys", .list(.text))]
-        let bindings = [
-            ("ListTags", RESTBinding("GET", path)), ("TagResource", RESTBinding("POST", path, status: 204)),
-            ("UntagResource", RESTBinding("DELETE", path, query: keys, status: 204)),
-        ]
-        for (name, binding) in bindings {
-            addChange(name, binding) { [unowned self] call, answer throws(AWSError) in
-                let type = call.input["Resource"]?.string.flatMap { ARN($0) }?.resource.prefix { $0 != ":" }
-                if let other = parts.first(where: { $0.resourceType[...] == type })?.model.operations[name] {
-                    return other.run(call, answer)
-                }
-                guard type == "function" else { throw .parameter("The ARN names no resource that can have tags.") }
-                var call = call
-                call.input["FunctionName"] = call.input["Resource"]
-                try runOnFunction(name, call, answer)
-            }
-        }
-    }
-
-    private func runOnFunction(_ operation: String, _ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        guard operation != "ListTags" else {
-            let address = try existingFunction(call, operation, &checker)
-            return respond(.success(["Tags": Self.json(router.function(address)?.deployment?.tags ?? [])]))
-        }
-        let adds = operation == "TagResource"
-        let added = adds ? try Self.tags(checker.object("Tags", required: true)) : []
-        let keys = adds ? added.map(\.key) : checker.strings("TagKeys", required: true, length: 0...200) ?? []
-        let context: ConditionValues = adds ? added.requestContext : [("aws:TagKeys", keys)]
-        change(try wholeFunction(call, operation, &checker, context: context), respond) {
-            edit throws(DeploymentFault) in
-            edit.deployment.tags.removeAll { tag in keys.contains { $0.utf8.elementsEqual(tag.key.utf8) } }
-            edit.deployment.tags += added
-            guard edit.deployment.tags.count <= TagList.maximumTags else { throw .invalid(Self.tooManyTags) }
-            return nil
-        }
+    private enum Tagged {
+        case function(FunctionAddress)
+        case mapping(ResourceKey)
     }
 
     private static let tooManyTags: String = "Number of tags exceeds resource tag limit."
 
-    /// Reads Lambda's map of tags, with the rules for the lists of other services.
-    static func tags(_ map: JSONObject?) throws(AWSError) -> [Tag] {
-        let pairs = (map?.members ?? []).prefix(TagList.maximumTags + 1)
-        var checker = ConstraintChecker([
-            "Tags": .array(pairs.map { .object(["Key": .string($0.key), "Value": $0.value]) })
-        ])
-        let list = TagList(&checker, tooMany: .parameter(tooManyTags))
-        try checker.finish()
-        return try list.checked()
+    static let tags: TagDialect = {
+        var dialect = TagDialect(tooMany: .parameter(tooManyTags))
+        (dialect.entry, dialect.maximumKeys) = (nil, 200)
+        return dialect
+    }()
+
+    var tagOperations: [DeclaredOperation] {
+        let path = "/2017-03-31/tags/{Resource}"
+        return [
+            AWSOperation("ListTags", on: tagged("ListTags"), audit: .read, rest: RESTBinding("GET", path)).returning {
+                [self] request throws(AWSError) in
+                switch request.address {
+                case .function(let address): ["Tags": Self.tags.json(try existing(address).deployment?.tags ?? [])]
+                case .mapping(let key): ["Tags": Self.tags.json(try existing(key).tags)]
+                }
+            },
+            AWSOperation(
+                "TagResource",
+                on: tagged("TagResource"),
+                audit: .change("Resource Tags{}", name: "TagResource20170331v2"),
+                rest: RESTBinding("POST", path, status: 204),
+                decode: Self.tags.additions
+            ).addingTags().run(editTags),
+            AWSOperation(
+                "UntagResource",
+                on: tagged("UntagResource"),
+                audit: .change("Resource TagKeys", name: "UntagResource20170331v2"),
+                rest: RESTBinding("DELETE", path, query: [.init("TagKeys", as: "tagKeys", .list(.text))], status: 204),
+                decode: Self.tags.removals
+            ).removingTags().run(editTags),
+        ]
     }
 
-    static func json(_ tags: [Tag]) -> JSONValue {
-        .object(JSONObject(tags.map { .init(key: $0.key, value: .string($0.value)) }))
+    private func tagged(_ operation: String) -> Resolver<Tagged> {
+        Resolver<Tagged>(["eventSourceMapping", "function"]) { [self] call throws(AWSError) in
+            let text = call.input["Resource"]?.string ?? ""
+            let arn = ARN(text)
+            switch arn?.resource.prefix(while: { $0 != ":" }) {
+            case "function":
+                var input = ConstraintChecker(["FunctionName": .string(text)])
+                let name = Self.name(&input)
+                try input.finish()
+                let found = try whole(Self.reference(name, call), for: operation)
+                return Resolved(address: .function(found.address), resource: found.resource)
+            case "event-source-mapping":
+                guard let key = arn.flatMap(ResourceKey.init(mappingARN:)), key.account == call.caller.account,
+                    key.region == call.region
+                else { throw .parameter("Name a mapping of your account in \(call.region).") }
+                return Resolved(address: .mapping(key), resource: router.mappings.resolve(key).resource)
+            default: throw .parameter("The ARN names no resource that can have tags.")
+            }
+        }
+    }
+
+    private func editTags(_ request: Request<Tagged, TagEdit>, _ respond: @escaping Respond) {
+        let tags = request.fields
+        switch request.address {
+        case .function(let address):
+            change(address, respond) { edit throws(DeploymentFault) in
+                edit.deployment.tags = tags.apply(to: edit.deployment.tags)
+                guard edit.deployment.tags.count <= TagList.maximumTags else { throw .invalid(Self.tooManyTags) }
+                return nil
+            }
+        case .mapping(let key):
+            mappings.put(key) { current throws(MappingFailure) in
+                guard var mapping = current else { throw MappingFailure(.notFound(key)) }
+                mapping.tags = tags.apply(to: mapping.tags)
+                return mapping
+            } completion: { result in
+                respond(result.map { _ in nil }.mapError(\.error))
+            }
+        }
     }
 }

@@ -4,50 +4,62 @@ import Functions
 
 /// PublishVersion, and the operations on aliases.
 extension FunctionService {
-    func addVersionOperations() {
-        addChange("PublishVersion", RESTBinding("POST", Self.functionPath + "/versions", status: 201)) {
-            [unowned self] call, respond throws(AWSError) in try publishVersion(call, respond)
-        }
-        let aliases = Self.functionPath + "/aliases"
-        addChange("CreateAlias", RESTBinding("POST", aliases, status: 201)) {
-            [unowned self] call, respond throws(AWSError) in try putAlias(call, isNew: true, respond)
-        }
-        addChange("UpdateAlias", RESTBinding("PUT", aliases + "/{Name}")) {
-            [unowned self] call, respond throws(AWSError) in try putAlias(call, isNew: false, respond)
-        }
-        add("GetAlias", RESTBinding("GET", aliases + "/{Name}")) { [unowned self] call throws(AWSError) in
-            var checker = ConstraintChecker(call.input)
-            let name = Self.aliasName(&checker)
-            let address = try existingFunction(call, "GetAlias", &checker)
-            guard let alias = router.function(address)?.deployment?.aliases[name] else {
-                throw AWSError(.functionNotFound, "Alias not found: \(address.arn):\(name)")
-            }
-            return alias.fields(name, of: address)
-        }
-        addChange("DeleteAlias", RESTBinding("DELETE", aliases + "/{Name}", status: 204)) {
-            [unowned self] call, respond throws(AWSError) in
-            var checker = ConstraintChecker(call.input)
-            let name = Self.aliasName(&checker)
-            change(try wholeFunction(call, "DeleteAlias", &checker), respond) { edit in
-                edit.deleteAlias(name)
-                return nil
-            }
-        }
-        add("ListAliases", RESTBinding("GET", aliases, query: Self.pageFields + [WireMember("FunctionVersion")])) {
-            [unowned self] call throws(AWSError) in try listAliases(call)
-        }
+    private static let aliasPath: String = functionPath + "/aliases"
+    private static let aliasFields: AuditMembers =
+        "FunctionName Name FunctionVersion Description RoutingConfig RevisionId"
+
+    private typealias Publication = (description: String?, hash: String?, revision: String?)
+    private typealias AliasChange = (
+        name: String, version: String?, description: String?, revision: String?, weights: JSONObject?
+    )
+
+    var versionOperations: [DeclaredOperation] {
+        let one = Self.aliasPath + "/{Name}"
+        return [
+            onFunction(
+                "PublishVersion",
+                audit: .change(Self.deploymentFields, name: "PublishVersion20150331"),
+                rest: RESTBinding("POST", Self.functionPath + "/versions", status: 201)
+            ) { input -> Publication in
+                (
+                    input.string("Description", length: 0...256), input.string("CodeSha256", length: 0...128),
+                    input.string("RevisionId")
+                )
+            }.run(publishVersion),
+            aliasOperation("CreateAlias", RESTBinding("POST", Self.aliasPath, status: 201), isNew: true),
+            aliasOperation("UpdateAlias", RESTBinding("PUT", one), isNew: false),
+            onFunction("GetAlias", audit: .read, rest: RESTBinding("GET", one), decode: Self.aliasName).returning {
+                [self] request throws(AWSError) in
+                let (address, name) = (request.address, request.fields)
+                guard let alias = try existing(address).deployment?.aliases[name] else {
+                    throw AWSError(.functionNotFound, "Alias not found: \(address.arn):\(name)")
+                }
+                return alias.fields(name, of: address)
+            },
+            onFunction(
+                "DeleteAlias",
+                audit: .change(Self.aliasFields, name: "DeleteAlias20150331"),
+                rest: RESTBinding("DELETE", one, status: 204),
+                decode: Self.aliasName
+            ).run { [self] request, respond in
+                change(request.address, respond) { [name = request.fields] edit in
+                    edit.deleteAlias(name)
+                    return nil
+                }
+            },
+            listAliases,
+        ]
     }
 
     private static func aliasName(_ checker: inout ConstraintChecker) -> String {
         checker.string("Name", required: true, length: 1...128, pattern: .functionAlias) ?? ""
     }
 
-    private func publishVersion(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let description = checker.string("Description", length: 0...256)
-        let (hash, revision) = (checker.string("CodeSha256", length: 0...128), checker.string("RevisionId"))
-        let address = try wholeFunction(call, "PublishVersion", &checker)
-        try FunctionSettings.refuseUnsupported(in: call.input)
+    private func publishVersion(_ request: Request<FunctionAddress, Publication>, _ respond: @escaping Respond)
+        throws(AWSError)
+    {
+        let (address, (description, hash, revision)) = (request.address, request.fields)
+        try FunctionSettings.refuseUnsupported(in: request.call.input)
         change(address, respond) { edit throws(DeploymentFault) in
             try edit.require(revision: revision)
             let current = edit.deployment.latest.code.sha256
@@ -61,14 +73,24 @@ extension FunctionService {
         }
     }
 
-    private func putAlias(_ call: APICall, isNew: Bool, _ respond: @escaping Respond) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let name = Self.aliasName(&checker)
-        let version = checker.string("FunctionVersion", required: isNew, length: 1...1_024, pattern: .functionVersion)
-        let (description, revision) = (checker.string("Description", length: 0...256), checker.string("RevisionId"))
-        var weights: JSONObject?
-        checker.object("RoutingConfig") { weights = $0.object("AdditionalVersionWeights") ?? JSONObject() }
-        let address = try wholeFunction(call, isNew ? "CreateAlias" : "UpdateAlias", &checker)
+    private func aliasOperation(_ operation: String, _ rest: RESTBinding, isNew: Bool) -> DeclaredOperation {
+        onFunction(operation, audit: .change(Self.aliasFields, name: operation + "20150331"), rest: rest) {
+            input -> AliasChange in
+            let name = Self.aliasName(&input)
+            let version = input.string("FunctionVersion", required: isNew, length: 1...1_024, pattern: .functionVersion)
+            let (description, revision) = (input.string("Description", length: 0...256), input.string("RevisionId"))
+            var weights: JSONObject?
+            input.object("RoutingConfig") { weights = $0.object("AdditionalVersionWeights") ?? JSONObject() }
+            return (name, version, description, revision, weights)
+        }
+        .checking(FunctionAuthority.passRole, FunctionAuthority.receive)
+        .run { [self] request, respond throws(AWSError) in try putAlias(request, isNew: isNew, respond) }
+    }
+
+    private func putAlias(_ request: Request<FunctionAddress, AliasChange>, isNew: Bool, _ respond: @escaping Respond)
+        throws(AWSError)
+    {
+        let (address, (name, version, description, revision, weights)) = (request.address, request.fields)
         for weight in weights?.members ?? [] {
             guard weights?.members.count == 1, weight.value.text.utf8.count <= 32, let share = weight.value.double,
                 (0...1).contains(share)
@@ -76,7 +98,13 @@ extension FunctionService {
                 throw .parameter("AdditionalVersionWeights takes one version, with a weight from 0.0 to 1.0.")
             }
         }
-        change(address, respond) { [weights] edit throws(DeploymentFault) in
+        // The alias's invocations and mappings get the roles of its versions.
+        let former = router.function(address)?.deployment?.aliases[name]
+        let added = (weights ?? former?.weights)?.members.first?.key
+        for case let target? in [version ?? former?.version, added] {
+            try authority.checkChange(of: FunctionReference(address, qualifier: target), request.access)
+        }
+        change(address, respond) { edit throws(DeploymentFault) in
             let present = edit.deployment.aliases[name]
             if isNew, present != nil { throw .conflict("Alias already exists: \(address.arn):\(name)") }
             if !isNew, present == nil { throw .notFound("Alias not found: \(address.arn):\(name)") }
@@ -89,19 +117,25 @@ extension FunctionService {
         }
     }
 
-    private func listAliases(_ call: APICall) throws(AWSError) -> JSONObject? {
-        var checker = ConstraintChecker(call.input)
-        let (marker, limit) = Self.page(&checker)
-        let version = checker.string("FunctionVersion", length: 1...1_024, pattern: .functionVersion)
-        let address = try existingFunction(call, "ListAliases", &checker)
-        let rest = (router.function(address)?.deployment?.aliases ?? [:])
-            .filter { name, alias in name > marker && version.map { alias.versions.contains($0) } != false }
-            .sorted { $0.key < $1.key }
-        var output: JSONObject = [
-            "Aliases": .array(rest.prefix(limit).map { .object($0.value.fields($0.key, of: address)) })
-        ]
-        if rest.count > limit { output["NextMarker"] = .string(rest[limit - 1].key) }
-        return output
+    private var listAliases: DeclaredOperation {
+        let rest = RESTBinding("GET", Self.aliasPath, query: Self.pageFields + [WireMember("FunctionVersion")])
+        return onFunction("ListAliases", audit: .read, rest: rest) { input throws(AWSError) in
+            (
+                try Page(&input, Self.pages),
+                input.string("FunctionVersion", length: 1...1_024, pattern: .functionVersion)
+            )
+        }
+        .returning { [self] request throws(AWSError) in
+            let (address, (page, version)) = (request.address, request.fields)
+            let all = try existing(address).deployment?.aliases ?? [:]
+            let aliases = Array(all).filter { version.map($0.value.versions.contains) != false }
+            return page.output(
+                "Aliases",
+                aliases,
+                by: { $0.key },
+                show: { .object($0.value.fields($0.key, of: address)) }
+            )
+        }
     }
 }
 

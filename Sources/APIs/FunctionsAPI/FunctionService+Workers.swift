@@ -2,69 +2,84 @@ import AWSWire
 import Authorization
 import EventModel
 import Functions
+import Router
 
 /// The operations of workers. AWS has none of them: `busbar function run` calls them, with the signatures of `lambda`.
 ///
 /// Only the function's own account may run a function, with the action `lambda:RunFunction`.
 extension FunctionService {
-    static let place = "/busbar/functions/{FunctionName}"
+    private typealias Poll = (worker: String, timeout: Int, wait: Int, handler: String?, start: Int?, ready: String?)
+    private typealias Report = (worker: String, id: String, answer: String, error: String?)
 
-    func addWorkerOperations() {
-        addChange("ReceiveInvocation", RESTBinding("POST", Self.place + "/next")) {
-            [unowned self] call, answer throws(AWSError) in try receiveInvocation(call, answer)
-        }
-        add("BeginInvocation", RESTBinding("POST", Self.place + "/begin")) { [unowned self] call throws(AWSError) in
-            var checker = ConstraintChecker(call.input)
-            let worker = Self.worker(&checker)
-            let id = checker.string("RequestId", required: true) ?? ""
-            let timeout = checker.integer("TimeoutSeconds", required: true, range: 1...900) ?? 1
-            router.functions.begin(
-                id,
-                by: worker,
-                function: try ownFunction(call, &checker),
-                timeout: .seconds(timeout)
-            )
-            return [:]
-        }
-        add("ReportInvocation", RESTBinding("POST", Self.place + "/outcome")) { [unowned self] call throws(AWSError) in
-            try reportInvocation(call)
-        }
-        add("LeaveFunction", RESTBinding("POST", Self.place + "/leave")) { [unowned self] call throws(AWSError) in
-            var checker = ConstraintChecker(call.input)
-            let worker = Self.worker(&checker)
-            let function = try ownFunction(call, &checker)
-            router.functions.leave(function, worker: worker)
-            return [:]
-        }
+    var workerOperations: [DeclaredOperation] {
+        [
+            ofWorker("ReceiveInvocation", "/next") { input -> Poll in
+                (
+                    Self.worker(&input), Self.timeout(&input), input.integer("WaitSeconds", range: 0...20) ?? 0,
+                    input.string("Handler", length: 0...128), input.integer("StartSeconds", range: 1...3_600),
+                    input.string("Ready", length: 1...256)
+                )
+            }
+            .checking(FunctionAuthority.receive, FunctionAuthority.passRole) { [authority] request throws(AWSError) in
+                try authority.checkReader(of: request.address, request.access)
+            }
+            .run(receiveInvocation),
+            ofWorker("BeginInvocation", "/begin") { (Self.worker(&$0), Self.requestID(&$0), Self.timeout(&$0)) }
+                .returning { [router] request in
+                    let (worker, id, timeout) = request.fields
+                    router.functions.begin(id, by: worker, function: request.address, timeout: .seconds(timeout))
+                    return [:]
+                },
+            ofWorker("ReportInvocation", "/outcome") { input -> Report in
+                (Self.worker(&input), Self.requestID(&input), input.string("Answer") ?? "", input.string("Error"))
+            }.returning(reportInvocation),
+            ofWorker("LeaveFunction", "/leave", decode: Self.worker).returning { [router] request in
+                router.functions.leave(request.address, worker: request.fields)
+                return [:]
+            },
+        ]
     }
 
-    private static func worker(_ checker: inout ConstraintChecker) -> String {
-        checker.string("Worker", required: true, length: 1...128) ?? ""
+    /// Declares an operation of a worker.
+    func ofWorker<Fields>(
+        _ operation: String,
+        _ suffix: String,
+        audit: AuditRule = .data,
+        decode: @escaping (inout ConstraintChecker) -> Fields
+    ) -> AWSOperation<FunctionAddress, Fields> {
+        let own = Resolver<FunctionAddress>(["function"], name: Self.name) { [self] name, call throws(AWSError) in
+            let reference = try Self.reference(name, call)
+            guard reference.function.account == call.caller.account else {
+                throw AWSError(
+                    .functionAccessDenied,
+                    "Only account \(reference.function.account) runs \(reference.arn)."
+                )
+            }
+            guard reference.qualifier == nil else {
+                throw .parameter("A worker runs all versions of a function: name no qualifier.")
+            }
+            return try whole(reference, for: operation)
+        }
+        let rest = RESTBinding("POST", "/busbar/functions/{FunctionName}" + suffix)
+        return AWSOperation(operation, action: "lambda:RunFunction", on: own, audit: audit, rest: rest, decode: decode)
     }
 
-    func ownFunction(_ call: APICall, _ checker: inout ConstraintChecker) throws(AWSError) -> FunctionAddress {
-        let resolved = try reference(call, &checker)
-        let reference = resolved.address
-        guard reference.function.account == call.caller.account else {
-            throw AWSError(.functionAccessDenied, "Only account \(reference.function.account) runs \(reference.arn).")
-        }
-        guard reference.qualifier == nil else {
-            throw AWSError(.functionParameter, "A worker runs all versions of a function: name no qualifier.")
-        }
-        return try authorise(call, "RunFunction", resolved).function
+    private static func worker(_ input: inout ConstraintChecker) -> String {
+        input.string("Worker", required: true, length: 1...128) ?? ""
+    }
+
+    private static func requestID(_ input: inout ConstraintChecker) -> String {
+        input.string("RequestId", required: true) ?? ""
+    }
+
+    private static func timeout(_ input: inout ConstraintChecker) -> Int {
+        input.integer("TimeoutSeconds", required: true, range: 1...900) ?? 1
     }
 
     /// Waits for an invocation; answers without members when there is none. A worker of deployed code states `StartSeconds`.
-    private func receiveInvocation(_ call: APICall, _ answer: @escaping (APIResult) -> Void) throws(AWSError) {
-        var checker = ConstraintChecker(call.input)
-        let worker = Self.worker(&checker)
-        let timeout = checker.integer("TimeoutSeconds", required: true, range: 1...900) ?? 1
-        let wait = checker.integer("WaitSeconds", range: 0...20) ?? 0
-        let handler = checker.string("Handler", length: 0...128)
-        let (start, ready) = (
-            checker.integer("StartSeconds", range: 1...3_600), checker.string("Ready", length: 1...256)
-        )
-        let function = try ownFunction(call, &checker)
+    private func receiveInvocation(_ poll: Request<FunctionAddress, Poll>, _ answer: @escaping Respond) throws(AWSError)
+    {
+        let (call, function, (worker, timeout, wait, handler, start, ready)) = (poll.call, poll.address, poll.fields)
         if start != nil { _ = try deployment(of: function) }
         var request = WorkerRequest(
             function,
@@ -105,13 +120,8 @@ extension FunctionService {
         return members
     }
 
-    private func reportInvocation(_ call: APICall) throws(AWSError) -> JSONObject? {
-        var checker = ConstraintChecker(call.input)
-        let worker = Self.worker(&checker)
-        let id = checker.string("RequestId", required: true) ?? ""
-        let answer = checker.string("Answer") ?? ""
-        let error = checker.string("Error")
-        let function = try ownFunction(call, &checker)
+    private func reportInvocation(_ request: Request<FunctionAddress, Report>) throws(AWSError) -> JSONObject? {
+        let (function, (worker, id, answer, error)) = (request.address, request.fields)
         let outcome = error.map { InvocationOutcome.failed(Array($0.utf8)) } ?? .succeeded(Array(answer.utf8))
         guard router.functions.report(outcome, of: id, by: worker, function: function) else {
             throw AWSError(.functionNotFound, "The worker does not run the invocation \(id) any more.")

@@ -6,7 +6,6 @@ import Functions
 struct FunctionSettings {
     /// Only the fields that the request has.
     private(set) var fields: JSONObject = JSONObject()
-    private let input: JSONObject
 
     private static let maximumVariableBytes: Int = 4_096
     private static let reservedVariables: Set<String> = [
@@ -37,16 +36,15 @@ struct FunctionSettings {
     }
 
     /// Reads the fields of UpdateFunctionCode.
-    init(code input: JSONObject, _ checker: inout ConstraintChecker) {
-        self.input = input
+    init(code checker: inout ConstraintChecker) {
         fields["Architectures"] = checker.strings("Architectures", length: 1...1).map {
             .array($0.map(JSONValue.string))
         }
     }
 
     /// Reads the fields of CreateFunction or UpdateFunctionConfiguration.
-    init(_ input: JSONObject, _ checker: inout ConstraintChecker, isNew: Bool) {
-        self.init(code: input, &checker)
+    init(_ checker: inout ConstraintChecker, isNew: Bool) {
+        self.init(code: &checker)
         fields.put("Role", checker.string("Role", required: isNew, length: 1...2_048, pattern: .executionRole))
         fields.put("Runtime", checker.string("Runtime", length: 1...64))
         fields.put("Handler", checker.string("Handler", length: 1...128, pattern: .functionHandler))
@@ -54,12 +52,13 @@ struct FunctionSettings {
         fields["Timeout"] = checker.integer("Timeout", range: 1...900).map { .integer($0) }
         fields["MemorySize"] = checker.integer("MemorySize", range: 128...32_768).map { .integer($0) }
         read("Environment", &checker) { checker, object in
-            var variables = JSONObject()
+            var variables: [String: JSONValue] = [:]
             for member in (checker.object("Variables")?.members ?? []).prefix(Self.maximumVariableBytes / 4) {
                 if member.value.string == nil { checker.mistyped("Variables", "a map of strings") }
                 variables[member.key] = member.value
             }
-            object["Variables"] = .object(JSONObject(variables.members.sorted { $0.key < $1.key }))
+            let sorted = variables.sorted { $0.key < $1.key }
+            object["Variables"] = .object(JSONObject(sorted.map { .init(key: $0.key, value: $0.value) }))
         }
         read("EphemeralStorage", &checker) { $1["Size"] = .integer($0.integer("Size", range: 512...10_240) ?? 512) }
         read("TracingConfig", &checker) {
@@ -78,7 +77,7 @@ struct FunctionSettings {
     }
 
     /// Applies the rules that the model does not state.
-    func check() throws(AWSError) {
+    func check(_ input: JSONObject) throws(AWSError) {
         try Self.refuseUnsupported(in: input)
         if let code = input["Code"]?.object { try Self.refuseUnsupported(in: code) }
         if let runtime = fields["Runtime"]?.string, FunctionRuntime(runtime) == nil {

@@ -8,52 +8,81 @@ import ServiceKit
 import StorePorts
 
 extension PipeService {
-    func create(_ key: ResourceKey, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
-        let request = try PipeRequest(call.input, isCreation: true)
-        let tags = try Self.tags(call, "Tags")
-        if !tags.isEmpty {
-            try authorize(call, "pipes:TagResource", on: pipes.resolve(key).resource, tags.requestContext)
+    private static let definitionAudit: AuditRule = .change(
+        """
+        Name Description DesiredState Source Enrichment Target RoleArn KmsKeyIdentifier Tags \
+        -SourceParameters -EnrichmentParameters -TargetParameters
+        """
+    )
+
+    private var roleUser: RoleUser<ResourceKey> {
+        RoleUser(ServicePrincipal.pipes) { [router] in
+            router.resources.role($0, in: $1)
+        } names: {
+            ($0.pipeARN, $0.pipeARN)
+        } refusal: { role, reason in
+            guard reason != nil else { return .validation("RoleArn is not the ARN of a role.") }
+            return .validation(
+                "The role \(role) must exist in this account and allow \(ServicePrincipal.pipes) to assume it."
+            )
         }
-        let role = try passRole(request.role, to: key, call)
-        put(key, respond) { [self] current throws(AWSError) in
-            guard current == nil, let source = request.source, let target = request.target else {
-                throw AWSError(.pipeConflict, "Pipe \(key.name) already exists.")
+    }
+
+    var create: DeclaredOperation {
+        onPipe("CreatePipe", "POST", audit: Self.definitionAudit) { Self.tags.read(&$0, field: "Tags") }
+            .checking { request throws(AWSError) in _ = try PipeRequest(request.call.input, isCreation: true) }
+            .tagging(as: "pipes:TagResource") { $0.fields }
+            .passing(roleUser) { [$0.call.input["RoleArn"]?.string] }
+            .run { [self] request, respond throws(AWSError) in
+                let (key, wanted) = (request.address, try PipeRequest(request.call.input, isCreation: true))
+                put(key, respond) { [self] current throws(AWSError) in
+                    guard current == nil, let source = wanted.source, let target = wanted.target else {
+                        throw AWSError(.pipeConflict, "Pipe \(key.name) already exists.")
+                    }
+                    var pipe = Pipe(source: source, target: target, role: wanted.role, created: router.now)
+                    pipe.tags = request.fields.tags
+                    pipe.state = wanted.desired == .stopped ? .stopped : .creating
+                    try apply(wanted, to: &pipe, at: key, request.call)
+                    return pipe
+                }
             }
-            var pipe = Pipe(source: source, target: target, role: role, created: router.now)
-            pipe.tags = tags
-            pipe.state = request.desired == .stopped ? .stopped : .creating
-            try apply(request, to: &pipe, at: key, call)
-            return pipe
+    }
+
+    var update: DeclaredOperation {
+        onPipe("UpdatePipe", "PUT", audit: Self.definitionAudit)
+            .checking { request throws(AWSError) in _ = try PipeRequest(request.call.input, isCreation: false) }
+            .passing(roleUser) { [$0.call.input["RoleArn"]?.string] }
+            .run { [self] request, respond throws(AWSError) in
+                let wanted = try PipeRequest(request.call.input, isCreation: false)
+                modify(request.address, respond) { [self] pipe throws(AWSError) in
+                    pipe.change(
+                        to: wanted.desired ?? pipe.state.desired == .stopped ? .stopped : .updating,
+                        at: router.now
+                    )
+                    try apply(wanted, to: &pipe, at: request.address, request.call)
+                }
+            }
+    }
+
+    var stop: DeclaredOperation {
+        onPipe("StopPipe", "POST", "/stop").run { [self] request, respond in
+            modify(request.address, respond) { [router] in
+                if $0.state != .stopped { $0.change(to: .stopped, at: router.now) }
+            }
         }
     }
 
-    func update(_ key: ResourceKey, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
-        let request = try PipeRequest(call.input, isCreation: false)
-        let role = try passRole(request.role, to: key, call)
-        modify(key, respond) { [self] pipe throws(AWSError) in
-            pipe.role = role
-            pipe.change(to: request.desired ?? pipe.state.desired == .stopped ? .stopped : .updating, at: router.now)
-            try apply(request, to: &pipe, at: key, call)
-        }
-    }
-
-    func start(_ key: ResourceKey, _ call: APICall, respond: @escaping Respond) {
-        modify(key, respond) { [router] in if $0.state != .running { $0.change(to: .starting, at: router.now) } }
-    }
-
-    func stop(_ key: ResourceKey, _ call: APICall, respond: @escaping Respond) {
-        modify(key, respond) { [router] in if $0.state != .stopped { $0.change(to: .stopped, at: router.now) } }
-    }
-
-    func delete(_ key: ResourceKey, _ call: APICall, respond: @escaping Respond) {
-        pipes.table.delete(key) { [self] (result: Result<Pipe, PipeFailure>) in
-            switch result {
-            case .failure(let failure): respond(.failure(failure.error))
-            case .success(let pipe):
-                var output = state(of: pipe, at: key)
-                output["DesiredState"] = "DELETED"
-                output["CurrentState"] = "DELETING"
-                respond(.success(output))
+    var delete: DeclaredOperation {
+        onPipe("DeletePipe", "DELETE").run { [self] request, respond in
+            pipes.table.delete(request.address) { [self] (result: Result<Pipe, PipeFailure>) in
+                switch result {
+                case .failure(let failure): respond(.failure(failure.error))
+                case .success(let pipe):
+                    var output = state(of: pipe, at: request.address)
+                    output["DesiredState"] = "DELETED"
+                    output["CurrentState"] = "DELETING"
+                    respond(.success(output))
+                }
             }
         }
     }
@@ -83,24 +112,6 @@ extension PipeService {
         }
     }
 
-    /// The canonical ARN of a role that the caller may pass and the service may assume.
-    private func passRole(_ text: String, to key: ResourceKey, _ call: APICall) throws(AWSError) -> String {
-        guard let resolved = router.resources.role(text, in: key.region) else {
-            throw .validation("RoleArn is not the ARN of a role.")
-        }
-        let (role, service) = (resolved.address.description, ServicePrincipal.pipes)
-        try authorize(
-            call,
-            "iam:PassRole",
-            on: resolved.resource,
-            [("iam:PassedToService", [service]), ("iam:AssociatedResourceArn", [key.pipeARN])]
-        )
-        guard router.decider.assume(role: role, of: key.account, by: service, for: key.pipeARN).isAllowed else {
-            throw .validation("The role \(role) must exist in this account and allow \(service) to assume it.")
-        }
-        return role
-    }
-
     private func apply(_ request: PipeRequest, to pipe: inout Pipe, at key: ResourceKey, _ call: APICall)
         throws(AWSError)
     {
@@ -109,6 +120,7 @@ extension PipeService {
                 "The key of the pipe was deleted, and its parameters with it. Delete the pipe and create it again."
             )
         }
+        pipe.role = router.resources.role(request.role, in: key.region)?.address.description ?? request.role
         try request.apply(to: &pipe, parameters: &parameters)
         do throws(TargetFault) { try pipes.check(pipe, at: key, parameters: parameters) } catch {
             throw .pipeDefinition(error)

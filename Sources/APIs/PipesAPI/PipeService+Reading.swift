@@ -14,8 +14,20 @@ extension PipeService {
             "UPDATE_ROLLBACK_FAILED",
         ]
 
-    func describe(_ key: ResourceKey, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
-        guard let pipe = pipes.table[key] else { throw .missingPipe(key) }
+    var describe: DeclaredOperation { onPipe("DescribePipe", "GET", audit: .read).returning(description) }
+
+    var list: DeclaredOperation {
+        let filters = ["NamePrefix", "DesiredState", "CurrentState", "SourcePrefix", "TargetPrefix", "NextToken"]
+        let rest = RESTBinding(
+            "GET",
+            "/v1/pipes",
+            query: filters.map { WireMember($0) } + [WireMember("Limit", .literal)]
+        )
+        return AWSOperation("ListPipes", on: .account, audit: .read, rest: rest).returning(listing)
+    }
+
+    private func description(_ request: Request<ResourceKey, Void>) throws(AWSError) -> JSONObject? {
+        let (key, call, pipe) = (request.address, request.call, try existing(request.address))
         var output = summary(of: pipe, at: key)
         if let parameters = try parameters(of: pipe, at: key, call) {
             var source = parameters["SourceParameters"]?.object ?? [:]
@@ -29,11 +41,12 @@ extension PipeService {
         output.put("RoleArn", pipe.role)
         output.put("KmsKeyIdentifier", pipe.keyIdentifier)
         output["LogConfiguration"] = pipe.logConfiguration
-        output["Tags"] = Self.map(of: pipe.tags)
-        respond(.success(output))
+        output["Tags"] = Self.tags.json(pipe.tags)
+        return output
     }
 
-    func list(_ account: AccountID, _ call: APICall, respond: @escaping Respond) throws(AWSError) {
+    private func listing(_ request: Request<AccountID, Void>) throws(AWSError) -> JSONObject? {
+        let (account, call) = (request.address, request.call)
         var input = ConstraintChecker(call.input)
         let page = try Page(&input)
         let prefix = input.string("NamePrefix", length: 1...64, pattern: .name)
@@ -42,24 +55,15 @@ extension PipeService {
         let source = input.string("SourcePrefix", length: 1...1_600)
         let target = input.string("TargetPrefix", length: 1...1_600)
         try input.finish()
-        func find(_ name: String) -> (pipe: Pipe, key: ResourceKey)? {
+        return page.output("Pipes", pipes.table.names(of: account, region: call.region), prefix: prefix) { name in
             let key = pipes.table.key(name, of: account, region: call.region)
             guard let pipe = pipes.table[key], desired == nil || desired == pipe.state.desired.rawValue,
                 current == nil || current == pipes.status(of: pipe, at: key).state,
                 source.map({ pipe.source.description.hasPrefix($0) }) ?? true,
                 target.map({ pipe.target.description.hasPrefix($0) }) ?? true
             else { return nil }
-            return (pipe, key)
+            return summary(of: pipe, at: key)
         }
-        let (names, token) = page.cut(
-            pipes.table.names(of: account, region: call.region).filter { find($0) != nil },
-            prefix: prefix
-        )
-        var output: JSONObject = [
-            "Pipes": .array(names.compactMap(find).map { .object(summary(of: $0.pipe, at: $0.key)) })
-        ]
-        output.put("NextToken", token)
-        respond(.success(output))
     }
 
     /// The parameters, if the caller may decrypt them; nil once their key is deleted.

@@ -16,16 +16,6 @@ package final class PipeService: APIService {
         ServiceModel(name: "pipes", protocols: [.restJSON], throttling: .pipeThrottled)
     }
 
-    private static let definitionAudit: AuditRule = AuditRule(
-        .change,
-        """
-        Name Description DesiredState Source Enrichment Target RoleArn KmsKeyIdentifier Tags \
-        -SourceParameters -EnrichmentParameters -TargetParameters
-        """
-    )
-
-    typealias Respond = (APIResult) -> Void
-
     let router: EventRouter
     let pipes: PipeCatalog
 
@@ -35,69 +25,28 @@ package final class PipeService: APIService {
     }
 
     package var model: ServiceModel {
-        var operations = tagOperations
-        func add(
-            _ name: String,
-            _ method: String,
-            _ suffix: String = "",
-            audit: AuditRule = AuditRule(.change, "Name"),
-            conditions: @escaping (APICall) throws(AWSError) -> ConditionValues = { _ in [] },
-            run: @escaping (ResourceKey, APICall, @escaping Respond) throws(AWSError) -> Void
-        ) {
-            let rest = RESTBinding(method, "/v1/pipes/{Name}" + suffix)
-            operations[name] = AuthorizedOperation(
-                action: "pipes:\(name)",
-                audit: audit,
-                rest: rest,
-                conditions: conditions,
-                resource: named,
-                run: run
-            )
+        let operations = [create, update, start, stop, delete, describe, list]
+        return Self.outline.serving(operations + tagOperations, decider: router.decider)
+    }
+
+    /// Declares an operation on the pipe in `Name`.
+    func onPipe<Fields>(
+        _ operation: String,
+        _ method: String,
+        _ suffix: String = "",
+        audit: AuditRule = .change("Name"),
+        decode: @escaping (inout ConstraintChecker) -> Fields = { (_: inout ConstraintChecker) in () }
+    ) -> AWSOperation<ResourceKey, Fields> {
+        let named = Resolver<ResourceKey>(["pipe"], field: "Name", length: 1...64, pattern: .name) {
+            [pipes] name, call in
+            pipes.resolve(pipes.table.key(name, of: call.caller.account, region: call.region))
         }
-        add(
-            "CreatePipe",
-            "POST",
-            audit: Self.definitionAudit,
-            conditions: { call throws(AWSError) in try Self.tags(call, "Tags").requestContext },
-            run: create
-        )
-        add("UpdatePipe", "PUT", audit: Self.definitionAudit, run: update)
-        add("DescribePipe", "GET", audit: AuditRule(.read), run: describe)
-        add("DeletePipe", "DELETE", run: delete)
-        add("StartPipe", "POST", "/start", run: start)
-        add("StopPipe", "POST", "/stop", run: stop)
-        let filters = ["NamePrefix", "DesiredState", "CurrentState", "SourcePrefix", "TargetPrefix", "NextToken"]
-        operations["ListPipes"] = AuthorizedOperation(
-            action: "pipes:ListPipes",
-            audit: AuditRule(.read),
-            rest: RESTBinding(
-                "GET",
-                "/v1/pipes",
-                query: filters.map { WireMember($0) } + [WireMember("Limit", .literal)]
-            ),
-            resource: { [router] in router.resources.everything(of: $0.caller.account, in: $0.region) },
-            run: list
-        )
-        return Self.outline.serving(operations, decider: router.decider)
+        let rest = RESTBinding(method, "/v1/pipes/{Name}" + suffix)
+        return AWSOperation(operation, on: named, audit: audit, rest: rest, decode: decode)
     }
 
-    private func named(_ call: APICall) throws(AWSError) -> Resolved<ResourceKey> {
-        var input = ConstraintChecker(call.input)
-        let name = input.string("Name", required: true, length: 1...64, pattern: .name) ?? ""
-        try input.finish()
-        return pipes.resolve(pipes.table.key(name, of: call.caller.account, region: call.region))
-    }
-
-    /// Checks an action that an operation needs besides its own.
-    func authorize(_ call: APICall, _ action: String, on resource: PolicyResource, _ context: ConditionValues)
-        throws(AWSError)
-    {
-        let request = AccessRequest(
-            subject: call.caller.subject,
-            action: action,
-            resource: resource,
-            context: context + call.conditionContext
-        )
-        if case .denied(let text) = router.decider.decide(request) { throw AWSError(.accessDenied, text) }
+    func existing(_ key: ResourceKey) throws(AWSError) -> Pipe {
+        guard let pipe = pipes.table[key] else { throw .missingPipe(key) }
+        return pipe
     }
 }

@@ -34,10 +34,7 @@ package enum ServiceRegistry {
             .init(
                 FunctionService.outline,
                 install: { $0.installFunctions() },
-                api: {
-                    FunctionService(router: $0.router)
-                        .including(MappingService(router: $0.router).model, resourceType: "event-source-mapping")
-                }
+                api: { FunctionService(router: $0.router) }
             ),
             .init(install: { $0.installMappings() }),
             .init(ScheduleService.outline, api: { ScheduleService(router: $0.router, zones: $0.zones) }),

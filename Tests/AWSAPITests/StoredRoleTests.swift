@@ -1,0 +1,99 @@
+import Authorization
+import EventModel
+import MemoryPorts
+import Router
+import SansIO
+import Testing
+
+/// A caller cannot make the stored role of a function or a pipe do what the caller is denied.
+@Suite struct StoredRoleTests {
+    private let scene = DenyScene()
+    private let denied = "explicit deny"
+    private var route: String { "'FunctionName':'deployed','EventSourceArn':'\(scene.arn("sqs", "K"))'" }
+    private let poll = "'FunctionName':'deployed','Worker':'w','TimeoutSeconds':3"
+
+    /// Leaves alice only the actions of `lambda` and `pipes`, and the role all of them.
+    private func restrict(denying action: String? = nil, mayPass: Bool = false) {
+        let alice = "'Resource':'*','Condition':{'ArnEquals':{'aws:PrincipalArn':'\(scene.alice)'}}"
+        let statements: [String?] = [
+            "{'Effect':'Allow','Action':'*',\(alice.replacing("ArnEquals", with: "ArnNotEquals"))}",
+            "{'Effect':'Allow','Action':['lambda:*','pipes:*'\(mayPass ? ",'iam:PassRole'" : "")],'Resource':'*'}",
+            action.map { "{'Effect':'Deny','Action':'\($0)',\(alice)}" },
+        ]
+        scene.permit(statements.compactMap(\.self).joined(separator: ","))
+    }
+
+    private func map() -> String {
+        "'UUID':'\(scene.root("lambda:CreateEventSourceMapping", route)["UUID"]?.string ?? "")'"
+    }
+
+    @Test(arguments: ["iam:PassRole", "sqs:ReceiveMessage", "sqs:DeleteMessage", "lambda:InvokeFunction"])
+    func aDeniedCallerCanOnlyDisableAMapping(action: String) {
+        restrict(denying: action)
+        #expect(scene.error("lambda:CreateEventSourceMapping", route).contains(action))
+        let uuid = map()
+        #expect(scene.error("lambda:UpdateEventSourceMapping", "\(uuid),'Enabled':false,'BatchSize':10") == "")
+        for change in ["'Enabled':true", "'BatchSize':1", "'FunctionName':'deployed:$LATEST'"] {
+            #expect(scene.error("lambda:UpdateEventSourceMapping", "\(uuid),\(change)").contains(denied), "\(change)")
+        }
+        #expect(scene.error("lambda:DeleteEventSourceMapping", uuid) == "")
+        restrict()
+        #expect(scene.error("lambda:CreateEventSourceMapping", route) == "")
+    }
+
+    @Test func aDenyOnAMappedQueueHoldsForWorkersAndDeployers() {
+        let calls = [
+            ("ReceiveInvocation", poll), ("UpdateFunctionCode", "'FunctionName':'deployed','ZipFile':'AAAA'"),
+            ("UpdateFunctionConfiguration", "'FunctionName':'deployed','Handler':'other'"),
+            ("UpdateAlias", "'FunctionName':'deployed','Name':'live','FunctionVersion':'$LATEST'"),
+        ]
+        let errors = { calls.map { scene.error("lambda:\($0)", $1) } }
+        scene.root("lambda:CreateAlias", calls[3].1)
+        restrict(denying: "sqs:*")
+        #expect(errors() == ["", "", "", ""])
+        let uuid = map()
+        #expect(errors().allSatisfy { $0.contains("sqs:ReceiveMessage") && $0.contains(denied) })
+        #expect(scene.error("lambda:ReceiveInvocation", DenyScene.worker) == "")
+        restrict(denying: "sqs:*", mayPass: true)
+        #expect(errors() == ["", "", "", ""])
+        restrict()
+        #expect(errors() == ["", "", "", ""])
+        restrict(denying: "sqs:*")
+        scene.root("lambda:DeleteEventSourceMapping", uuid)
+        #expect(errors() == ["", "", "", ""])
+    }
+
+    @Test(arguments: ["iam:PassRole", "sqs:ReceiveMessage", "sqs:DeleteMessage", "sqs:SendMessage"])
+    func aDeniedCallerCannotStartAPipe(action: String) {
+        let route = "'Source':'\(scene.arn("sqs", "K"))','Target':'\(scene.arn("sqs", "dead"))'"
+        let fields = "'Name':'p','RoleArn':'\(scene.role)'"
+        scene.root("pipes:CreatePipe", "\(fields),\(route),'DesiredState':'STOPPED'")
+        restrict(denying: action)
+        #expect(scene.error("pipes:StartPipe", "'Name':'p'").contains(action))
+        #expect(scene.error("pipes:UpdatePipe", "\(fields),'DesiredState':'RUNNING'").contains("iam:PassRole"))
+        #expect(scene.root("pipes:DescribePipe", "'Name':'p'")["DesiredState"] == "STOPPED")
+        #expect(scene.error("pipes:StopPipe", "'Name':'p'") == "")
+        restrict(denying: "sqs:*", mayPass: true)
+        #expect(scene.error("pipes:StartPipe", "'Name':'p'") == "")
+        restrict()
+        #expect(scene.error("pipes:StartPipe", "'Name':'p'") == "")
+    }
+
+    @Test func anIAMUserCannotMapAQueueWithAPlaceholderRole() {
+        scene.router.decider.directory = IdentityDirectory()
+        let role = "'Role':'arn:aws:iam::\(DenyScene.account):role/none'"
+        scene.root("lambda:UpdateFunctionConfiguration", "'FunctionName':'deployed',\(role)")
+        scene.root("iam:CreateUser", "'UserName':'alice'")
+        let policy = "{'Version':'2012-10-17','Statement':[{'Effect':'Allow','Action':'lambda:*','Resource':'*'}]}"
+        scene.root(
+            "iam:PutUserPolicy",
+            "'UserName':'alice','PolicyName':'p','PolicyDocument':\(PipeScene.quoted(policy))"
+        )
+        #expect(scene.error("lambda:CreateEventSourceMapping", route).contains("placeholder"))
+        let code = "'FunctionName':'deployed','ZipFile':'AAAA'"
+        #expect(scene.error("lambda:UpdateFunctionCode", code) == "")
+        _ = map()
+        #expect(scene.error("lambda:UpdateFunctionCode", code).contains("placeholder"))
+        #expect(scene.error("lambda:ReceiveInvocation", poll) == "")
+    }
+}
