@@ -97,7 +97,7 @@ package struct TagList: Sendable {
         tags.isEmpty ? [] : tags.map { ("aws:RequestTag/\($0.key)", [$0.value]) } + [("aws:TagKeys", tags.map(\.key))]
     }
 
-    func check() throws(AWSError) { if let fault { throw fault } }
+    package func check() throws(AWSError) { if let fault { throw fault } }
 }
 
 /// What an operation does to the tags of a resource.
