@@ -2,14 +2,14 @@ import EventModel
 import ServiceKit
 
 /// An access key of a user. Its row is keyed by its id, which encodes the account.
-package struct IAMAccessKey {
+package struct IAMAccessKey: Sendable {
     package enum Status: String, Sendable {
         case active, inactive
         /// Deactivated by the operator. The tenant can delete the key, but cannot activate it.
         case blocked
     }
 
-    package struct Use {
+    package struct Use: Sendable {
         package let time: Int
         package let service: String
         package let region: String

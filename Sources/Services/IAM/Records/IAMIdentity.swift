@@ -3,7 +3,7 @@ import EventModel
 import ServiceKit
 
 /// A user, group or role. Its row is keyed by its id, so renaming it changes no other row.
-package struct IAMIdentity {
+package struct IAMIdentity: Sendable {
     package enum Kind: String, CaseIterable, Sendable {
         case user, group, role
 

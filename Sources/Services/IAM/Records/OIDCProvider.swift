@@ -2,7 +2,7 @@ import EventModel
 import ServiceKit
 
 /// An OpenID Connect provider. Its row is keyed by its location.
-package struct OIDCProvider {
+package struct OIDCProvider: Sendable {
     private static let scheme: String = "https://"
 
     /// The issuer's URL without the scheme.

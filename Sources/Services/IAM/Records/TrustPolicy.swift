@@ -2,7 +2,7 @@ import AccessPolicy
 import EventModel
 
 /// A trust policy whose users and roles are bound to their ids, so that a new entity of the same name does not match.
-package struct TrustPolicy {
+package struct TrustPolicy: Sendable {
     let text: String
     /// By the ARN in the text.
     let principalIDs: [String: String]
