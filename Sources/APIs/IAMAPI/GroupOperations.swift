@@ -1,17 +1,24 @@
+import AWSWire
+import Authorization
 import EventModel
 import IAM
+import Router
 
 /// The members of groups.
 enum GroupOperations {
-    static var all: [String: IAMOperation] {
-        [
-            "GetGroup": .read(get), "ListGroupsForUser": .read(listForUser), "AddUserToGroup": .change(edit),
-            "RemoveUserFromGroup": .change(edit),
+    static func all(_ router: EventRouter) -> [DeclaredOperation] {
+        let group = IAMTarget(router, IAMIdentity.Kind.group)
+        return [
+            group.read("GetGroup", get),
+            IAMTarget(router, IAMIdentity.Kind.user).read("ListGroupsForUser") { request, user throws(IAMError) in
+                try list("Groups", user.groups, request)
+            },
+            edit("AddUserToGroup", of: group) { $0.insert($1) },
+            edit("RemoveUserFromGroup", of: group) { $0.remove($1) },
         ]
     }
 
-    private static func get(_ request: IAMRequest) throws(IAMError) -> JSONObject {
-        let group = try request.identity(.group)
+    private static func get(_ request: IAMRequest, _ group: IAMIdentity) throws(IAMError) -> JSONObject {
         var response = try list(
             "Users",
             request.store.referrers(.membership(groupID: group.id), in: request.account),
@@ -21,22 +28,21 @@ enum GroupOperations {
         return response
     }
 
-    private static func listForUser(_ request: IAMRequest) throws(IAMError) -> JSONObject {
-        try list("Groups", request.identity(.user).groups, request)
-    }
-
     private static func list(_ field: String, _ ids: Set<String>, _ request: IAMRequest) throws(IAMError) -> JSONObject
     {
         let identities = ids.compactMap { request.store.identity(id: $0, in: request.account) }
-        return try request.page().list(field, identities, by: \.name) { request.show($0) }
+        return try request.page().output(field, identities, by: \.name) { request.show($0) }
     }
 
-    private static func edit(_ request: IAMRequest, _ change: IAMTransaction) throws(IAMError) {
-        let (group, name) = (try request.identity(.group), try request.name("UserName"))
-        guard var user = request.store.identity(.user, named: name, in: request.account) else {
-            throw .missing("user", name)
+    private static func edit(
+        _ name: String,
+        of target: IAMTarget<IAMIdentity>,
+        _ edit: @escaping (_ groups: inout Set<String>, _ id: String) -> Void
+    ) -> DeclaredOperation {
+        target.change(name) { request, group, change throws(IAMError) in
+            var user = try request.identity(.user, named: request.name("UserName")).address.get()
+            edit(&user.groups, group.id)
+            try change.save(user)
         }
-        if request.operation == "AddUserToGroup" { user.groups.insert(group.id) } else { user.groups.remove(group.id) }
-        try change.save(user)
     }
 }

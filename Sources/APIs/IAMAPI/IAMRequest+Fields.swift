@@ -1,7 +1,6 @@
 import AWSWire
 import EventModel
 import IAM
-import SansIO
 
 /// Reads the fields of a request, with the constraints of IAM's service model.
 extension IAMRequest {
@@ -12,13 +11,23 @@ extension IAMRequest {
         $0.hasPrefix("/") && $0.hasSuffix("/") && $0 != "//" && $0.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F }
     }
 
+    private static let paging: PageDialect = PageDialect {
+        ($0.limitField, $0.limits) = ("MaxItems", 1...1_000)
+        ($0.tokenField, $0.nextField, $0.truncatedField) = ("Marker", "Marker", "IsTruncated")
+        $0.foreignToken = AWSError(iam: IAMError(.invalidInput, "Invalid Marker."))
+    }
+
     func has(_ field: String) -> Bool { call.input[field] != nil }
 
-    func read<Value>(_ body: (inout ConstraintChecker) -> Value) throws(IAMError) -> Value {
+    func read<Value>(_ body: (inout ConstraintChecker) throws(AWSError) -> Value) throws(IAMError) -> Value {
         var checker = ConstraintChecker(call.input)
-        let value = body(&checker)
-        do { try checker.finish() } catch { throw IAMError(.validation, error.message) }
-        return value
+        do throws(AWSError) {
+            let value = try body(&checker)
+            try checker.finish()
+            return value
+        } catch {
+            throw IAMError(aws: error)
+        }
     }
 
     func text(_ field: String, _ length: ClosedRange<Int> = 1...131_072, _ pattern: TextPattern? = nil) throws(IAMError)
@@ -40,64 +49,19 @@ extension IAMRequest {
     func description() throws(IAMError) -> String? { try read { $0.string("Description", length: 0...1_000) } }
 
     func arn(_ field: String) throws(IAMError) -> String {
-        let text = try text(field, 20...2_048)
-        guard ARN(text)?.service == "iam", text.utf8.allSatisfy({ $0 < 0x7F }) else {
-            throw IAMError(.invalidInput, "ARN \(text) is not valid.")
-        }
-        return text
+        try read { input throws(AWSError) in try input.iamARN(field, required: true) } ?? ""
     }
 
-    func tags() throws(IAMError) -> [Tag] {
-        let list = try read {
-            TagList(
-                &$0,
-                required: operation.hasPrefix("Tag"),
-                tooMany: .validation("An entity can have up to 50 tags.")
-            )
-        }
-        do { return try list.checked() } catch { throw IAMError(.invalidInput, error.message) }
-    }
-
-    func tagKeys() throws(IAMError) -> [String] {
-        try read { $0.strings("TagKeys", required: true, length: 0...50, element: 1...128) } ?? []
-    }
-
-    func page() throws(IAMError) -> MarkerPage {
-        let (limit, marker) = try read {
-            ($0.integer("MaxItems", range: 1...1_000), $0.string("Marker", length: 1...2_048))
-        }
-        guard let marker else { return MarkerPage(limit: limit ?? 100, after: "") }
-        guard let after = Hexadecimal.bytes(marker).flatMap({ String(validating: $0, as: UTF8.self) }) else {
-            throw IAMError(.invalidInput, "Invalid Marker.")
-        }
-        return MarkerPage(limit: limit ?? 100, after: after)
-    }
+    func page() throws(IAMError) -> Page { try read { input throws(AWSError) in try Page(&input, Self.paging) } }
 }
 
-/// A page of a list. Its marker is the sort key of the last item, so changes between two pages skip nothing.
-struct MarkerPage {
-    let limit: Int
-    let after: String
-
-    /// The items of the page, and the response's paging fields.
-    func cut<Item>(_ items: [Item], by key: (Item) -> String) -> (items: [Item], response: JSONObject) {
-        let rest = items.indices.map { (key: key(items[$0]), index: $0) }.filter { $0.key > after }.sorted {
-            $0.key < $1.key
+extension ConstraintChecker {
+    mutating func iamARN(_ field: String, required: Bool) throws(AWSError) -> String? {
+        guard let text = string(field, required: required, length: 20...2_048) else { return nil }
+        try finish()
+        guard ARN(text)?.service == "iam", text.utf8.allSatisfy({ $0 < 0x7F }) else {
+            throw AWSError(iam: IAMError(.invalidInput, "ARN \(text) is not valid."))
         }
-        return (
-            rest.prefix(limit).map { items[$0.index] },
-            Self.response(continuingAfter: rest.count > limit ? rest[limit - 1].key : nil)
-        )
-    }
-
-    func list<Item>(_ field: String, _ items: [Item], by key: (Item) -> String, show: (Item) -> JSONValue) -> JSONObject
-    {
-        var page = cut(items, by: key)
-        page.response[field] = .array(page.items.map(show))
-        return page.response
-    }
-
-    static func response(continuingAfter key: String?) -> JSONObject {
-        key.map { ["IsTruncated": true, "Marker": .string(Hexadecimal.text($0.utf8))] } ?? ["IsTruncated": false]
+        return text
     }
 }

@@ -1,3 +1,4 @@
+import AWSWire
 import EventModel
 import IAM
 import SansIO
@@ -19,7 +20,7 @@ extension IAMRequest {
         object["PermissionsBoundary"] = identity.boundary.map {
             .object(["PermissionsBoundaryType": "Policy", "PermissionsBoundaryArn": .string(named($0))])
         }
-        if !identity.tags.isEmpty { object["Tags"] = .array(identity.tags.map(JSONValue.tag)) }
+        if !identity.tags.isEmpty { object["Tags"] = TagDialect.iam.json(identity.tags) }
         return .object(object)
     }
 
@@ -36,15 +37,13 @@ extension IAMRequest {
         )
         guard withDetails else { return .object(object) }
         object["Description"] = policy.description.map(JSONValue.string)
-        if !policy.tags.isEmpty { object["Tags"] = .array(policy.tags.map(JSONValue.tag)) }
+        if !policy.tags.isEmpty { object["Tags"] = TagDialect.iam.json(policy.tags) }
         return .object(object)
     }
 }
 
 extension JSONValue {
     static func date(_ seconds: Int) -> JSONValue { .string(CivilTime(seconds: seconds).iso8601) }
-
-    static func tag(_ tag: Tag) -> JSONValue { .object(["Key": .string(tag.key), "Value": .string(tag.value)]) }
 
     /// IAM percent-encodes policy documents.
     static func document(_ text: String) -> JSONValue { .string(PercentEncoding.encode(text)) }

@@ -16,37 +16,18 @@ package final class IAMService: APIService {
         let query = QueryProtocol(namespace: "https://iam.amazonaws.com/doc/2010-05-08/")
         var model = ServiceModel(name: "iam", protocols: [.query(query)], throttling: IAMError.Code.throttling.kind)
         model.isGlobal = true
+        model.accessDenied = IAMError.Code.accessDenied.kind
         return model
     }
 
     package var model: ServiceModel {
-        let groups: [[String: IAMOperation]] =
-            IAMIdentity.Kind.allCases.flatMap {
-                [IdentityOperations(kind: $0).all, PermissionOperations(kind: $0).all]
-            }
-            + [
-                GroupOperations.all, PolicyOperations.all, KeyOperations.all, ProviderOperations.all,
-                PolicySimulation.all,
-            ]
-        let all = groups.flatMap { $0 }
-        let thumbprints = IgnoredField(
-            "ThumbprintList",
-            of: ["CreateOpenIDConnectProvider", "UpdateOpenIDConnectProviderThumbprint"],
-            "the issuer's certificate is verified with the CAs that the operator trusts"
-        )
-        return Self.outline.serving(
-            Dictionary(uniqueKeysWithValues: all.map { ($0.key, serve($0.value, named: $0.key)) }),
-            audit: Dictionary(uniqueKeysWithValues: all.map { ($0.key, $0.value.audit) }),
-            ignoring: [thumbprints]
-        )
-    }
-
-    private func serve(_ operation: IAMOperation, named name: String) -> ServiceOperation {
-        ServiceOperation(input: IAMShapes.input, output: IAMShapes.output) { [router, store] call, respond in
-            operation.run(IAMRequest(operation: name, call: call, router: router, store: store)) { result in
-                respond(result.mapError { AWSError($0.code.kind, $0.message) })
-            }
+        var all = IAMIdentity.Kind.allCases.flatMap {
+            IdentityOperations(kind: $0).all(router) + PermissionOperations(kind: $0).all(router)
         }
+        for group in [GroupOperations.all, PolicyOperations.all, KeyOperations.all, ProviderOperations.all] {
+            all += group(router)
+        }
+        return Self.outline.serving(all + [PolicySimulation.operation(router)], decider: router.decider)
     }
 }
 
@@ -63,6 +44,15 @@ extension IAMService: StoredKeys {
     package func noteUse(of id: String, service: String, region: String) {
         store.noteUse(of: id, service: service, region: region)
     }
+}
+
+extension AWSError {
+    init(iam error: IAMError) { self.init(error.code.kind, error.message) }
+}
+
+extension IAMError {
+    /// The errors of malformed fields, whose codes IAM does not have, become its `ValidationError`.
+    init(aws error: AWSError) { self.init(Code(rawValue: error.kind.code) ?? .validation, error.message) }
 }
 
 extension IAMError.Code {

@@ -1,6 +1,8 @@
 import AWSWire
+import Authorization
 import EventModel
 import IAM
+import Router
 
 /// Creates, reads, updates and deletes users, groups or roles.
 struct IdentityOperations {
@@ -8,46 +10,60 @@ struct IdentityOperations {
     private var noun: String { kind.title }
     private var maximumNameLength: Int { kind == .group ? 128 : 64 }
 
-    var all: [String: IAMOperation] {
-        var all: [String: IAMOperation] = [:]
-        if kind != .group {
-            all = TagOperations.all(noun) { request throws(IAMError) in
-                try request.identity(kind)
-            } save: { identity, change throws(IAMError) in
-                try change.save(identity)
-            }
-            all["Get\(noun)"] = .read(get)
+    func all(_ router: EventRouter) -> [DeclaredOperation] {
+        let target = IAMTarget(router, kind)
+        var all = [
+            new(router).create("Create\(noun)", create), IAMTarget(router).read("List\(noun)s", list),
+            (kind == .role ? target.showingBoundary : target).change("Delete\(noun)") {
+                _,
+                identity,
+                change throws(IAMError) in try change.delete(identity)
+            },
+        ]
+        all += kind == .role ? roleOperations(target.showingBoundary) : [rename(target)]
+        if kind == .user {
+            all.append(IAMTarget(router, ["user"], find: IAMRequest.userOrCaller).read("GetUser", getUser))
         }
-        all["Create\(noun)"] = .create(create)
-        all["List\(noun)s"] = .read(list)
-        all["Update\(noun)"] = kind == .role ? .create(updateRole) : .change(rename)
-        all["Delete\(noun)"] = .change { request, change throws(IAMError) in try change.delete(request.identity(kind)) }
-        guard kind == .role else { return all }
-        all["UpdateRoleDescription"] = .create { request, change throws(IAMError) in
-            var role = try request.identity(.role)
-            role.description = try request.text("Description", 0...1_000)
-            try change.save(role)
-            return ["Role": request.show(role, withDetails: true)]
-        }
-        all["UpdateAssumeRolePolicy"] = .change { request, change throws(IAMError) in
-            var role = try request.identity(.role)
-            role.trust = try change.trustPolicy(
-                validating: request.text("PolicyDocument"),
-                partition: request.partition
-            )
-            try change.save(role)
-        }
-        return all
+        guard kind != .group else { return all }
+        return all + target.tagOperations(noun) { identity, change throws(IAMError) in try change.save(identity) }
     }
 
-    private func create(_ request: IAMRequest, _ change: IAMTransaction) throws(IAMError) -> JSONObject? {
-        let name = try request.name("\(noun)Name", atMost: maximumNameLength)
-        var identity = change.newIdentity(kind, name: name, path: try request.path() ?? "/")
-        let boundary =
-            kind != .group && request.has("PermissionsBoundary") ? try request.arn("PermissionsBoundary") : nil
-        try request.authorize(on: identity.arn(in: request.account), policies: [IAMRequest.boundaryKey: boundary])
-        if let boundary { identity.boundary = try request.attachable(boundary) }
-        if kind != .group { identity.tags = try request.initialTags(of: identity.arn(in: request.account)) }
+    private func roleOperations(_ target: IAMTarget<IAMIdentity>) -> [DeclaredOperation] {
+        [
+            target.read("GetRole") { request, role in ["Role": request.show(role, withDetails: true)] },
+            target.create("UpdateRole") { request, role, change throws(IAMError) in
+                var role = role
+                try readSettings(of: &role, request)
+                try change.save(role)
+                return JSONObject()
+            },
+            target.create("UpdateRoleDescription") { request, role, change throws(IAMError) in
+                var role = role
+                role.description = try request.text("Description", 0...1_000)
+                try change.save(role)
+                return ["Role": request.show(role, withDetails: true)]
+            },
+            target.change("UpdateAssumeRolePolicy") { request, role, change throws(IAMError) in
+                var role = role
+                let text = try request.text("PolicyDocument")
+                role.trust = try change.trustPolicy(validating: text, partition: request.partition)
+                try change.save(role)
+            },
+        ]
+    }
+
+    private func new(_ router: EventRouter) -> IAMTarget<NewEntity> {
+        let target = IAMTarget(router, new: kind.rawValue, field: "\(noun)Name", atMost: maximumNameLength)
+        guard kind != .group else { return target }
+        return target.showing(IAMRequest.boundaryKey, from: "PermissionsBoundary", required: false).tagging(noun)
+    }
+
+    private func create(_ request: IAMRequest, _ new: NewEntity, _ change: IAMTransaction) throws(IAMError)
+        -> JSONObject?
+    {
+        var identity = change.newIdentity(kind, name: new.name, path: new.path)
+        if !request.fields.policyARN.isEmpty { identity.boundary = try request.attachable() }
+        identity.tags = request.fields.tags.tags
         if kind == .role {
             identity.trust = try change.trustPolicy(
                 validating: request.text("AssumeRolePolicyDocument"),
@@ -59,42 +75,48 @@ struct IdentityOperations {
         return [noun: request.show(identity, withDetails: true)]
     }
 
-    private func get(_ request: IAMRequest) throws(IAMError) -> JSONObject {
-        if let found = kind == .user ? try request.userOrCaller() : try request.identity(kind) {
-            return [noun: request.show(found, withDetails: true)]
-        }
+    private func getUser(_ request: IAMRequest, _ user: IAMIdentity?) -> JSONObject {
+        if let user { return [noun: request.show(user, withDetails: true)] }
         let root = request.call.caller
         return [noun: .object(["UserId": .string(root.userID), "Arn": .string(root.arn), "CreateDate": .date(0)])]
     }
 
-    private func list(_ request: IAMRequest) throws(IAMError) -> JSONObject {
-        try request.authorize()
+    private func list(_ request: IAMRequest, _: Void) throws(IAMError) -> JSONObject {
         let (page, prefix) = (try request.page(), try request.pathPrefix())
         // A filtered page reads a limited number of identities, so it may be short or empty without being the last.
         let window = prefix == "/" ? page.limit : 1_000
-        let next = request.store.identities(kind, of: request.account, after: page.after, limit: window + 1)
+        let next = request.store.identities(kind, of: request.account, after: page.after ?? "", limit: window + 1)
         let matches = next.prefix(window).filter { $0.path.hasPrefix(prefix) }
         let last = matches.count > page.limit ? matches[page.limit - 1] : next.count > window ? next[window - 1] : nil
-        var response = MarkerPage.response(continuingAfter: last?.name.lowercased())
-        response["\(noun)s"] = .array(matches.prefix(page.limit).map { request.show($0) })
-        return response
+        let shown = matches.prefix(page.limit).map { request.show($0) }
+        return page.output("\(noun)s", shown, continuingAfter: last?.name.lowercased())
     }
 
-    private func rename(_ request: IAMRequest, _ change: IAMTransaction) throws(IAMError) {
-        var identity = try request.identity(kind)
+    /// The caller needs the permission for the new name too.
+    private func rename(_ target: IAMTarget<IAMIdentity>) -> DeclaredOperation {
+        target.with {
+            $0.requiring("iam:Update\(noun)", on: kind.rawValue) { decoded throws(AWSError) in
+                let request = IAMRequest(decoded.call, target.router)
+                do throws(IAMError) {
+                    let new = try renamed(decoded.address.get(), request)
+                    return request.found(.success(new), as: new.arn(in: request.account), tags: new.tags).resource
+                } catch {
+                    throw AWSError(iam: error)
+                }
+            }
+        }
+        .change("Update\(noun)") { request, identity, change throws(IAMError) in
+            try change.save(renamed(identity, request))
+        }
+    }
+
+    private func renamed(_ identity: IAMIdentity, _ request: IAMRequest) throws(IAMError) -> IAMIdentity {
+        var identity = identity
         if request.has("New\(noun)Name") {
             identity.name = try request.name("New\(noun)Name", atMost: maximumNameLength)
         }
         identity.path = try request.path("NewPath") ?? identity.path
-        try request.authorize(on: identity.arn(in: request.account), tags: identity.tags)
-        try change.save(identity)
-    }
-
-    private func updateRole(_ request: IAMRequest, _ change: IAMTransaction) throws(IAMError) -> JSONObject? {
-        var role = try request.identity(.role)
-        try readSettings(of: &role, request)
-        try change.save(role)
-        return JSONObject()
+        return identity
     }
 
     private func readSettings(of role: inout IAMIdentity, _ request: IAMRequest) throws(IAMError) {

@@ -1,34 +1,41 @@
+import AWSWire
 import EventModel
 import IAM
+import Router
 
 /// The inline policies, attached policies and boundaries of users, groups or roles.
 struct PermissionOperations {
     let kind: IAMIdentity.Kind
     private var noun: String { kind.title }
 
-    var all: [String: IAMOperation] {
-        var all: [String: IAMOperation] = [
-            "Put\(noun)Policy": .change(put), "Get\(noun)Policy": .read(get), "Delete\(noun)Policy": .change(delete),
-            "Attach\(noun)Policy": .change(attach), "Detach\(noun)Policy": .change(detach),
-            "ListAttached\(noun)Policies": .read(listAttached),
+    func all(_ router: EventRouter) -> [DeclaredOperation] {
+        let target = IAMTarget(router, kind)
+        let bounded = kind == .group ? target : target.showingBoundary
+        let attaching = bounded.showing("iam:PolicyARN", from: "PolicyArn")
+        let all = [
+            bounded.edit("Put\(noun)Policy", put), bounded.read("Get\(noun)Policy", get),
+            bounded.edit("Delete\(noun)Policy", delete),
+            attaching.edit("Attach\(noun)Policy") { request, identity throws(IAMError) in
+                identity.attachedPolicies.insert(try request.attachable())
+            },
+            attaching.edit("Detach\(noun)Policy", detach), target.read("ListAttached\(noun)Policies", listAttached),
+            target.read("List\(noun)Policies") { request, identity throws(IAMError) in
+                try request.page().output(
+                    "PolicyNames",
+                    Array(identity.inlinePolicies.keys),
+                    by: { $0 },
+                    show: JSONValue.string
+                )
+            },
         ]
-        all["List\(noun)Policies"] = .read { request throws(IAMError) in
-            let names = Array(try request.identity(kind).inlinePolicies.keys)
-            return try request.page().list("PolicyNames", names, by: { $0 }, show: JSONValue.string)
-        }
         guard kind != .group else { return all }
-        all["Put\(noun)PermissionsBoundary"] = .change { request, change throws(IAMError) in
-            let arn = try request.arn("PermissionsBoundary")
-            var identity = try request.identity(kind, policies: [IAMRequest.boundaryKey: arn])
-            identity.boundary = try request.attachable(arn)
-            try change.save(identity)
-        }
-        all["Delete\(noun)PermissionsBoundary"] = .change { request, change throws(IAMError) in
-            var identity = try request.identity(kind)
-            identity.boundary = nil
-            try change.save(identity)
-        }
-        return all
+        return all + [
+            target.showing(IAMRequest.boundaryKey, from: "PermissionsBoundary").edit("Put\(noun)PermissionsBoundary") {
+                request,
+                identity throws(IAMError) in identity.boundary = try request.attachable()
+            },
+            bounded.edit("Delete\(noun)PermissionsBoundary") { _, identity in identity.boundary = nil },
+        ]
     }
 
     /// The name of the request's inline policy, in the stored spelling if it exists.
@@ -37,50 +44,48 @@ struct PermissionOperations {
         return identity.inlinePolicies.keys.first { $0.lowercased() == name.lowercased() } ?? name
     }
 
-    private func put(_ request: IAMRequest, _ change: IAMTransaction) throws(IAMError) {
-        var identity = try request.identity(kind)
+    private func put(_ request: IAMRequest, _ identity: inout IAMIdentity) throws(IAMError) {
         let name = try policyName(request, of: identity)
         identity.inlinePolicies[name] = try PolicyText.validated(request.text("PolicyDocument"))
-        try change.save(identity)
     }
 
-    private func get(_ request: IAMRequest) throws(IAMError) -> JSONObject {
-        let identity = try request.identity(kind)
+    private func get(_ request: IAMRequest, _ identity: IAMIdentity) throws(IAMError) -> JSONObject {
         let name = try policyName(request, of: identity)
         guard let text = identity.inlinePolicies[name] else { throw .missing("\(kind.rawValue) policy", name) }
         return ["\(noun)Name": .string(identity.name), "PolicyName": .string(name), "PolicyDocument": .document(text)]
     }
 
-    private func delete(_ request: IAMRequest, _ change: IAMTransaction) throws(IAMError) {
-        var identity = try request.identity(kind)
+    private func delete(_ request: IAMRequest, _ identity: inout IAMIdentity) throws(IAMError) {
         let name = try policyName(request, of: identity)
         guard identity.inlinePolicies.removeValue(forKey: name) != nil else {
             throw .missing("\(kind.rawValue) policy", name)
         }
-        try change.save(identity)
     }
 
-    private func attach(_ request: IAMRequest, _ change: IAMTransaction) throws(IAMError) {
-        let arn = try request.arn("PolicyArn")
-        var identity = try request.identity(kind, policies: ["iam:PolicyARN": arn])
-        identity.attachedPolicies.insert(try request.attachable(arn))
-        try change.save(identity)
-    }
-
-    private func detach(_ request: IAMRequest, _ change: IAMTransaction) throws(IAMError) {
-        let arn = try request.arn("PolicyArn")
-        var identity = try request.identity(kind, policies: ["iam:PolicyARN": arn])
+    private func detach(_ request: IAMRequest, _ identity: inout IAMIdentity) throws(IAMError) {
+        let arn = request.fields.policyARN
         guard identity.attachedPolicies.remove(request.named(arn, in: "aws")) != nil else {
             throw IAMError(.noSuchEntity, "Policy \(arn) was not found.")
         }
-        try change.save(identity)
     }
 
-    private func listAttached(_ request: IAMRequest) throws(IAMError) -> JSONObject {
-        let (identity, prefix) = (try request.identity(kind), try request.pathPrefix())
+    private func listAttached(_ request: IAMRequest, _ identity: IAMIdentity) throws(IAMError) -> JSONObject {
+        let prefix = try request.pathPrefix()
         let arns = Array(identity.attachedPolicies).filter { $0.drop { $0 != "/" }.hasPrefix(prefix) }
-        return try request.page().list("AttachedPolicies", arns, by: \.self) {
+        return try request.page().output("AttachedPolicies", arns, by: \.self) {
             .object(["PolicyName": .string(ManagedPolicy.name(in: $0)), "PolicyArn": .string(request.named($0))])
+        }
+    }
+}
+
+extension IAMTarget where Entity == IAMIdentity {
+    fileprivate func edit(_ name: String, _ body: @escaping (IAMRequest, inout IAMIdentity) throws(IAMError) -> Void)
+        -> DeclaredOperation
+    {
+        change(name) { request, identity, change throws(IAMError) in
+            var identity = identity
+            try body(request, &identity)
+            try change.save(identity)
         }
     }
 }

@@ -1,66 +1,71 @@
 import AWSWire
 import EventModel
 import IAM
+import Router
 
 /// Managed policies and their versions.
 enum PolicyOperations {
-    static var all: [String: IAMOperation] {
-        var all = TagOperations.all("Policy") { request throws(IAMError) in
-            try request.policy()
-        } save: { policy, change throws(IAMError) in
-            try change.save(policy)
-        }
-        all["CreatePolicy"] = .create(create)
-        all["GetPolicy"] = .read { request throws(IAMError) in
-            ["Policy": request.show(try request.policy(), withDetails: true)]
-        }
-        all["DeletePolicy"] = .change { request, change throws(IAMError) in try change.delete(request.policy()) }
-        all["ListPolicies"] = .read(list)
-        all["ListEntitiesForPolicy"] = .read(listEntities)
-        all["CreatePolicyVersion"] = .create(createVersion)
-        all["DeletePolicyVersion"] = .change(deleteVersion)
-        all["GetPolicyVersion"] = .read { request throws(IAMError) in
-            let policy = try request.policy()
-            let version = try version(of: policy, request)
-            var object = show(version, of: policy)
-            object["Document"] = .document(version.text)
-            return ["PolicyVersion": .object(object)]
-        }
-        all["ListPolicyVersions"] = .read { request throws(IAMError) in
-            let policy = try request.policy()
-            let newestFirst = { (version: ManagedPolicy.Version) in String(Int.max - version.number) }
-            return try request.page().list("Versions", policy.versions, by: newestFirst) {
-                .object(show($0, of: policy))
-            }
-        }
-        all["SetDefaultPolicyVersion"] = .change { request, change throws(IAMError) in
-            var policy = try request.policy()
-            policy.defaultVersion = try version(of: policy, request).number
-            try change.save(policy)
-        }
-        return all
+    static func all(_ router: EventRouter) -> [DeclaredOperation] {
+        let target = IAMTarget(router, ["policy"], find: find)
+        return target.tagOperations("Policy") { policy, change throws(IAMError) in try change.save(policy) } + [
+            IAMTarget(router, new: "policy", field: "PolicyName").tagging("Policy").create("CreatePolicy", create),
+            target.read("GetPolicy") { request, policy in ["Policy": request.show(policy, withDetails: true)] },
+            target.change("DeletePolicy") { _, policy, change throws(IAMError) in try change.delete(policy) },
+            IAMTarget(router).read("ListPolicies", list), target.read("ListEntitiesForPolicy", listEntities),
+            target.create("CreatePolicyVersion", createVersion), target.change("DeletePolicyVersion", deleteVersion),
+            target.read("GetPolicyVersion") { request, policy throws(IAMError) in
+                let version = try version(of: policy, request)
+                var object = show(version, of: policy)
+                object["Document"] = .document(version.text)
+                return ["PolicyVersion": .object(object)]
+            },
+            target.read("ListPolicyVersions") { request, policy throws(IAMError) in
+                let newestFirst = { (version: ManagedPolicy.Version) in String(Int.max - version.number) }
+                return try request.page().output("Versions", policy.versions, by: newestFirst) {
+                    .object(show($0, of: policy))
+                }
+            },
+            target.change("SetDefaultPolicyVersion") { request, policy, change throws(IAMError) in
+                var policy = policy
+                policy.defaultVersion = try version(of: policy, request).number
+                try change.save(policy)
+            },
+        ]
     }
 
-    private static func create(_ request: IAMRequest, _ change: IAMTransaction) throws(IAMError) -> JSONObject? {
-        var policy = change.newPolicy(name: try request.name("PolicyName"), path: try request.path() ?? "/")
-        try request.authorize(on: policy.arn)
-        policy.tags = try request.initialTags(of: policy.arn)
+    private static func find(_ request: IAMRequest) throws(IAMError) -> Found<ManagedPolicy> {
+        let arn = try request.arn("PolicyArn")
+        guard let policy = request.store.policy(arn, in: request.account) else {
+            return request.found(.failure(IAMError(.noSuchEntity, "Policy \(arn) was not found.")), as: arn)
+        }
+        return request.found(.success(policy), as: arn, tags: policy.tags)
+    }
+
+    private static func create(_ request: IAMRequest, _ new: NewEntity, _ change: IAMTransaction) throws(IAMError)
+        -> JSONObject?
+    {
+        var policy = change.newPolicy(name: new.name, path: new.path)
+        policy.tags = request.fields.tags.tags
         policy.description = try request.description()
         policy.addVersion(try PolicyText.validated(request.text("PolicyDocument")), at: policy.created)
         try change.save(policy)
         return ["Policy": request.show(policy, withDetails: true)]
     }
 
-    private static func createVersion(_ request: IAMRequest, _ change: IAMTransaction) throws(IAMError) -> JSONObject? {
-        var policy = try request.policy()
+    private static func createVersion(_ request: IAMRequest, _ policy: ManagedPolicy, _ change: IAMTransaction)
+        throws(IAMError) -> JSONObject?
+    {
+        var policy = policy
         let version = policy.addVersion(try PolicyText.validated(request.text("PolicyDocument")), at: request.store.now)
         if try request.read({ $0.bool("SetAsDefault") }) == true { policy.defaultVersion = version.number }
         try change.save(policy)
         return ["PolicyVersion": .object(show(version, of: policy))]
     }
 
-    private static func deleteVersion(_ request: IAMRequest, _ change: IAMTransaction) throws(IAMError) {
-        var policy = try request.policy()
+    private static func deleteVersion(_ request: IAMRequest, _ policy: ManagedPolicy, _ change: IAMTransaction)
+        throws(IAMError)
+    {
+        var policy = policy
         let number = try version(of: policy, request).number
         guard number != policy.defaultVersion else {
             throw IAMError(.deleteConflict, "Cannot delete the default version of a policy.")
@@ -69,8 +74,7 @@ enum PolicyOperations {
         try change.save(policy)
     }
 
-    private static func list(_ request: IAMRequest) throws(IAMError) -> JSONObject {
-        try request.authorize()
+    private static func list(_ request: IAMRequest, _: Void) throws(IAMError) -> JSONObject {
         let (scope, onlyAttached) = try request.read {
             ($0.string("Scope", oneOf: ["All", "AWS", "Local"]), $0.bool("OnlyAttached"))
         }
@@ -79,26 +83,27 @@ enum PolicyOperations {
         var policies = scope == "AWS" ? [] : request.store.policies(of: request.account)
         if scope != "Local" { policies += ManagedPolicy.aws.values }
         policies.removeAll { !$0.path.hasPrefix(prefix) || (mustBeUsed && users($0).isEmpty) }
-        return try request.page().list("Policies", policies, by: \.arn) { request.show($0) }
+        return try request.page().output("Policies", policies, by: \.arn) { request.show($0) }
     }
 
-    private static func listEntities(_ request: IAMRequest) throws(IAMError) -> JSONObject {
-        let (policy, prefix) = (try request.policy(), try request.pathPrefix())
+    private static func listEntities(_ request: IAMRequest, _ policy: ManagedPolicy) throws(IAMError) -> JSONObject {
+        let prefix = try request.pathPrefix()
         let filter = try request.read {
             $0.string("EntityFilter", oneOf: ["User", "Role", "Group", "LocalManagedPolicy", "AWSManagedPolicy"])
         }
-        let identities = try usage(request)(policy).compactMap { request.store.identity(id: $0, in: request.account) }
-        var page = try request.page().cut(
-            identities.filter { $0.path.hasPrefix(prefix) && (filter == nil || filter == $0.kind.title) },
-            by: \.id
-        )
+        let (ids, page) = (try usage(request)(policy).sorted(), try request.page())
+        let (identities, last) = page.cut(ids) { id -> IAMIdentity? in
+            guard let found = request.store.identity(id: id, in: request.account) else { return nil }
+            return found.path.hasPrefix(prefix) && (filter == nil || filter == found.kind.title) ? found : nil
+        }
+        var response = page.output("PolicyUsers", [], continuingAfter: last)
         for noun in IAMIdentity.Kind.allCases.map(\.title) {
-            let shown: [JSONValue] = page.items.filter { $0.kind.title == noun }.map {
+            let shown: [JSONValue] = identities.filter { $0.kind.title == noun }.map {
                 .object(["\(noun)Name": .string($0.name), "\(noun)Id": .string($0.id)])
             }
-            page.response["Policy\(noun)s"] = .array(shown)
+            response["Policy\(noun)s"] = .array(shown)
         }
-        return page.response
+        return response
     }
 
     /// Finds the ids of the identities that use a policy as `PolicyUsageFilter` says.

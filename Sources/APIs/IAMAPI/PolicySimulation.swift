@@ -15,25 +15,29 @@ struct PolicySimulation {
     private var context: ConditionValues = []
     private var owner: AccountID?
 
-    static var all: [String: IAMOperation] {
-        let operation = IAMOperation(audit: IAMOperation.reading) { request, respond in
-            do throws(IAMError) { try PolicySimulation(request).run { respond(.success($0)) } } catch {
-                respond(.failure(error))
-            }
+    static func operation(_ router: EventRouter) -> DeclaredOperation {
+        IAMTarget(router, ["group", "role", "user"], find: source).showingBoundary.readLater("SimulatePrincipalPolicy")
+        {
+            request,
+            source,
+            respond throws(IAMError) in try PolicySimulation(request, source).run(completion: respond)
         }
-        return ["SimulatePrincipalPolicy": operation]
     }
 
-    private init(_ request: IAMRequest) throws(IAMError) {
-        self.request = request
-        let (arn, account) = (request.named(try request.arn("PolicySourceArn"), in: "aws"), request.account)
+    private static func source(_ request: IAMRequest) throws(IAMError) -> Found<IAMIdentity> {
+        let arn = try request.arn("PolicySourceArn")
         let parts = ARN(arn)?.resource.split(separator: "/").map(String.init) ?? []
         guard parts.count > 1, let kind = IAMIdentity.Kind(rawValue: parts[0]) else {
             throw IAMError(.invalidInput, "PolicySourceArn must name a user, group or role.")
         }
-        let source = try request.identity(kind, named: parts.last)
-        guard source.arn(in: account) == arn else { throw .missing(kind.rawValue, arn) }
-        switch kind {
+        return request.identity(kind, named: parts[parts.count - 1])
+    }
+
+    private init(_ request: IAMRequest, _ source: IAMIdentity) throws(IAMError) {
+        self.request = request
+        let (arn, account) = (request.named(try request.arn("PolicySourceArn"), in: "aws"), request.account)
+        guard source.arn(in: account) == arn else { throw .missing(source.kind.rawValue, arn) }
+        switch source.kind {
         case .user: subject = .principal(arn: arn, account: account)
         case .role:
             subject =
@@ -105,7 +109,7 @@ struct PolicySimulation {
         let given = try request.read { $0.strings("ResourceArns", length: 0...1_000, element: 1...2_048) } ?? []
         let (resources, page) = (given.isEmpty ? ["*"] : given, try request.page())
         let total = actions.count * resources.count
-        guard let start = page.after.isEmpty ? 0 : Int(page.after), (0..<total).contains(start) else {
+        guard let start = Int(page.after ?? "0"), (0..<total).contains(start) else {
             throw IAMError(.invalidInput, "Invalid Marker.")
         }
         let end = min(total, start + page.limit)
@@ -113,9 +117,7 @@ struct PolicySimulation {
         request.router.clock.inPieces(ArraySlice(start..<end), of: 1) { index in
             results.append(evaluate(actions[index / resources.count], on: resources[index % resources.count]))
         } then: {
-            var response = MarkerPage.response(continuingAfter: end < total ? String(end) : nil)
-            response["EvaluationResults"] = .array(results)
-            completion(response)
+            completion(page.output("EvaluationResults", results, continuingAfter: end < total ? String(end) : nil))
         }
     }
 

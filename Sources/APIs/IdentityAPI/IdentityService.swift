@@ -56,28 +56,53 @@ public final class IdentityService: APIService, SessionAuthority {
 
     /// The service as data.
     public var model: ServiceModel {
-        var assumeRole = ServiceOperation(throwing: { [unowned self] call, respond throws(AWSError) in
-            try self.assumeRole(call, respond: respond)
-        })
-        assumeRole.input = SessionRequest.shapes
-        var webIdentity = ServiceOperation(input: SessionRequest.shapes) { _, respond in
-            respond(.failure(.invalid("AssumeRoleWithWebIdentity takes a form of at most 64 KB and 64 fields.")))
+        var webIdentity = Self.assuming(
+            "AssumeRoleWithWebIdentity",
+            keys: ["sts:RoleAuthorizedByIdp"],
+            because: "the role's trust policy decides"
+        )
+        .returning { _ throws(AWSError) in
+            throw .invalid("AssumeRoleWithWebIdentity takes a form of at most 64 KB and 64 fields.")
         }
-        webIdentity.runUnsigned = WebIdentityOperation(grant: grant).run
-        assumeRole.output = ["Credentials", "AssumedRoleUser"].map { WireMember($0, .structure([])) }
-        webIdentity.output = assumeRole.output
-        let callerIdentity = ServiceOperation { call, answer in
-            answer(
-                .success([
-                    "Arn": .string(call.caller.arn),
-                    "UserId": .string(call.caller.userID),
-                    "Account": .string(call.caller.account.description),
-                ])
+        webIdentity.operation.runUnsigned = WebIdentityOperation(grant: grant).run
+        let operations = [
+            Self.assuming(
+                "AssumeRole",
+                keys: ["sts:ExternalId"],
+                because: "the role's trust policy decides, together with the caller's policies"
             )
-        }
-        return Self.outline.serving(
-            ["AssumeRole": assumeRole, "AssumeRoleWithWebIdentity": webIdentity, "GetCallerIdentity": callerIdentity],
-            audit: ["AssumeRole": Self.audit, "AssumeRoleWithWebIdentity": Self.audit]
+            .run { [unowned self] request, respond throws(AWSError) in try assumeRole(request.call, respond: respond) },
+            webIdentity,
+            AWSOperation<AccountID, Void>(
+                "GetCallerIdentity",
+                on: .exempt([], because: "no policy can deny it, as on AWS"),
+                audit: .read
+            ).returning {
+                let caller = $0.call.caller
+                return [
+                    "Arn": .string(caller.arn), "UserId": .string(caller.userID),
+                    "Account": .string(caller.account.description),
+                ]
+            },
+        ]
+        return Self.outline.serving(operations, decider: router.decider)
+    }
+
+    /// An operation that issues a session. ``SessionGrant`` asks about its actions, all with the same condition keys.
+    private static func assuming(_ name: String, keys own: [String], because reason: String) -> AWSOperation<
+        AccountID, Void
+    > {
+        let keys = SessionRequest.conditionKeys + own
+        return AWSOperation(
+            name,
+            on: .exempt(["role"], keys: keys, because: reason),
+            audit: audit,
+            input: SessionRequest.shapes,
+            output: ["Credentials", "AssumedRoleUser"].map { WireMember($0, .structure([])) }
+        )
+        .checking(
+            DeclaredAction("sts:TagSession", on: ["role"], keys: keys),
+            DeclaredAction("sts:SetSourceIdentity", on: ["role"], keys: keys)
         )
     }
 

@@ -20,6 +20,15 @@ struct SessionRequest {
         "SerialNumber", "TokenCode", "ProvidedContexts", "ProviderId", "MinimumSessionTokenSize",
     ]
 
+    fileprivate static let tagging: TagDialect = TagDialect(
+        tooMany: .invalid("A session can have at most \(TagList.maximumTags) tags.")
+    )
+    /// The condition keys of both operations that issue sessions.
+    static let conditionKeys: [String] =
+        TagList.conditionKeys + [
+            "iam:ResourceTag/", "sts:RoleSessionName", "sts:SourceIdentity", "sts:TransitiveTagKeys",
+        ]
+
     /// The fields that are not plain texts.
     static let shapes: [WireMember] =
         [WireMember("DurationSeconds", .literal), WireMember("TransitiveTagKeys", .list(.text, isFlattened: false))]
@@ -43,10 +52,11 @@ struct SessionRequest {
             claims.policyARNs.append($0.string("arn", required: true, length: 20...2_048) ?? "")
         }
         claims.transitiveTagKeys = checker.strings("TransitiveTagKeys", length: 0...50, element: 1...128) ?? []
-        let tags = TagList(&checker, tooMany: .invalid("A session can have at most \(TagList.maximumTags) tags."))
+        let tags = Self.tagging.read(&checker)
+        claims.tags = tags.tags
         do throws(AWSError) {
             try checker.finish()
-            claims.tags = try tags.checked()
+            try tags.check()
         } catch {
             throw .invalid(error.message)
         }
@@ -91,7 +101,8 @@ struct SessionRequest {
     }
 
     var context: ConditionValues {
-        var keys: ConditionValues = [("sts:RoleSessionName", [claims.name])] + claims.tags.requestContext
+        var keys: ConditionValues =
+            [("sts:RoleSessionName", [claims.name])] + Self.tagging.list(of: claims.tags).conditions
         if let externalID { keys.append(("sts:ExternalId", [externalID])) }
         if let source = claims.sourceIdentity { keys.append(("sts:SourceIdentity", [source])) }
         if !claims.transitiveTagKeys.isEmpty { keys.append(("sts:TransitiveTagKeys", claims.transitiveTagKeys)) }
@@ -121,5 +132,5 @@ struct SessionRequest {
 
 extension [Tag] {
     /// The tags in the form of a request.
-    var fields: JSONValue { .array(map { .object(["Key": .string($0.key), "Value": .string($0.value)]) }) }
+    var fields: JSONValue { SessionRequest.tagging.json(self) }
 }

@@ -8,21 +8,47 @@ import ServiceKit
 
 /// Aliases (spec: kms §2). A change needs the permission on the alias and on each key that it affects.
 extension KeyService {
-    func createAlias(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        try putAlias(call, isNew: true, respond)
+    var aliasOperations: [DeclaredOperation] {
+        let resolver = Resolver(
+            ["alias", "key"],
+            keys: Self.aliasedKeyAttributes,
+            field: "AliasName",
+            length: 1...256,
+            pattern: .kmsKey,
+            resolve: alias
+        )
+        let changing = { KeyOperation<Void>($0, on: resolver, audit: .change("AliasName TargetKeyId")) }
+        return [
+            changing("CreateAlias").run { [self] request, respond throws(AWSError) in
+                try putAlias(request, isNew: true, respond)
+            },
+            changing("UpdateAlias").run { [self] request, respond throws(AWSError) in
+                try putAlias(request, isNew: false, respond)
+            },
+            changing("DeleteAlias").run(deleteAlias),
+            AWSOperation("ListAliases", on: .account, audit: .read, decode: Self.page(defaultLimit: 50)).returning(
+                listAliases
+            ),
+        ]
     }
 
-    func updateAlias(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        try putAlias(call, isNew: false, respond)
+    /// The address of a key that a change affects, if the caller may do the action on it too.
+    private func affected(_ found: Resolved<ResourceKey>, by action: String, _ access: CallAuthorizer) throws(AWSError)
+        -> ResourceKey
+    {
+        try access.require("kms:\(action)", on: found.resource)
+        try key(found.address)
+        return found.address
     }
 
-    private func putAlias(_ call: APICall, isNew: Bool, _ respond: @escaping Respond) throws(AWSError) {
-        let action = isNew ? "CreateAlias" : "UpdateAlias"
-        let name = try alias(for: action, call)
-        let address = try ownKey(for: action, call, field: "TargetKeyId").address
+    private func putAlias(_ request: Request<ResourceKey, Void>, isNew: Bool, _ respond: @escaping Respond)
+        throws(AWSError)
+    {
+        let (action, name, call) = (isNew ? "CreateAlias" : "UpdateAlias", request.address, request.call)
+        let address = try affected(ownKey(in: "TargetKeyId", for: action, call), by: action, request.access)
         catalog.aliases.put(name) { [self] current throws(AWSError) in
             if !isNew {
-                _ = try key(name, for: action, call)
+                _ = try affected(resolve(name), by: action, request.access)
             } else if current != nil {
                 throw AWSError(.alreadyExists, "An alias with the name \(name.kmsARN) already exists")
             }
@@ -38,48 +64,40 @@ extension KeyService {
         }
     }
 
-    func deleteAlias(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        let name = try alias(for: "DeleteAlias", call)
-        let id = try key(name, for: "DeleteAlias", call).address.name
-        catalog.aliases.delete(name) { alias in
+    private func deleteAlias(_ request: Request<ResourceKey, Void>, _ respond: @escaping Respond) throws(AWSError) {
+        let id = try affected(resolve(request.address), by: "DeleteAlias", request.access).name
+        catalog.aliases.delete(request.address) { alias in
             alias.keyID == id
         } completion: {
             respond($0.map { _ in nil }.mapError { AWSError($0) })
         }
     }
 
-    func listAliases(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        let page = try KeyPage(call, defaultLimit: 50)
-        try authorize(call, "ListAliases", on: call.anyResource)
-        let account = call.caller.account
+    private func listAliases(_ request: Request<AccountID, Page>) throws(AWSError) -> JSONObject? {
+        let (account, call) = (request.address, request.call)
         var names = catalog.aliases.names(of: account, region: call.region)
         if call.input["KeyId"]?.isNull == false {
             let address = try name(in: "KeyId", call)
             guard address.account == account, catalog[address] != nil else { throw .noSuchKey(address.kmsARN) }
             names = catalog.aliasNames(of: address)
         }
-        let output = page.output("Aliases", names) { name in
+        return request.fields.output("Aliases", names) { name in
             let address = catalog.aliases.key(name, of: account, region: call.region)
             guard let alias = catalog.aliases[address] else { return nil }
-            return .object([
+            return [
                 "AliasName": .string("alias/\(name)"), "AliasArn": .string(address.kmsARN),
                 "TargetKeyId": .string(alias.keyID), "CreationDate": alias.created.jsonSeconds,
                 "LastUpdatedDate": alias.modified.jsonSeconds,
-            ])
+            ]
         }
-        respond(.success(output))
     }
 
-    private func alias(for action: String, _ call: APICall) throws(AWSError) -> ResourceKey {
-        var input = ConstraintChecker(call.input)
-        let text = input.string("AliasName", required: true, length: 1...256, pattern: .kmsKey) ?? ""
-        try input.finish()
+    private func alias(_ text: String, _ call: APICall) throws(AWSError) -> Resolved<ResourceKey> {
         guard text.hasPrefix("alias/"), !text.contains(":"), text != "alias/", !text.hasPrefix("alias/aws/") else {
             let rule = "An alias is alias/NAME, with letters, digits, /, _ and -. The prefix alias/aws/ is reserved."
             throw AWSError(.invalidAliasName, rule)
         }
         let name = try name(in: "AliasName", call)
-        try authorize(call, action, on: catalog.resource(name))
-        return name
+        return Resolved(address: name, resource: catalog.resource(name))
     }
 }

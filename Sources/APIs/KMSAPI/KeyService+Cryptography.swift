@@ -8,84 +8,129 @@ import ServiceKit
 
 /// The operations that use a key (spec: kms §2). No error quotes a plaintext.
 extension KeyService {
-    /// A key that the caller may use with a context.
+    /// How a key is used.
     private struct Use {
-        let address: ResourceKey
         let context: EncryptionContext
+        let algorithm: String
     }
 
+    private static let contextKeys: [String] = [
+        "kms:EncryptionContext:", "kms:EncryptionContextKeys", "kms:EncryptionAlgorithm",
+    ]
+    private static let sameKey: String = "kms:ReEncryptOnSameKey"
     private static let maximumContextBytes: Int = 8_192
     private static let invalidCiphertext: AWSError = AWSError(
         .invalidCiphertext,
         "The ciphertext is corrupt, or was made with another encryption context."
     )
 
-    func encrypt(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        let plaintext = try blob("Plaintext", atMost: 4_096, call)
-        var output = try seal(plaintext, use(name(in: "KeyId", call), for: "Encrypt", call))
-        output.put("EncryptionAlgorithm", Self.algorithm)
-        try finish(call, output, respond)
-    }
-
-    func decrypt(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        let (address, plaintext) = try open(ciphertext(call), for: "Decrypt", call)
-        let output: JSONObject = [
-            "KeyId": .string(address.kmsARN), "Plaintext": .string(Base64.encode(plaintext)),
-            "EncryptionAlgorithm": .string(Self.algorithm),
+    var cryptography: [DeclaredOperation] {
+        let source = Resolver(["key"], keys: Self.aliasedKeyAttributes) { [self] call throws(AWSError) in
+            try sourceKey(in: "KeyId", call)
+        }
+        return [
+            usingKey("Encrypt", on: anyKey(in: "KeyId")) { input throws(AWSError) in
+                try Self.blob("Plaintext", atMost: 4_096, &input)
+            }
+            .returning { [self] request throws(AWSError) in
+                var output = try seal(request.fields.data, under: request.address, request.fields.use)
+                output.put("EncryptionAlgorithm", Self.algorithm)
+                return try finish(request.call, output)
+            },
+            usingKey("Decrypt", on: source, data: Self.ciphertext).returning { [self] request throws(AWSError) in
+                let plaintext = try open(request.fields.data, under: request.address, request.fields.use, request.call)
+                let output: JSONObject = [
+                    "KeyId": .string(request.address.kmsARN), "Plaintext": .string(Base64.encode(plaintext)),
+                    "EncryptionAlgorithm": .string(Self.algorithm),
+                ]
+                return try finish(request.call, output)
+            },
+            reEncrypt, generating("GenerateDataKey", showsPlaintext: true),
+            generating("GenerateDataKeyWithoutPlaintext", showsPlaintext: false),
         ]
-        try finish(call, output, respond)
     }
 
-    func reEncrypt(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        let (ciphertext, name) = (try ciphertext(call), try name(in: "DestinationKeyId", call))
-        let isSame = catalog.target(of: name) == ciphertext.address(in: call.region)
-        let conditions: ConditionValues = [("kms:ReEncryptOnSameKey", ["\(isSame)"])]
-        let destination = try use(name, for: "ReEncryptTo", call, side: "Destination", conditions)
-        let source = try open(ciphertext, for: "ReEncryptFrom", call, side: "Source", conditions)
-        var output = try seal(source.plaintext, destination)
-        output.put("SourceKeyId", source.address.kmsARN)
-        output.put("SourceEncryptionAlgorithm", Self.algorithm)
-        output.put("DestinationEncryptionAlgorithm", Self.algorithm)
-        try finish(call, output, respond)
+    /// Declares an operation that uses a key. `side` is the prefix of the request's fields.
+    private func usingKey<Data>(
+        _ name: String,
+        action: String? = nil,
+        on resolver: Resolver<ResourceKey>,
+        side: String = "",
+        data: @escaping (inout ConstraintChecker) throws(AWSError) -> Data
+    ) -> KeyOperation<(data: Data, use: Use)> {
+        KeyOperation<(data: Data, use: Use)>(name, action: action, on: resolver, audit: .data) {
+            input throws(AWSError) in
+            (try data(&input), try Self.use(side, &input))
+        }
+        .validating { [self] request throws(AWSError) in try refuse(["Recipient", "DryRunModifiers"], in: request.call)
+        }
+        .conditions(Self.contextKeys) { $0.fields.use.context.conditionKeys }
+        .checking { [self] request throws(AWSError) in try check(request.fields.use, of: request.address) }
+        .ignoring([.grantTokens])
     }
 
-    func generateDataKey(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        let plaintext = try newDataKey(call)
-        var output = try seal(plaintext, use(name(in: "KeyId", call), for: "GenerateDataKey", call))
-        output.put("Plaintext", Base64.encode(plaintext))
-        try finish(call, output, respond)
+    private var reEncrypt: DeclaredOperation {
+        func isSame(_ request: Request<ResourceKey, (data: KeyCiphertext, use: Use)>) -> String {
+            "\(request.address == request.fields.data.address(in: request.call.region))"
+        }
+        let from = DeclaredAction(
+            "kms:ReEncryptFrom",
+            on: ["key"],
+            keys: Self.aliasedKeyAttributes + Self.contextKeys + [Self.sameKey]
+        )
+        return usingKey(
+            "ReEncrypt",
+            action: "ReEncryptTo",
+            on: anyKey(in: "DestinationKeyId"),
+            side: "Destination",
+            data: Self.ciphertext
+        )
+        .condition(Self.sameKey, isSame)
+        .checking(from)
+        .returning { [self] request throws(AWSError) in
+            var input = ConstraintChecker(request.call.input)
+            let (source, use) = (try sourceKey(in: "SourceKeyId", request.call), try Self.use("Source", &input))
+            let conditions = use.context.conditionKeys + [(Self.sameKey, [isSame(request)])]
+            try request.access.require(from.name, on: source.resource, conditions: conditions)
+            try check(use, of: source.address)
+            let plaintext = try open(request.fields.data, under: source.address, use, request.call)
+            var output = try seal(plaintext, under: request.address, request.fields.use)
+            output.put("SourceKeyId", source.address.kmsARN)
+            output.put("SourceEncryptionAlgorithm", Self.algorithm)
+            output.put("DestinationEncryptionAlgorithm", Self.algorithm)
+            return try finish(request.call, output)
+        }
     }
 
-    func generateWrappedDataKey(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        let plaintext = try newDataKey(call)
-        let use = try use(name(in: "KeyId", call), for: "GenerateDataKeyWithoutPlaintext", call)
-        try finish(call, seal(plaintext, use), respond)
+    private func generating(_ name: String, showsPlaintext: Bool) -> DeclaredOperation {
+        usingKey(name, on: anyKey(in: "KeyId"), data: Self.dataKeyBytes).returning { [self] request throws(AWSError) in
+            guard let plaintext = catalog.randomBytes(request.fields.data) else {
+                throw AWSError(.keyUnavailable, "This node cannot generate a data key.")
+            }
+            var output = try seal(plaintext, under: request.address, request.fields.use)
+            if showsPlaintext { output.put("Plaintext", Base64.encode(plaintext)) }
+            return try finish(request.call, output)
+        }
     }
 
-    private func newDataKey(_ call: APICall) throws(AWSError) -> [UInt8] {
+    /// The key that a field names, or else the one that made the ciphertext.
+    private func sourceKey(in field: String, _ call: APICall) throws(AWSError) -> Resolved<ResourceKey> {
+        if call.input[field]?.isNull == false { return resolve(try name(in: field, call)) }
         var input = ConstraintChecker(call.input)
+        return resolve(try Self.ciphertext(&input).address(in: call.region))
+    }
+
+    private static func dataKeyBytes(_ input: inout ConstraintChecker) throws(AWSError) -> Int {
         let spec = input.string("KeySpec", oneOf: ["AES_256", "AES_128"])
         let count = input.integer("NumberOfBytes", range: 1...1_024)
         try input.finish()
         guard (spec == nil) != (count == nil) else {
             throw .validation("Please specify either number of bytes or key spec.")
         }
-        guard let bytes = catalog.randomBytes(count ?? (spec == "AES_128" ? 16 : 32)) else {
-            throw AWSError(.keyUnavailable, "This node cannot generate a data key.")
-        }
-        return bytes
+        return count ?? (spec == "AES_128" ? 16 : 32)
     }
 
-    /// Checks the use of a key. `side` is the prefix of the request's fields.
-    private func use(
-        _ name: ResourceKey,
-        for action: String,
-        _ call: APICall,
-        side: String = "",
-        _ conditions: ConditionValues = []
-    ) throws(AWSError) -> Use {
-        try refuse(["Recipient", "DryRunModifiers"], in: call)
-        var input = ConstraintChecker(call.input)
+    private static func use(_ side: String, _ input: inout ConstraintChecker) throws(AWSError) -> Use {
         let algorithm = input.string("\(side)EncryptionAlgorithm", length: 1...64) ?? Self.algorithm
         let fields = input.object("\(side)EncryptionContext")?.members ?? []
         let pairs = fields.compactMap { field in field.value.string.map { (key: field.key, value: $0) } }
@@ -94,63 +139,62 @@ extension KeyService {
         guard pairs.reduce(0, { $0 + $1.key.utf8.count + $1.value.utf8.count + 8 }) <= Self.maximumContextBytes else {
             throw .validation("An encryption context can have at most \(Self.maximumContextBytes) bytes.")
         }
-        let context = EncryptionContext(pairs)
-        let (address, key) = try key(name, for: action, call, context: context.conditionKeys + conditions)
-        try key.requireEnabled(address)
-        guard algorithm == Self.algorithm else {
-            throw AWSError(.invalidKeyUsage, "Algorithm \(algorithm) is incompatible with key spec \(Self.algorithm).")
-        }
-        return Use(address: address, context: context)
+        return Use(context: EncryptionContext(pairs), algorithm: algorithm)
     }
 
-    private func seal(_ plaintext: [UInt8], _ use: Use) throws(AWSError) -> JSONObject {
-        guard let ciphertext = catalog.encrypt(plaintext, under: use.address, context: use.context) else {
-            throw AWSError(.keyUnavailable, "This node cannot encrypt with \(use.address.kmsARN).")
+    private func check(_ use: Use, of address: ResourceKey) throws(AWSError) {
+        try key(address).requireEnabled(address)
+        guard use.algorithm == Self.algorithm else {
+            throw AWSError(
+                .invalidKeyUsage,
+                "Algorithm \(use.algorithm) is incompatible with key spec \(Self.algorithm)."
+            )
         }
-        return ["KeyId": .string(use.address.kmsARN), "CiphertextBlob": .string(Base64.encode(ciphertext.bytes))]
     }
 
-    private func open(
-        _ ciphertext: KeyCiphertext,
-        for action: String,
-        _ call: APICall,
-        side: String = "",
-        _ conditions: ConditionValues = []
-    ) throws(AWSError) -> (address: ResourceKey, plaintext: [UInt8]) {
-        let address = ciphertext.address(in: call.region)
-        let name = call.input["\(side)KeyId"]?.isNull == false ? try name(in: "\(side)KeyId", call) : address
-        let use = try use(name, for: action, call, side: side, conditions)
-        guard use.address == address else {
-            throw AWSError(.incorrectKey, "The ciphertext was not made with \(use.address.kmsARN).")
+    private func seal(_ plaintext: [UInt8], under address: ResourceKey, _ use: Use) throws(AWSError) -> JSONObject {
+        guard let ciphertext = catalog.encrypt(plaintext, under: address, context: use.context) else {
+            throw AWSError(.keyUnavailable, "This node cannot encrypt with \(address.kmsARN).")
+        }
+        return ["KeyId": .string(address.kmsARN), "CiphertextBlob": .string(Base64.encode(ciphertext.bytes))]
+    }
+
+    private func open(_ ciphertext: KeyCiphertext, under address: ResourceKey, _ use: Use, _ call: APICall)
+        throws(AWSError) -> [UInt8]
+    {
+        guard address == ciphertext.address(in: call.region) else {
+            throw AWSError(.incorrectKey, "The ciphertext was not made with \(address.kmsARN).")
         }
         guard let plaintext = catalog.decrypt(ciphertext, under: address, context: use.context) else {
             throw Self.invalidCiphertext
         }
-        return (address, plaintext)
+        return plaintext
     }
 
-    private func ciphertext(_ call: APICall) throws(AWSError) -> KeyCiphertext {
-        guard let ciphertext = KeyCiphertext(try blob("CiphertextBlob", atMost: 6_144, call)) else {
+    private static func ciphertext(_ input: inout ConstraintChecker) throws(AWSError) -> KeyCiphertext {
+        guard let ciphertext = KeyCiphertext(try blob("CiphertextBlob", atMost: 6_144, &input)) else {
             throw Self.invalidCiphertext
         }
         return ciphertext
     }
 
-    private func blob(_ field: String, atMost limit: Int, _ call: APICall) throws(AWSError) -> [UInt8] {
-        let text = Array((call.input[field]?.string ?? "").utf8)
+    private static func blob(_ field: String, atMost limit: Int, _ input: inout ConstraintChecker) throws(AWSError)
+        -> [UInt8]
+    {
+        let text = Array((input.string(field) ?? "").utf8)
         guard text.count <= 2 * limit, let bytes = Base64.decode(text.span), (1...limit).contains(bytes.count) else {
             throw .validation("\(field) must be the Base64 form of 1 to \(limit) bytes.")
         }
         return bytes
     }
 
-    private func finish(_ call: APICall, _ output: JSONObject, _ respond: Respond) throws(AWSError) {
+    private func finish(_ call: APICall, _ output: JSONObject) throws(AWSError) -> JSONObject {
         var input = ConstraintChecker(call.input)
         let isDryRun = input.bool("DryRun") ?? false
         try input.finish()
         guard !isDryRun else {
             throw AWSError(.dryRun, "The request would have succeeded, but the DryRun option is set.")
         }
-        respond(.success(output))
+        return output
     }
 }

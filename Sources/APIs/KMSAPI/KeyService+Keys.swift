@@ -16,97 +16,113 @@ extension KeyService {
         ("Origin", "AWS_KMS"),
     ]
 
-    func createKey(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        var input = ConstraintChecker(call.input)
-        var key = ManagedKey(created: call.now)
-        key.description = input.string("Description", length: 0...8_192) ?? ""
-        key.policy = input.string("Policy", length: 1...131_072)
-        let mayLockOut = input.bool("BypassPolicyLockoutSafetyCheck") ?? false
-        for (name, value) in Self.fixedFields where input.string(name) ?? value != value {
-            throw AWSError(.unsupported, "Busbar supports only the \(name) \(value).")
-        }
-        try input.finish()
-        try refuse(["MultiRegion", "CustomKeyStoreId", "XksKeyId"], in: call)
-        key.tags = try tags(in: call, required: false)
-        let context = key.tags.requestContext + Self.lockoutContext(mayLockOut) + ManagedKey.conditionKeys
-        try authorize(call, "CreateKey", on: call.anyResource, context: context)
-        if !key.tags.isEmpty { try authorize(call, "TagResource", on: call.anyResource, context: context) }
-        let id = EventID.make(using: &router.context.generator)
-        let address = catalog.keys.key(id, of: call.caller.account, region: call.region)
-        try checkPolicy(of: key, at: address, mayLockOut: mayLockOut, call)
-        catalog.create(key, at: address) { result in
-            respond(result.map { Self.metadata($0, address) }.mapError { AWSError($0) })
-        }
-    }
-
-    func describeKey(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        let (address, key) = try key(name(in: "KeyId", call), for: "DescribeKey", call)
-        respond(.success(Self.metadata(key, address)))
-    }
-
-    func listKeys(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        let page = try KeyPage(call, defaultLimit: 100)
-        try authorize(call, "ListKeys", on: call.anyResource)
-        let output = page.output("Keys", catalog.keys.names(of: call.caller.account, region: call.region)) { id in
-            let address = catalog.keys.key(id, of: call.caller.account, region: call.region)
-            return .object(["KeyId": .string(id), "KeyArn": .string(address.kmsARN)])
-        }
-        respond(.success(output))
-    }
-
-    func enableKey(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        let address = try ownKey(for: "EnableKey", call).address
-        change(address, respond) { key throws(AWSError) in
-            try key.requireNoDeletion(address)
-            if key.state != .enabled { key.resumed = call.now }
-            key.state = .enabled
-        }
-    }
-
-    func disableKey(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        let address = try ownKey(for: "DisableKey", call).address
-        change(address, respond) { key throws(AWSError) in
-            try key.requireNoDeletion(address)
-            key.state = .disabled
-        }
-    }
-
-    func updateDescription(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        var input = ConstraintChecker(call.input)
-        let description = input.string("Description", required: true, length: 0...8_192) ?? ""
-        try input.finish()
-        let address = try ownKey(for: "UpdateKeyDescription", call).address
-        change(address, respond) { key throws(AWSError) in
-            try key.requireNoDeletion(address)
-            key.description = description
-        }
-    }
-
-    func scheduleDeletion(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        var input = ConstraintChecker(call.input)
-        let days = input.integer("PendingWindowInDays", range: 7...30) ?? 30
-        try input.finish()
-        let context: ConditionValues = [("kms:ScheduleKeyDeletionPendingWindowInDays", ["\(days)"])]
-        let address = try ownKey(for: "ScheduleKeyDeletion", call, context: context).address
-        let date = call.now + .seconds(days * 86_400)
-        let output: JSONObject = [
-            "KeyId": .string(address.kmsARN), "DeletionDate": date.jsonSeconds, "KeyState": "PendingDeletion",
-            "PendingWindowInDays": .integer(days),
+    var keyOperations: [DeclaredOperation] {
+        [
+            createKey, scheduleDeletion,
+            KeyOperation<Void>("DescribeKey", on: anyKey(in: "KeyId"), audit: .read).ignoring([.grantTokens])
+                .returning { [self] request throws(AWSError) in Self.metadata(try key(request.address), request.address)
+                },
+            AWSOperation("ListKeys", on: .account, audit: .read, decode: Self.page(defaultLimit: 100)).returning {
+                [self] request in
+                let (account, region) = (request.address, request.call.region)
+                return request.fields.output("Keys", catalog.keys.names(of: account, region: region)) { id in
+                    ["KeyId": .string(id), "KeyArn": .string(catalog.keys.key(id, of: account, region: region).kmsARN)]
+                }
+            },
+            managing("EnableKey").run { [self] request, respond in
+                change(request.address, respond) { key throws(AWSError) in
+                    try key.requireNoDeletion(request.address)
+                    if key.state != .enabled { key.resumed = request.call.now }
+                    key.state = .enabled
+                }
+            },
+            managing("DisableKey").run { [self] request, respond in
+                change(request.address, respond) { key throws(AWSError) in
+                    try key.requireNoDeletion(request.address)
+                    key.state = .disabled
+                }
+            },
+            managing("UpdateKeyDescription", audit: .change("KeyId Description")) {
+                $0.string("Description", required: true, length: 0...8_192) ?? ""
+            }
+            .run { [self] request, respond in
+                change(request.address, respond) { key throws(AWSError) in
+                    try key.requireNoDeletion(request.address)
+                    key.description = request.fields
+                }
+            },
+            managing("CancelKeyDeletion").run(cancelDeletion),
         ]
-        change(address, respond, output: output) { key throws(AWSError) in
-            try key.requireNoDeletion(address)
-            key.state = .pendingDeletion(date)
+    }
+
+    private var createKey: DeclaredOperation {
+        typealias Fields = (description: String, policy: String?, tags: TagList)
+        // The new key's attributes are those of the resource, so the check of its tags sees them too.
+        let newKey = Resolver<Bool>(
+            [],
+            keys: ManagedKey.conditionKeys.map(\.key) + [Self.lockoutKey],
+            name: Self.mayLockOut
+        ) { mayLockOut, call in
+            var resource = call.anyResource
+            resource.attributes = [(Self.lockoutKey, ["\(mayLockOut)"])] + ManagedKey.conditionKeys
+            return Resolved(address: mayLockOut, resource: resource)
+        }
+        let audit = AuditRule.change(
+            "Description Policy BypassPolicyLockoutSafetyCheck KeySpec KeyUsage Tags KeyMetadata"
+        )
+        return AWSOperation<Bool, Fields>("CreateKey", on: newKey, audit: audit) { input throws(AWSError) in
+            let description = input.string("Description", length: 0...8_192) ?? ""
+            let policy = input.string("Policy", length: 1...131_072)
+            for (name, value) in Self.fixedFields where input.string(name) ?? value != value {
+                throw AWSError(.unsupported, "Busbar supports only the \(name) \(value).")
+            }
+            return (description, policy, try Self.tags(&input, required: false))
+        }
+        .validating { [self] request throws(AWSError) in
+            try refuse(["MultiRegion", "CustomKeyStoreId", "XksKeyId"], in: request.call)
+        }
+        .tagging(as: "kms:TagResource") { $0.fields.tags }
+        .checking(Self.lockoutCheck)
+        .run { [self] request, respond throws(AWSError) in
+            let (call, fields) = (request.call, request.fields)
+            var key = ManagedKey(created: call.now)
+            (key.description, key.policy, key.tags) = (fields.description, fields.policy, fields.tags.tags)
+            let id = EventID.make(using: &router.context.generator)
+            let address = catalog.keys.key(id, of: call.caller.account, region: call.region)
+            try checkPolicy(of: key, at: address, mayLockOut: request.address, request.access)
+            catalog.create(key, at: address) { result in
+                respond(result.map { Self.metadata($0, address) }.mapError { AWSError($0) })
+            }
         }
     }
 
-    func cancelDeletion(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        let address = try ownKey(for: "CancelKeyDeletion", call).address
+    private var scheduleDeletion: DeclaredOperation {
+        managing("ScheduleKeyDeletion", audit: .change("KeyId PendingWindowInDays DeletionDate")) {
+            $0.integer("PendingWindowInDays", range: 7...30) ?? 30
+        }
+        .condition("kms:ScheduleKeyDeletionPendingWindowInDays") { "\($0.fields)" }
+        .run { [self] request, respond in
+            let (address, days) = (request.address, request.fields)
+            let date = request.call.now + .seconds(days * 86_400)
+            let output: JSONObject = [
+                "KeyId": .string(address.kmsARN), "DeletionDate": date.jsonSeconds, "KeyState": "PendingDeletion",
+                "PendingWindowInDays": .integer(days),
+            ]
+            change(address, respond, output: output) { key throws(AWSError) in
+                try key.requireNoDeletion(address)
+                key.state = .pendingDeletion(date)
+            }
+        }
+    }
+
+    private func cancelDeletion(_ request: Request<ResourceKey, Void>, _ respond: @escaping Respond) {
+        let address = request.address
         change(address, respond, output: ["KeyId": .string(address.kmsARN)]) { key throws(AWSError) in
             guard let date = key.state.deletionDate else {
                 throw AWSError(.invalidState, "\(address.kmsARN) is not pending deletion.")
             }
             // After a crash, its data may already be erased.
-            guard call.now < date else {
+            guard request.call.now < date else {
                 throw AWSError(.invalidState, "The waiting period of \(address.kmsARN) has ended.")
             }
             key.state = .disabled

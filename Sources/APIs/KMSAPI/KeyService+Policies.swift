@@ -11,39 +11,47 @@ import ServiceKit
 extension KeyService {
     private static let policyName: String = "default"
     private static let maximumPolicyBytes: Int = 32_768
+    static let lockoutKey: String = "kms:BypassPolicyLockoutSafetyCheck"
+    /// What ``checkPolicy(of:at:mayLockOut:_:)`` asks about.
+    static let lockoutCheck: DeclaredAction = DeclaredAction(
+        "kms:PutKeyPolicy",
+        on: ["key"],
+        keys: keyAttributes + [lockoutKey]
+    )
 
-    func getPolicy(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        let (address, key) = try ownKey(for: "GetKeyPolicy", call)
-        try checkPolicyName(call)
-        respond(.success(["Policy": .string(key.policyText(at: address)), "PolicyName": .string(Self.policyName)]))
+    var policyOperations: [DeclaredOperation] {
+        [
+            managing("GetKeyPolicy", audit: .read).returning { [self] request throws(AWSError) in
+                try checkPolicyName(request.call)
+                let text = try key(request.address).policyText(at: request.address)
+                return ["Policy": .string(text), "PolicyName": .string(Self.policyName)]
+            },
+            managing("ListKeyPolicies", audit: .read, decode: Self.page(defaultLimit: 100)).returning {
+                $0.fields.output("PolicyNames", [Self.policyName], by: { $0 }, show: JSONValue.string)
+            },
+            managing("PutKeyPolicy", audit: .change("KeyId PolicyName Policy BypassPolicyLockoutSafetyCheck")) {
+                (policy: $0.string("Policy", required: true, length: 1...131_072), mayLockOut: Self.mayLockOut(&$0))
+            }
+            .condition(Self.lockoutKey) { "\($0.fields.mayLockOut)" }
+            .run { [self] request, respond throws(AWSError) in
+                try checkPolicyName(request.call)
+                change(request.address, respond) { [self] key throws(AWSError) in
+                    if key.policy != request.fields.policy { key.resumed = request.call.now }
+                    key.policy = request.fields.policy
+                    try checkPolicy(of: key, at: request.address, mayLockOut: request.fields.mayLockOut, request.access)
+                }
+            },
+        ]
     }
 
-    func listPolicies(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        let page = try KeyPage(call, defaultLimit: 100)
-        _ = try ownKey(for: "ListKeyPolicies", call)
-        respond(.success(page.output("PolicyNames", [Self.policyName], item: JSONValue.string)))
-    }
-
-    func putPolicy(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        var input = ConstraintChecker(call.input)
-        let policy = input.string("Policy", required: true, length: 1...131_072)
-        let mayLockOut = input.bool("BypassPolicyLockoutSafetyCheck") ?? false
-        try input.finish()
-        let address = try ownKey(for: "PutKeyPolicy", call, context: Self.lockoutContext(mayLockOut)).address
-        try checkPolicyName(call)
-        change(address, respond) { [self] key throws(AWSError) in
-            if key.policy != policy { key.resumed = call.now }
-            key.policy = policy
-            try checkPolicy(of: key, at: address, mayLockOut: mayLockOut, call)
-        }
-    }
-
-    static func lockoutContext(_ mayLockOut: Bool) -> ConditionValues {
-        [("kms:BypassPolicyLockoutSafetyCheck", ["\(mayLockOut)"])]
+    static func mayLockOut(_ input: inout ConstraintChecker) -> Bool {
+        input.bool("BypassPolicyLockoutSafetyCheck") ?? false
     }
 
     /// Refuses a malformed policy, and one that the caller could not replace.
-    func checkPolicy(of key: ManagedKey, at address: ResourceKey, mayLockOut: Bool, _ call: APICall) throws(AWSError) {
+    func checkPolicy(of key: ManagedKey, at address: ResourceKey, mayLockOut: Bool, _ access: CallAuthorizer)
+        throws(AWSError)
+    {
         guard let text = key.policy else { return }
         guard text.utf8.count <= Self.maximumPolicyBytes else {
             throw AWSError(.limitExceeded, "A key policy can have at most \(Self.maximumPolicyBytes) bytes.")
@@ -52,17 +60,15 @@ extension KeyService {
             throw AWSError(.malformedPolicy, error.description)
         }
         guard !mayLockOut else { return }
-        do throws(AWSError) {
-            try authorize(
-                call,
-                "PutKeyPolicy",
-                on: catalog.resource(address, as: key),
-                context: Self.lockoutContext(false)
-            )
-        } catch {
+        let proposed = catalog.resource(address, as: key)
+        if let reason = access.refusal(
+            of: Self.lockoutCheck.name,
+            on: proposed,
+            conditions: [(Self.lockoutKey, ["false"])]
+        ) {
             let text = "The new key policy will not allow you to update the key policy in the future."
             var refusal = AWSError(.malformedPolicy, text)
-            refusal.reason = error.message
+            refusal.reason = reason
             throw refusal
         }
     }

@@ -10,37 +10,43 @@ import ServiceKit
 extension KeyService {
     private static let maximumOnDemandRotations: Int = 25
 
-    func enableRotation(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        var input = ConstraintChecker(call.input)
-        let days = input.integer("RotationPeriodInDays", range: 90...2_560) ?? 365
-        try input.finish()
-        let context: ConditionValues = [("kms:RotationPeriodInDays", ["\(days)"])]
-        let address = try ownKey(for: "EnableKeyRotation", call, context: context).address
-        change(address, respond) { key throws(AWSError) in
-            try key.requireEnabled(address)
-            key.rotation = ManagedKey.Rotation(days: days, since: key.rotation?.since ?? call.now)
-        }
+    var rotationOperations: [DeclaredOperation] {
+        [
+            managing("EnableKeyRotation", audit: .change("KeyId RotationPeriodInDays")) {
+                $0.integer("RotationPeriodInDays", range: 90...2_560) ?? 365
+            }
+            .condition("kms:RotationPeriodInDays") { "\($0.fields)" }
+            .run { [self] request, respond in
+                change(request.address, respond) { key throws(AWSError) in
+                    try key.requireEnabled(request.address)
+                    key.rotation = ManagedKey.Rotation(
+                        days: request.fields,
+                        since: key.rotation?.since ?? request.call.now
+                    )
+                }
+            },
+            managing("DisableKeyRotation").run { [self] request, respond in
+                change(request.address, respond) { key throws(AWSError) in
+                    try key.requireEnabled(request.address)
+                    key.rotation = nil
+                }
+            },
+            managing("GetKeyRotationStatus", audit: .read).returning(rotationStatus),
+            managing("RotateKeyOnDemand").run(rotateOnDemand),
+        ]
     }
 
-    func disableRotation(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        let address = try ownKey(for: "DisableKeyRotation", call).address
-        change(address, respond) { key throws(AWSError) in
-            try key.requireEnabled(address)
-            key.rotation = nil
-        }
-    }
-
-    func rotationStatus(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        let (address, key) = try ownKey(for: "GetKeyRotationStatus", call)
+    private func rotationStatus(_ request: Request<ResourceKey, Void>) throws(AWSError) -> JSONObject? {
+        let (address, key) = (request.address, try key(request.address))
         let rotation = key.state.deletionDate == nil ? key.rotation : nil
         var output: JSONObject = ["KeyId": .string(address.kmsARN), "KeyRotationEnabled": .bool(rotation != nil)]
         output.put("RotationPeriodInDays", rotation.map { JSONValue.integer($0.days) })
         output.put("NextRotationDate", rotation?.next.jsonSeconds)
-        respond(.success(output))
+        return output
     }
 
-    func rotateOnDemand(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        let address = try ownKey(for: "RotateKeyOnDemand", call).address
+    private func rotateOnDemand(_ request: Request<ResourceKey, Void>, _ respond: @escaping Respond) {
+        let address = request.address
         catalog.rotate(address) { key throws(AWSError) in
             try key.requireEnabled(address)
             guard key.onDemandRotations < Self.maximumOnDemandRotations else {

@@ -8,54 +8,53 @@ import ServiceKit
 
 /// The tags of keys, whose fields are `TagKey` and `TagValue`.
 extension KeyService {
-    func tag(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        let added = try tags(in: call, required: true)
-        let address = try ownKey(for: "TagResource", call, context: added.requestContext).address
-        change(address, respond) { key throws(AWSError) in
-            try key.requireNoDeletion(address)
-            key.tags = key.tags.merging(added)
-            guard key.tags.count <= ManagedKey.maximumTags else {
-                throw AWSError(.limitExceeded, "A key can have at most \(ManagedKey.maximumTags) tags.")
+    private static let tagging: TagDialect = {
+        var dialect = TagDialect(tooMany: tooManyTags)
+        (dialect.entry, dialect.maximumKeys) = (("TagKey", "TagValue"), ManagedKey.maximumTags)
+        dialect.refusal = { fault in
+            switch fault {
+            case .tooMany: tooManyTags
+            case .repeated: AWSError(.invalidTag, "Duplicate tag keys")
+            case .reserved: AWSError(.invalidTag, "Tag keys beginning with aws: are reserved.")
             }
         }
+        return dialect
+    }()
+    private static let tooManyTags: AWSError = AWSError(
+        .limitExceeded,
+        "A key can have at most \(ManagedKey.maximumTags) tags."
+    )
+
+    var tagOperations: [DeclaredOperation] {
+        [
+            managing("TagResource", audit: .change("KeyId Tags")) { input throws(AWSError) in
+                TagEdit(added: try Self.tags(&input, required: true))
+            }
+            .addingTags().run(editTags),
+            managing("UntagResource", audit: .change("KeyId TagKeys"), decode: Self.tagging.removals).removingTags()
+                .run(editTags),
+            managing("ListResourceTags", audit: .read, decode: Self.page(defaultLimit: 50)).returning { request in
+                request.fields.output("Tags", request.resource.tags, by: \.key) {
+                    .object(["TagKey": .string($0.key), "TagValue": .string($0.value)])
+                }
+            },
+        ]
     }
 
-    func untag(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        var input = ConstraintChecker(call.input)
-        let names = input.strings("TagKeys", required: true, length: 0...ManagedKey.maximumTags, element: 1...128) ?? []
+    /// KMS refuses faulty tags before it asks the policies, and their number is a constraint of its model.
+    static func tags(_ input: inout ConstraintChecker, required: Bool) throws(AWSError) -> TagList {
+        _ = input.list("Tags", length: 0...ManagedKey.maximumTags)
+        let list = tagging.read(&input, required: required)
         try input.finish()
-        let address = try ownKey(for: "UntagResource", call, context: [("aws:TagKeys", names)]).address
-        change(address, respond) { key throws(AWSError) in
-            try key.requireNoDeletion(address)
-            key.tags = key.tags.merging([], removing: names)
-        }
+        try list.check()
+        return list
     }
 
-    func listTags(_ call: APICall, _ respond: @escaping Respond) throws(AWSError) {
-        let page = try KeyPage(call, defaultLimit: 50)
-        let tags = try ownKey(for: "ListResourceTags", call).key.tags
-        let names = tags.map(\.key).sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
-        let output = page.output("Tags", names) { name in
-            let value = tags.first { $0.key.utf8.elementsEqual(name.utf8) }?.value ?? ""
-            return .object(["TagKey": .string(name), "TagValue": .string(value)])
+    private func editTags(_ request: Request<ResourceKey, TagEdit>, _ respond: @escaping Respond) {
+        change(request.address, respond) { key throws(AWSError) in
+            try key.requireNoDeletion(request.address)
+            key.tags = request.fields.apply(to: key.tags)
+            guard key.tags.count <= ManagedKey.maximumTags else { throw Self.tooManyTags }
         }
-        respond(.success(output))
-    }
-
-    func tags(in call: APICall, required: Bool) throws(AWSError) -> [Tag] {
-        var input = ConstraintChecker(call.input)
-        let elements = input.list("Tags", required: required, length: 0...ManagedKey.maximumTags) ?? []
-        var tags: [Tag] = []
-        input.objects(elements.prefix(ManagedKey.maximumTags), of: "Tags") { input in
-            let key = input.string("TagKey", required: true, length: 1...128) ?? ""
-            tags.append(Tag(key: key, value: input.string("TagValue", required: true, length: 0...256) ?? ""))
-        }
-        try input.finish()
-        let names = tags.map { $0.key.lowercased() }
-        guard Set(names).count == tags.count else { throw AWSError(.invalidTag, "Duplicate tag keys") }
-        guard !names.contains(where: { $0.hasPrefix("aws:") }) else {
-            throw AWSError(.invalidTag, "Tag keys beginning with aws: are reserved.")
-        }
-        return tags
     }
 }

@@ -10,8 +10,12 @@ import StorePorts
 
 /// The `kms` service, for symmetric keys (spec: kms §1).
 package final class KeyService: APIService {
-    typealias Respond = (APIResult) -> Void
-    typealias Body = (APICall, @escaping Respond) throws(AWSError) -> Void
+    typealias KeyOperation<Fields> = AWSOperation<ResourceKey, Fields>
+
+    /// The condition keys that describe a key.
+    static let keyAttributes: [String] = ManagedKey.conditionKeys.map(\.key) + ["kms:ResourceAliases"]
+    /// The same for a key that an alias may name.
+    static let aliasedKeyAttributes: [String] = keyAttributes + ["kms:RequestAlias"]
 
     package static var registration: ServiceRegistration {
         ServiceRegistration(outline, install: { $0.installKeys() }, api: { KeyService($0.router) })
@@ -27,53 +31,47 @@ package final class KeyService: APIService {
 
     let router: EventRouter
     let catalog: KeyCatalog
-    let decider: any AccessDecider
 
     private init(_ router: EventRouter) {
         self.router = router
         catalog = router.keys
-        decider = router.decider
     }
 
     package var model: ServiceModel {
-        let bodies: [String: Body] = [
-            "CreateKey": createKey, "DescribeKey": describeKey, "ListKeys": listKeys,
-            "EnableKey": enableKey, "DisableKey": disableKey, "UpdateKeyDescription": updateDescription,
-            "ScheduleKeyDeletion": scheduleDeletion, "CancelKeyDeletion": cancelDeletion,
-            "GetKeyPolicy": getPolicy, "PutKeyPolicy": putPolicy, "ListKeyPolicies": listPolicies,
-            "TagResource": tag, "UntagResource": untag, "ListResourceTags": listTags,
-            "EnableKeyRotation": enableRotation, "DisableKeyRotation": disableRotation,
-            "GetKeyRotationStatus": rotationStatus, "RotateKeyOnDemand": rotateOnDemand,
-            "CreateAlias": createAlias, "UpdateAlias": updateAlias, "DeleteAlias": deleteAlias,
-            "ListAliases": listAliases,
-            "Encrypt": encrypt, "Decrypt": decrypt, "ReEncrypt": reEncrypt, "GenerateDataKey": generateDataKey,
-            "GenerateDataKeyWithoutPlaintext": generateWrappedDataKey,
+        let groups = [
+            keyOperations, policyOperations, tagOperations, rotationOperations, aliasOperations, cryptography,
         ]
-        let withGrants = [
-            "DescribeKey", "Encrypt", "Decrypt", "ReEncrypt", "GenerateDataKey", "GenerateDataKeyWithoutPlaintext",
-        ]
-        return Self.outline.serving(
-            bodies.mapValues { ServiceOperation(throwing: $0) },
-            audit: AuditRule.keys,
-            ignoring: [IgnoredField("GrantTokens", of: withGrants, "there are no grants, so only policies decide")]
-        )
+        return Self.outline.serving(groups.flatMap { $0 }, decider: router.decider)
     }
 
-    func authorize(
-        _ call: APICall,
-        _ action: String,
-        on resource: PolicyResource,
-        context: ConditionValues = []
-    ) throws(AWSError) {
-        var request = AccessRequest(
-            subject: call.caller.subject,
-            action: "kms:\(action)",
-            resource: resource,
-            context: context + call.conditionContext
-        )
-        // Names that differ only in case share a condition key, and must not hide each other.
-        request.contextAliases += context
-        if case .denied(let text) = decider.decide(request) { throw AWSError(.accessDenied, text) }
+    /// Declares an operation that manages the key in `KeyId`.
+    func managing<Fields>(
+        _ name: String,
+        audit: AuditRule = .change("KeyId"),
+        decode: @escaping (inout ConstraintChecker) throws(AWSError) -> Fields = { (_: inout ConstraintChecker) in () }
+    ) -> KeyOperation<Fields> {
+        let resolver = Resolver(["key"], keys: Self.keyAttributes) { [self] call throws(AWSError) in
+            try ownKey(in: "KeyId", for: name, call)
+        }
+        return KeyOperation(name, on: resolver, audit: audit, decode: decode)
+            .checking { [self] request throws(AWSError) in try key(request.address) }
+    }
+
+    /// The key that a field names, also by an alias or in another account.
+    func anyKey(in field: String) -> Resolver<ResourceKey> {
+        Resolver(["key"], keys: Self.aliasedKeyAttributes) { [self] call throws(AWSError) in
+            resolve(try name(in: field, call))
+        }
+    }
+
+    /// Reads the page of a list.
+    static func page(defaultLimit: Int) -> (inout ConstraintChecker) throws(AWSError) -> Page {
+        let dialect = PageDialect {
+            ($0.limits, $0.defaultLimit, $0.tokenLength) = (1...1_000, defaultLimit, 1...1_024)
+            ($0.tokenField, $0.nextField, $0.truncatedField) = ("Marker", "NextMarker", "Truncated")
+            $0.foreignToken = AWSError(.invalidMarker, "The marker was not issued by this service.")
+        }
+        return { input throws(AWSError) in try Page(&input, dialect) }
     }
 
     /// The key or alias that a field names.
@@ -88,35 +86,31 @@ package final class KeyService: APIService {
         return name
     }
 
-    /// The key of a name, if the caller may do an action with it. A denied caller does not learn whether it exists.
-    func key(
-        _ name: ResourceKey,
-        for action: String,
-        _ call: APICall,
-        context: ConditionValues = []
-    ) throws(AWSError) -> (address: ResourceKey, key: ManagedKey) {
+    /// The key of a name, whether or not it exists.
+    func resolve(_ name: ResourceKey) -> Resolved<ResourceKey> {
         let address = catalog.target(of: name) ?? name
-        let alias: ConditionValues = name.isAlias ? [("kms:RequestAlias", ["alias/\(name.name)"])] : []
-        try authorize(call, action, on: catalog.resource(address), context: context + alias)
+        var resource = catalog.resource(address)
+        if name.isAlias { resource.attributes.append(("kms:RequestAlias", ["alias/\(name.name)"])) }
+        return Resolved(address: address, resource: resource)
+    }
+
+    /// Call it only after authorization, so that a denied caller does not learn whether the key exists.
+    @discardableResult
+    func key(_ address: ResourceKey) throws(AWSError) -> ManagedKey {
         guard let key = catalog[address] else {
             throw address.isAlias ? .noSuchAlias(address.kmsARN) : .noSuchKey(address.kmsARN)
         }
-        return (address, key)
+        return key
     }
 
-    /// The same for operations that manage a key. They take no alias, and no key of another account.
-    func ownKey(
-        for action: String,
-        _ call: APICall,
-        field: String = "KeyId",
-        context: ConditionValues = []
-    ) throws(AWSError) -> (address: ResourceKey, key: ManagedKey) {
+    /// The key of an operation that manages it. Those take no alias, and no key of another account.
+    func ownKey(in field: String, for action: String, _ call: APICall) throws(AWSError) -> Resolved<ResourceKey> {
         let name = try name(in: field, call)
         guard !name.isAlias else { throw AWSError(.invalidARN, "Key Aliases are not supported for this operation.") }
         guard name.account == call.caller.account else {
             throw AWSError(.accessDenied, "Only account \(name.account) can call \(action) for \(name.kmsARN).")
         }
-        return try key(name, for: action, call, context: context)
+        return resolve(name)
     }
 
     /// Edits a key as it is after all earlier changes, and responds when that is durable.
@@ -143,6 +137,10 @@ package final class KeyService: APIService {
             throw AWSError(.unsupported, "Busbar does not support \(field).")
         }
     }
+}
+
+extension IgnoredField {
+    static let grantTokens: IgnoredField = IgnoredField("GrantTokens", "there are no grants, so only policies decide")
 }
 
 extension ManagedKey {
