@@ -17,7 +17,7 @@ import Transport
             let answer: JSONObject = [
                 "said": .string("\(request.method) \(request.target) \(request.header("content-type") ?? "-") \(body)")
             ]
-            reply.send(AdminResponse.json(answer, status: request.target == "/none" ? 404 : 200))
+            reply.send(AdminResponse.json(answer, status: request.target == "/explain/none" ? 404 : 200))
         }
     }
 
@@ -34,15 +34,16 @@ import Transport
         let server = try await HTTPServer.start(group: group, host: "127.0.0.1", port: 0, tls: tls) { _ in Echo() }
         for host in ["localhost", "127.0.0.1"] {
             let client = try AdminClient("https://\(host):\(server.port)", authority: files.path("ca.pem"))
-            #expect(try client.get("/map")["said"]?.string == "GET /map - ")
-            #expect(try client.post("/x", ["a": 1])["said"]?.string == #"POST /x application/json {"a":1}"#)
-            #expect(throws: AdminClient.Failure.self) { try client.get("/none") }
+            #expect(try client.call(\.explain, "1")["said"]?.string == "GET /explain/1 - ")
+            let posted = try client.call(\.overview, .with { $0.account = "1" })
+            #expect(posted["said"]?.string == #"POST /overview application/json {"account":"1"}"#)
+            #expect(throws: AdminClient.Failure.self) { try client.call(\.explain, "none") }
         }
         let stranger = try AdminClient("https://localhost:\(server.port)", authority: files.path("other/ca.pem"))
-        #expect(throws: AdminClient.Failure.self) { try stranger.get("/map") }
+        #expect(throws: AdminClient.Failure.self) { try stranger.call(\.cluster) }
         let plain = try AdminClient("http://127.0.0.1:\(server.port)")
         #expect {
-            try plain.get("/map")
+            try plain.call(\.cluster)
         } throws: {
             "\($0)".contains("https://")
         }

@@ -14,15 +14,6 @@ import Testing
 
 /// Who may use the admin API (docs/reference/admin-api.md).
 @Suite struct AdminGateTests {
-    private final class Lines: AuditLog {
-        var records: [JSONObject] = []
-
-        func write(_ line: [UInt8], completion: (() -> Void)?) {
-            records.append((try? JSONValue(parsing: line))?.object ?? [:])
-            completion?()
-        }
-    }
-
     private static let ann = "{name: ann, role: operator, tokenFile: ann.token}"
     private static let vic = "{name: vic, role: viewer, tokenFile: vic.token}"
     private static let both = "users: [\(vic), \(ann)]"
@@ -88,6 +79,20 @@ import Testing
                 let found = [nil, annToken + "a", vicToken, annToken].compactMap { status(gate, request(route, $0)) }
                 #expect(found == expected, "\(route)")
             }
+        }
+    }
+
+    @Test func eachDeclaredRouteOfOperatorsRefusesAViewer() throws {
+        let gate = try gate()
+        for route in AdminRoutes.all {
+            let expected: [Int] =
+                switch route.role {
+                case nil: [200, 200, 200]
+                case .viewer?: [401, 200, 200]
+                case .operator?: [401, 403, 200]
+                }
+            let call = route.name + #" {"action":"purge"}"#
+            #expect([nil, vicToken, annToken].map { status(gate, request(call, $0)) } == expected, "\(route.name)")
         }
     }
 
@@ -168,12 +173,15 @@ import Testing
     }
 
     @Test func theAuditLogNamesTheCaller() throws {
-        let (lines, shard) = (Lines(), VirtualShard())
+        let (lines, shard) = (KeptRecords(), VirtualShard())
         let audit = OperatorChanges(trail: AuditTrail(log: lines, clock: shard, seed: 1), clock: shard)
+        let routes = AdminDispatcher()
+        routes.audit = { audit }
+        routes.serveAll()
         func send(_ gate: AdminGate, _ route: String, _ token: String?) {
             let forged = request(route, token, [AdminGate.userHeader: "forged"])
             guard let admitted = gate.admit(forged, KeptReply(), audit: audit) else { return }
-            audit.recorded(admitted, KeptReply()).send(HTTPResponse(status: 200))
+            #expect(routes.answer(admitted, KeptReply()))
         }
         send(try gate(""), "POST /drain", nil)
         let gate = try gate()

@@ -183,7 +183,7 @@ import Testing
         let read = try BusMapFilter(query: filter.query.dropFirst())
         #expect(read == filter)
         #expect(BusMapFilter().query.isEmpty)
-        #expect(throws: BusMapFilter.Fault.self) { try BusMapFilter(query: "account=12") }
+        #expect(throws: AdminRefusal.self) { try BusMapFilter(query: "account=12") }
     }
 
     @Test func aLargeMapIsATableUnlessAllOfItIsWanted() throws {

@@ -17,7 +17,7 @@ import Testing
 
     private func ask(_ pages: CellPages, _ method: String, _ target: String, _ body: String = "") -> KeptReply? {
         let reply = KeptReply()
-        return pages.answer(.admin(method, target, body), reply) ? reply : nil
+        return pages.routes.answer(.admin(method, target, body), reply) ? reply : nil
     }
 
     private var standby: CellStatus {
@@ -92,11 +92,11 @@ import Testing
         let reply = ask(pages(control), "POST", "/cell/hand-over", "{}")
         control.completions[0](nil)
         #expect(reply?.object["done"]?.bool == false && control.calls == ["hand over to anyone"])
-        let watch = HandOverWatch(before: control.status.json, wanted: "west-2")
-        func view(_ leader: String, serving: Bool = true) -> JSONObject {
-            ["active": .string(leader), "term": .integer(8), "serving": .bool(serving)]
+        let watch = HandOverWatch(before: control.status.view, wanted: "west-2")
+        func view(_ leader: String, serving: Bool = true) throws -> CellView {
+            try CellView(json: ["role": "active", "active": .string(leader), "term": 8, "serving": .bool(serving)])
         }
-        #expect(try watch.successor(in: control.status.json) == nil)
+        #expect(try watch.successor(in: control.status.view) == nil)
         #expect(try watch.successor(in: view("west-2", serving: false)) == nil)
         #expect(try watch.successor(in: view("west-2")) == "west-2")
         #expect(throws: AdminClient.Failure.self) { try watch.successor(in: view("west-3")) }
@@ -107,7 +107,7 @@ import Testing
         control.status.members[2].problems = [MemberProblem(cause: cause, text: "it differs")]
         let reply = ask(pages(control), "POST", "/cell/hand-over", #"{"to": "west-3"}"#)
         #expect(reply?.object["error"]?.string == "west-3 is unfit to lead: it differs")
-        let view = control.status.json
+        let view = control.status.view
         #expect(CellCommand.lines(view)[4] == "west-3 is unfit to lead (\(cause)): it differs. \(cause.remedy)")
         #expect(CellCommand.isFit(view) == (cause == .version), "an upgrade goes on")
     }
@@ -144,7 +144,7 @@ import Testing
     @Test func theCommandShowsATable() {
         var status = CellStatus.active(3)
         #expect(
-            CellCommand.lines(status.json) == [
+            CellCommand.lines(status.view) == [
                 "MEMBER  ROLE     ADDRESS        LAST ENTRY  BEHIND",
                 "west-1  active   10.0.0.1:7401  12,345      -",
                 "west-2  standby  10.0.0.2:7401  12,345      0",
@@ -152,18 +152,18 @@ import Testing
                 "The cell goes on when any one node fails.",
             ]
         )
-        #expect(CellCommand.standsLoss(status.json))
+        #expect(CellCommand.standsLoss(status.view))
         status.members[2].silence = .seconds(42)
         status.members[2].lastIndex = 12_000
-        let lines = CellCommand.lines(status.json)
+        let lines = CellCommand.lines(status.view)
         #expect(lines[3] == "west-3  standby  10.0.0.3:7401  12,000      345, has not responded for 42 s")
         #expect(lines[4] == "The cell stops when one more node fails: west-3 has not responded for 42 s.")
-        #expect(!CellCommand.standsLoss(status.json))
-        #expect(!CellCommand.standsLoss(standby.json))
+        #expect(!CellCommand.standsLoss(status.view))
+        #expect(!CellCommand.standsLoss(standby.view))
         for (place, format) in ([2, 1, 2] as [UInt8]).enumerated() { status.members[place].format = format }
         status.logSince = Timestamp(milliseconds: 1_000_000)
         #expect(
-            CellCommand.lines(status.json)[4...5] == [
+            CellCommand.lines(status.view)[4...5] == [
                 "The log of west-1 reaches back to 1970-01-01T00:16:40Z.",
                 "An upgrade is in progress: west-2 has an earlier version than the others.",
             ]

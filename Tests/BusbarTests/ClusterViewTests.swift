@@ -32,9 +32,9 @@ import Testing
         let members = [
             try member("w1", accounts: ["111122223333", "444455556666"]), try member("west-2", accounts: []),
         ]
-        let view: JSONObject = ["members": .array(members.map { .object($0.json) })]
+        let view: JSONObject = ["members": .array(members.map { .object($0.view.json) })]
         #expect(
-            ClusterCommand.Members.table(view) == [
+            try ClusterCommand.Members.table(.init(json: view)) == [
                 "NODE                                STATE    SINCE                 PEERS          ACCOUNTS",
                 "busbar.local/cell/west/node/w1      suspect  2023-11-14T22:13:20Z  10.0.0.1:7443  "
                     + "111122223333 444455556666",
@@ -42,17 +42,17 @@ import Testing
                 "2 members",
             ]
         )
-        let alone = ClusterCommand.Members.table(["members": .array([]), "role": "core"])
+        let alone = try ClusterCommand.Members.table(.init(json: ["members": .array([]), "role": "core"]))
         #expect(alone == ["This node takes no part in gossip: its configuration has no `gossip`."])
-        let edge = ClusterCommand.Members.table(["members": .array([]), "role": "edge"])
+        let edge = try ClusterCommand.Members.table(.init(json: ["members": .array([]), "role": "edge"]))
         #expect(edge.count == 1 && edge[0].contains("ask a node that it dials"))
     }
 
     @Test func silentEdgesWrongClocksAndUnknownKeysAreShown() throws {
-        var first = try member("w1", accounts: []).json
+        var first = try member("w1", accounts: []).view.json
         first["clockAheadSeconds"] = .number("-0.1")
         first["isClockWrong"] = false
-        var second = try member("w2", accounts: []).json
+        var second = try member("w2", accounts: []).view.json
         second["clockAheadSeconds"] = .number("12.3")
         second["isClockWrong"] = true
         let edge: JSONObject = [
@@ -66,12 +66,14 @@ import Testing
             "members": .array([.object(first), .object(second)]), "edges": .array([.object(edge)]),
             "unknownKeys": .array([.object(source)]),
         ]
-        let rows = ClusterCommand.Members.table(view).map { $0.split(separator: "  ").map(String.init) }
+        let rows = try ClusterCommand.Members.table(.init(json: view)).map {
+            $0.split(separator: "  ").map(String.init)
+        }
         #expect(rows[0].map { $0.trimmingPrefix(" ") }[3] == "CLOCK")
         #expect(rows[1].contains { $0.hasSuffix("-0.1 s") })
         #expect(rows[2].contains { $0.hasSuffix("+12.3 s, wrong") })
         #expect(rows[3].contains { $0.hasSuffix("attached, silent for 12 s, 4,031 events wait") })
-        let unread = ClusterCommand.Members.unknownKeys(view)
+        let unread = try ClusterCommand.Members.unknownKeys(.init(json: view))
         #expect(unread.count == 1 && unread[0].contains("10.0.0.9:7946 (busbar.local/cell/old/node/o1) cannot be read"))
         #expect([0, 999, 1_000, 1_234_567].map(ClusterCommand.Members.grouped) == ["0", "999", "1,000", "1,234,567"])
     }
@@ -82,7 +84,7 @@ import Testing
         let west = try member("w1", accounts: ["111122223333"])
         log.write(.suspected(west, by: west.identity), now: west.since)
         log.write(.directory(DirectoryChange(described: west.description.accounts)), now: west.since)
-        #expect(log.events(after: 0)["events"]?.array?.count == 1)
+        #expect(log.events(after: 0).json["events"]?.array?.count == 1)
     }
 
     /// Only for such a node is the wait between attempts to connect cut short.
@@ -102,23 +104,23 @@ import Testing
             UplinkKeeper.Status(address: seeds[1], peer: nil, isUp: false),
         ]
         let accounts = [try #require(AccountID("111122223333")), try #require(AccountID("444455556666"))]
-        let dialled = states.map { $0.json(hosting: $0.isUp ? accounts : []) }
+        let dialled = states.map { JSONValue.object($0.view(hosting: $0.isUp ? accounts : []).json) }
         let view: JSONObject = ["dialled": .array(dialled)]
         #expect(
-            ClusterCommand.Members.uplinks(view) == [
+            try ClusterCommand.Members.uplinks(.init(json: view)) == [
                 "Uplink to c1:7443: up, busbar.local/cell/west/node/w1, hosts 2 accounts",
                 "Uplink to c2:7443: down",
             ]
         )
-        #expect(ClusterCommand.Members.uplinks([:]).isEmpty)
+        #expect(try ClusterCommand.Members.uplinks(.init(json: [:])).isEmpty)
     }
 
     @Test func ofManyAccountsTheFirstAreShownAndTheNumberOfAll() throws {
         let all = (0..<200).map { "\(100_000_000_000 + $0)" }
         let west = try member("w1", accounts: all)
-        #expect(west.json["accounts"]?.array?.count == 64)
-        #expect(west.json["accountCount"]?.integer == 200)
-        let row = ClusterCommand.Members.table(["members": .array([.object(west.json)])])[1]
+        #expect(west.view.json["accounts"]?.array?.count == 64)
+        #expect(west.view.json["accountCount"]?.integer == 200)
+        let row = try ClusterCommand.Members.table(.init(json: ["members": .array([.object(west.view.json)])]))[1]
         #expect(row.hasSuffix("100000000063 and 136 more"))
         let accounts = all.compactMap { AccountID($0) }
         let change = DirectoryChange(hosted: accounts, withdrawn: [accounts[0]])
@@ -133,13 +135,13 @@ import Testing
         let log = ClusterLog(log: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         let west = try member("w1", accounts: [])
         for _ in 1...3 { log.write(.joined(west), now: west.since) }
-        let answer = log.events(after: 1)
+        let answer = log.events(after: 1).json
         #expect(answer["last"]?.integer == 3)
         let events = (answer["events"]?.array ?? []).compactMap(\.object)
         #expect(events.map { $0["number"]?.integer } == [2, 3])
         #expect(events.first?["text"]?.string == "\(west.identity) joined from 10.0.0.1:7443")
         for _ in 1...(2 * ClusterLog.maximumEntries) { log.write(.died(west), now: west.since) }
-        let kept = log.events(after: 0)["events"]?.array ?? []
+        let kept = log.events(after: 0).json["events"]?.array ?? []
         #expect(kept.count <= ClusterLog.maximumEntries)
         #expect(kept.last?.object?["number"]?.integer == 2 * ClusterLog.maximumEntries + 3)
     }

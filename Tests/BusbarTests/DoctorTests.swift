@@ -51,7 +51,11 @@ import Testing
              "unknownKeys": [{"address": "h:1", "key": "0a"}], "links": [{"cell": "d/east", "trouble": "refused"}]}
             """
         let own = try #require(NodeIdentity(authority: "d", cell: "west", node: "w1"))
-        let checks = RemoteChecks(try #require(try JSONValue(parsing: text).object), own: own, now: .zero)
+        let checks = RemoteChecks(
+            try ClusterView(json: #require(try JSONValue(parsing: text).object)),
+            own: own,
+            now: .zero
+        )
         #expect(
             names(checks.diagnosis.findings) == [
                 "error clock d/east/e2", "error gossip h:1", "warning certificate d/east/e2", "warning gossip d/gone",

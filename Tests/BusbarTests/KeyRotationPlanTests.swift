@@ -1,14 +1,15 @@
 import EventModel
+import NodeRuntime
 import Testing
 
 @testable import busbar
 
 @Suite struct KeyRotationPlanTests {
-    private func view(_ node: String, keys: [String], members: [(String, String)]) -> JSONObject {
-        [
+    private func view(_ node: String, keys: [String], members: [(String, String)]) throws -> ClusterView {
+        try ClusterView(json: [
             "node": .string(node), "keys": .array(keys.map { .string($0) }),
             "members": .array(members.map { .object(["node": .string($0.0), "state": .string($0.1)]) }),
-        ]
+        ])
     }
 
     @Test func whoTakesPartAndIsNotNamedIsFound() throws {
@@ -32,12 +33,12 @@ import Testing
         let obstacle = try #require(plan.obstacle)
         #expect(obstacle.contains("are down and would keep the old key") && obstacle.contains(": b. "))
         #expect(obstacle.contains("Nothing was changed") && !obstacle.contains("are not named"))
-        let whole = try KeyRotationPlan(views: ["a", "b", "c"].map { view($0, keys: ["1"], members: members) })
+        let whole = try KeyRotationPlan(views: ["a", "b", "c"].map { try view($0, keys: ["1"], members: members) })
         #expect(whole.obstacle == nil, "a node that answers is not down, whatever others hold of it")
     }
 
     @Test func aNodeThatIsNamedTwiceCountsOnce() throws {
-        let views = ["a", "b", "a"].map { view($0, keys: ["1"], members: [("a", "alive"), ("b", "alive")]) }
+        let views = try ["a", "b", "a"].map { try view($0, keys: ["1"], members: [("a", "alive"), ("b", "alive")]) }
         let plan = try KeyRotationPlan(views: views)
         #expect(plan.nodes.map(\.uri) == ["a", "b"])
         #expect(plan.nodes.map(\.place) == [0, 1])

@@ -1,4 +1,5 @@
 import EventModel
+import NodeRuntime
 import Testing
 
 @testable import busbar
@@ -10,7 +11,7 @@ import Testing
 
     private func find(_ name: String, among queues: [String], isCut: Bool = false) throws -> String {
         let list = queues.map { JSONValue.object(["queue": .string($0)]) }
-        return try LetterWalk.queue(name, in: ["queues": .array(list), "isCut": .bool(isCut)])
+        return try LetterWalk.queue(name, in: .init(json: ["queues": .array(list), "isCut": .bool(isCut)]))
     }
 
     /// Otherwise, `busbar dlq purge dead --yes` could remove the letters of another account.

@@ -48,9 +48,7 @@ import Testing
         )
         router.start { _ in }
         shard.run()
-        let lines = { (messages: [AccountID: UInt64]) in
-            (DrainEndpoint.view(router, messages)["lines"]?.array ?? []).compactMap(\.string)
-        }
+        let lines = { (messages: [AccountID: UInt64]) in DrainEndpoint.view(router, messages).lines }
         #expect(lines([:]) == ["The node is not draining: it takes new events and messages."])
         router.isDraining = true
         #expect(lines([:]) == ["Nothing waits for delivery. The node may stop."])
@@ -60,6 +58,6 @@ import Testing
                 "Nothing waits for delivery. The node may stop. The messages stay on its disk until consumers take them.",
             ]
         )
-        #expect(DrainEndpoint.view(router, [:])["done"]?.bool == true)
+        #expect(DrainEndpoint.view(router, [:]).done)
     }
 }

@@ -1,6 +1,7 @@
 import AWSWire
 import EventModel
 import MemoryPorts
+import NodeSettings
 import SansIO
 import Testing
 
@@ -8,16 +9,7 @@ import Testing
 
 /// What the audit log records of operators (docs/operations/audit.md).
 @Suite struct OperatorChangesTests {
-    private final class Lines: AuditLog {
-        var records: [JSONObject] = []
-
-        func write(_ line: [UInt8], completion: (() -> Void)?) {
-            records.append((try? JSONValue(parsing: line))?.object ?? [:])
-            completion?()
-        }
-    }
-
-    private let lines = Lines()
+    private let lines = KeptRecords()
     private let shard = VirtualShard()
 
     /// Sends a request that the node answers with a body; returns the number of new records.
@@ -25,10 +17,50 @@ import Testing
         let changes = OperatorChanges(trail: AuditTrail(log: lines, clock: shard, seed: 1), clock: shard)
         let before = lines.records.count
         let reply = KeptReply()
-        changes.recorded(.admin("POST", target, body), reply)
-            .send(HTTPResponse(status: 200, body: Array(answer.utf8)))
-        #expect(reply.text == answer)
+        let routes = AdminDispatcher()
+        routes.audit = { changes }
+        routes.serveAll(with: answer)
+        var request = HTTPRequest.admin("POST", target, body)
+        if body.contains("\n") { request.headers = [HTTPField("content-type", "application/x-ndjson")] }
+        #expect(routes.answer(request, reply) && reply.response?.status == 200, "\(target): \(reply.text)")
         return lines.records.count - before
+    }
+
+    /// A new route that takes a POST must be listed here as a change, or as a question.
+    @Test func eachChangeLeavesOneRecordOfItsInput() throws {
+        let questions = [
+            "/console/session", "/overview", "/policy/explain", "/policy/simulate", "/archives/export", "/tail",
+        ]
+        let drain = #"{"drain":true}"#
+        let changes = [
+            "/config/reload": #"{"overwriteFrom":"a"}"#, "/iam/keys": #"{"id":"k","action":"delete"}"#,
+            "/moves": #"{"account":"1","to":"b"}"#, "/purges": #"{"account":"1"}"#,
+            "/cell/members": #"{"add":{"name":"a","address":"h:1"}}"#, "/cell/hand-over": #"{"to":"a"}"#,
+            "/cell/invitations": #"{"seconds":5,"node":"a"}"#, "/drain": drain, "/drain/node": drain,
+            "/drain/cell": drain,
+            "/store/scrub": "{}", "/backup": #"{"directory":"/b"}"#, "/encryption/enable": "{}",
+            "/encryption/rotate": #"{"force":true}"#, "/cluster/leave": "{}", "/cluster/keys": #"{"use":"0a"}"#,
+            "/edges/invitations": #"{"accounts":["1"],"seconds":5}"#, "/edges/revocations": #"{"name":"e"}"#,
+            "/replays": #"{"archive":"a","from":1,"before":2}"#, "/archives/import": #"{"archive":"a"}"# + "\n",
+            "/dead-letters": #"{"action":"purge","queue":"q"}"#,
+        ]
+        for route in AdminRoutes.all where route.method != "GET" && !questions.contains(route.stem) {
+            let body = try #require(changes[route.stem], "\(route.name)")
+            #expect(route.role == .operator && post(route.stem, body) == 1, "\(route.name)")
+            #expect(lines.records.last?["eventName"]?.string == route.name)
+            #expect(lines.records.last?["requestParameters"] == (try JSONValue(parsing: body)))
+        }
+        for path in questions { #expect(post(path, "{}") == 0) }
+    }
+
+    @Test func aRecordHasOnlyTheEffectiveInputAndNoSecret() {
+        let long = String(repeating: "x", count: 600_000)
+        #expect(post("/drain", #"{"drain":"\#(long)","other":1,"drain":false}"#) == 1)
+        #expect(lines.records.last?["requestParameters"] == .object(["drain": false]))
+        #expect(post("/cluster/keys", #"{"add":"5ec2e7"}"#) == 1)
+        #expect(lines.records.last?["requestParameters"] == .object([:]))
+        #expect(post("/replays", #"{"archive":"\#(long)","from":1,"before":2,"rules":["\#(long)"]}"#) == 1)
+        #expect(lines.records.last?["requestParameters"]?.bytes.count ?? .max < 10_000)
     }
 
     /// `busbar dlq list` sends many requests. Their records would push those of changes out of the files.

@@ -52,7 +52,7 @@ import Testing
                 "needs a restart: store.journalLimitMegabytes",
             ]
         )
-        #expect(report.json["refused"]?.array?.first?.object?["line"]?.integer == 3)
+        #expect(report.view.json["refused"]?.array?.first?.object?["line"]?.integer == 3)
         var page = MetricsPage()
         page.add(report)
         let samples = page.text.split(separator: "\n").filter { !$0.hasPrefix("#") }

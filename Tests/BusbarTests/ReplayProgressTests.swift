@@ -1,5 +1,6 @@
 import EventModel
 import Foundation
+import NodeRuntime
 import SansIO
 import Testing
 
@@ -9,21 +10,25 @@ import Testing
 @Suite struct ReplayProgressTests {
     private let half: JSONObject = ["percent": 50, "events": 1, "time": "2026-01-15T12:00:00Z"]
 
-    @Test func aTerminalHasABar() {
-        #expect(ReplayProgress.bar(half) == "[###############...............] 50 %, 1 event, at 2026-01-15T12:00")
+    @Test func aTerminalHasABar() throws {
+        #expect(
+            try ReplayProgress.bar(.init(json: half))
+                == "[###############...............] 50 %, 1 event, at 2026-01-15T12:00"
+        )
     }
 
-    @Test func otherOutputHasALineForEachTenth() {
+    @Test func otherOutputHasALineForEachTenth() throws {
         var progress = ReplayProgress(isTerminal: false)
-        #expect(progress.next(["percent": 0]) == "0 %, 0 events")
-        #expect(progress.next(["percent": 9]) == nil)
+        func next(_ view: JSONObject) throws -> String? { progress.next(try ReplayView(json: view)) }
+        #expect(try next(["percent": 0]) == "0 %, 0 events")
+        #expect(try next(["percent": 9]) == nil)
         let waiting: JSONObject = ["percent": 9, "isOver": false, "reason": "The replay waits."]
-        #expect(progress.next(waiting) == "9 %, 0 events. The replay waits.")
-        #expect(progress.next(waiting) == nil)
-        #expect(progress.next(half) == "50 %, 1 event, at 2026-01-15T12:00")
+        #expect(try next(waiting) == "9 %, 0 events. The replay waits.")
+        #expect(try next(waiting) == nil)
+        #expect(try next(half) == "50 %, 1 event, at 2026-01-15T12:00")
     }
 
-    @Test func aDryRunEndsWithATable() {
+    @Test func aDryRunEndsWithATable() throws {
         let view: JSONObject = [
             "state": "COMPLETED", "events": 2, "damaged": 1,
             "matches": .array([
@@ -32,7 +37,7 @@ import Testing
             ]),
         ]
         #expect(
-            ReplayProgress.result(view) == [
+            try ReplayProgress.result(.init(json: view)) == [
                 "COMPLETED: 2 events", "The archive is corrupt in 1 place. The node's log names it.", "rule r   2",
                 "  arn:q  2",
             ]

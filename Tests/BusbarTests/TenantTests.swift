@@ -1,5 +1,6 @@
 import EventModel
 import Foundation
+import NodeRuntime
 import TestSupport
 import Testing
 
@@ -126,7 +127,7 @@ import Testing
         #expect(failure { _ = try files.removable(account("111122223333")) }.contains("remove it there"))
         #expect(failure { _ = try files.removable(account("333344445555")) }.contains("there is no tenant"))
         let tenant = try files.removable(account())
-        let view: JSONObject = ["buses": 2, "rules": 1, "queues": 0]
+        let view = try AccountView(json: ["buses": 2, "rules": 1, "queues": 0])
         let warning = TenantCommand.warning(tenant, view)
         #expect(warning.first == "This removes account 222233334444 (shop) from the node:")
         #expect(warning.contains { $0.hasPrefix("- 1 access key, 0 users and 0 roles are deleted.") }, "\(warning)")

@@ -31,23 +31,18 @@ struct ArchiveCommand: AsyncParsableCommand {
 
         func run() async throws {
             let client = try node.client()
-            var request: JSONObject = ["archive": .string(archive)]
-            request["from"] = from.map { .integer($0.milliseconds) }
-            request["before"] = to.map { .integer($0.milliseconds) }
+            var request = try ExportInput.with { $0.archive = archive }
+            (request.from, request.before) = (from.map { Int($0.milliseconds) }, to.map { Int($0.milliseconds) })
             var isDamaged = false
             repeat {
-                let answer = try client.exchange("/archives/export", JSONValue.object(request).bytes)
-                guard let end = answer.firstIndex(of: 0x0A), let head = try? JSONValue(parsing: Array(answer[..<end]))
-                else {
-                    throw AdminClient.Failure(description: "the response of the node is not complete")
-                }
-                try StandardStreams.export(answer[(end + 1)...])
-                for line in (head.object?["damage"]?.array ?? []).compactMap(\.string) {
+                let page = try client.call(\.exportEvents, request)
+                try StandardStreams.export(page.events)
+                for line in page.head.damage {
                     isDamaged = true
                     StandardStreams.say(line)
                 }
-                request["after"] = head.object?["cursor"]
-            } while request["after"] != nil
+                request.after = page.head.cursor
+            } while request.after != nil
             if isDamaged { throw ExitCode(1) }
         }
     }
@@ -91,10 +86,8 @@ struct ArchiveCommand: AsyncParsableCommand {
         }
 
         private func send(_ batch: LineBatches.Batch, _ client: AdminClient) throws -> Int {
-            let head: JSONObject = ["archive": .string(archive), "firstLine": .integer(batch.firstLine)]
-            let body = JSONValue.object(head).bytes + [0x0A] + batch.bytes
-            let answer = try client.exchange("/archives/import", body, type: ArchiveEndpoints.linesType)
-            return (try? JSONValue(parsing: answer))?.object?["events"]?.integer ?? 0
+            let head = try ImportHead.with { ($0.archive, $0.firstLine) = (archive, batch.firstLine) }
+            return try client.call(\.importEvents, EventLines(head: head, events: batch.bytes[...])).events
         }
     }
 }

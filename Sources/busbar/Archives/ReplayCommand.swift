@@ -1,6 +1,7 @@
 import ArgumentParser
 import EventModel
 import Glibc
+import NodeRuntime
 import NodeSettings
 import SansIO
 
@@ -39,33 +40,27 @@ struct ReplayCommand: AsyncParsableCommand {
 
     func run() async throws {
         let client = try node.client()
-        var view = try client.post("/replays", request(now: .system))
-        guard let path = view["path"]?.string else { return }
-        if !dryRun { print("Replay \(view["name"]?.string ?? "") goes to \(view["bus"]?.string ?? "").") }
+        var view = try client.call(\.replay, request(now: .system))
+        let address = String(view.path.dropFirst(AdminRoutes.shared.replayStatus.stem.count))
+        if !dryRun { print("Replay \(view.name) goes to \(view.bus).") }
         var progress = ReplayProgress(isTerminal: isatty(STDOUT_FILENO) == 1)
-        while view["isOver"]?.bool != true {
+        while !view.isOver {
             progress.show(view)
             try await Task.sleep(for: .milliseconds(200))
-            view = try client.get(path)
+            view = try client.call(\.replayStatus, address)
         }
         progress.show(view)
         progress.end()
         for line in ReplayProgress.result(view) { print(line) }
-        guard view["state"]?.string == "COMPLETED" else { throw ExitCode(1) }
+        guard view.state == "COMPLETED" else { throw ExitCode(1) }
     }
 
-    func request(now: Timestamp) -> JSONObject {
+    func request(now: Timestamp) throws -> ReplayInput {
         // The present second belongs to the period.
         let end = to ?? Timestamp(milliseconds: (now.seconds + 1) * 1_000)
-        var body: JSONObject = [
-            "archive": .string(archive), "from": .integer(from.milliseconds), "before": .integer(end.milliseconds),
-            "dryRun": .bool(dryRun),
-        ]
-        if !rule.isEmpty { body["rules"] = .array(rule.map(JSONValue.string)) }
-        body["bus"] = bus.map(JSONValue.string)
-        body["pattern"] = pattern.map(JSONValue.string)
-        body["rate"] = rate.map { .integer($0) }
-        body["name"] = name.map(JSONValue.string)
-        return body
+        return try .with {
+            ($0.archive, $0.from, $0.before, $0.dryRun) = (archive, from.milliseconds, end.milliseconds, dryRun)
+            ($0.rules, $0.bus, $0.pattern, $0.rate, $0.name) = (rule.isEmpty ? nil : rule, bus, pattern, rate, name)
+        }
     }
 }

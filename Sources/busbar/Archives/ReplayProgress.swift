@@ -1,5 +1,5 @@
-import EventModel
 import Glibc
+import NodeRuntime
 import NodeSettings
 
 /// Shows how far a replay is: as a bar that moves on terminals, and as a line for each tenth of the way elsewhere.
@@ -11,7 +11,7 @@ struct ReplayProgress {
 
     init(isTerminal: Bool) { self.isTerminal = isTerminal }
 
-    mutating func show(_ view: JSONObject) {
+    mutating func show(_ view: ReplayView) {
         if isTerminal {
             // The rest of the former line is erased.
             Terminal.replaceLine(with: Self.bar(view))
@@ -25,45 +25,38 @@ struct ReplayProgress {
     func end() { if isTerminal { print() } }
 
     /// The line for a replay that has come further since the last line, or has a new reason to wait.
-    mutating func next(_ view: JSONObject) -> String? {
-        let tenth = (view["percent"]?.integer ?? 0) / 10
-        let reason = view["isOver"]?.bool == false ? view["reason"]?.string : nil
+    mutating func next(_ view: ReplayView) -> String? {
+        let tenth = view.percent / 10
+        let reason = !view.isOver ? view.reason : nil
         guard tenth != told || (reason != nil && reason != toldReason) else { return nil }
         (told, toldReason) = (tenth, reason)
         return Self.text(view)
     }
 
-    static func bar(_ view: JSONObject) -> String {
-        let done = (view["percent"]?.integer ?? 0) * width / 100
+    static func bar(_ view: ReplayView) -> String {
+        let done = view.percent * width / 100
         return "[\(String(repeating: "#", count: done))\(String(repeating: ".", count: width - done))] \(text(view))"
     }
 
-    private static func text(_ view: JSONObject) -> String {
-        let time = view["time"]?.string.map { ", at \($0.prefix(16))" } ?? ""
-        let reason = view["isOver"]?.bool == false ? view["reason"]?.string.map { ". \($0)" } ?? "" : ""
-        return "\(view["percent"]?.integer ?? 0) %, \(events(view["events"]))\(time)\(reason)"
+    private static func text(_ view: ReplayView) -> String {
+        let time = view.time.map { ", at \($0.prefix(16))" } ?? ""
+        let reason = !view.isOver ? view.reason.map { ". \($0)" } ?? "" : ""
+        return "\(view.percent) %, \(events(view.events))\(time)\(reason)"
     }
 
-    private static func events(_ count: JSONValue?) -> String {
-        let count = count?.integer ?? 0
-        return "\(count) \(count == 1 ? "event" : "events")"
-    }
+    private static func events(_ count: Int) -> String { "\(count) \(count == 1 ? "event" : "events")" }
 
     /// What is left to say at the end.
-    static func result(_ view: JSONObject) -> [String] {
-        var lines = ["\(view["state"]?.string ?? "unknown"): \(events(view["events"]))"]
-        if let reason = view["reason"]?.string { lines.append(reason) }
-        if let damaged = view["damaged"]?.integer, damaged > 0 {
+    static func result(_ view: ReplayView) -> [String] {
+        var lines = ["\(view.state): \(events(view.events))"]
+        if let reason = view.reason { lines.append(reason) }
+        if case let damaged = view.damaged, damaged > 0 {
             let places = damaged == 1 ? "place. The node's log names it." : "places. The node's log names them."
             lines.append("The archive is corrupt in \(damaged) \(places)")
         }
-        guard let matches = view["matches"]?.array else { return lines }
+        guard let matches = view.matches else { return lines }
         if matches.isEmpty { return lines + ["No rule would get them."] }
-        let rows = matches.compactMap(\.object).map { match in
-            let target = match["target"]?.string ?? ""
-            let name = target.isEmpty ? "rule \(match["rule"]?.string ?? "")" : "  \(target)"
-            return [name, "\(match["events"]?.integer ?? 0)"]
-        }
+        let rows = matches.map { [$0.target.isEmpty ? "rule \($0.rule)" : "  \($0.target)", "\($0.events)"] }
         return lines + TextTable.lines(rows)
     }
 }

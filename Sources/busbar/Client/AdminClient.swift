@@ -32,7 +32,6 @@ struct AdminClient {
     let port: String
     /// `HOST:PORT`, in the same form for all spellings of an address.
     var address: String { "\(host.lowercased()):\(port)" }
-    private static let json = "application/json"
     /// The timeout of a request, in seconds.
     private static let patience = 30
 
@@ -55,46 +54,37 @@ struct AdminClient {
         port = String(parts.port ?? (isSecure ? 443 : 80))
     }
 
-    /// Posts a JSON object and returns the JSON object of the answer, which has status 200.
+    typealias Route<Input: AdminInput, Output: AdminOutput> = KeyPath<AdminRoutes, AdminRoute<Input, Output>>
+
+    /// Sends a request, and returns the response, which has status 200.
     ///
     /// - Throws: ``Failure`` with the node's error text when the node refuses.
-    func post(_ path: String, _ body: JSONObject = [:]) throws -> JSONObject {
-        try ask("POST", path, JSONValue.object(body).bytes)
-    }
-
-    /// Gets a JSON object, otherwise like ``post(_:_:)``.
-    func get(_ path: String) throws -> JSONObject { try ask("GET", path, nil) }
-
-    /// As ``get(_:)``, but nil if the node is not available. Missing credentials do not look like a stopped node.
-    func getIfAvailable(_ path: String) throws -> JSONObject? {
-        do {
-            return try get(path)
-        } catch is Failure {
-            return nil
+    @discardableResult
+    func call<Input, Output>(_ key: Route<Input, Output>, _ input: Input) throws -> Output {
+        let route = AdminRoutes.shared[keyPath: key]
+        let (method, path) = (route.method, route.stem + input.targetSuffix)
+        let response = isSecure ? try askSecurely(method, path, input) : try askPlainly(method, path, input)
+        if response.status == 200, let member = response.headers.first(where: { $0.name == MemberHeader.name }) {
+            scope?.announce(member: member.value)
         }
+        if response.status == 200, let output = try? Output(response: response) { return output }
+        throw failure(response.status, try? JSONObject(response: response))
     }
+
+    func call<Output>(_ key: Route<NoInput, Output>) throws -> Output { try call(key, NoInput()) }
+
+    /// Nil if the node is not available. Missing credentials do not look like a stopped node.
+    func ifAvailable<Input, Output>(_ key: Route<Input, Output>, _ input: Input) throws -> Output? {
+        do { return try call(key, input) } catch is Failure { return nil }
+    }
+
+    func ifAvailable<Output>(_ key: Route<NoInput, Output>) throws -> Output? { try ifAvailable(key, NoInput()) }
 
     /// Whether anything accepts connections at the address.
     var isListening: Bool { (try? connect()).map { close($0) } != nil }
 
     /// The host and the port as a URL has them.
     private var place: String { "\(host.contains(":") ? "[\(host)]" : host):\(port)" }
-
-    /// Posts a body of another type than JSON, or gets one: the answer has status 200 and any body.
-    ///
-    /// - Throws: ``Failure`` with the node's error text when the node refuses.
-    func exchange(_ path: String, _ body: [UInt8], type: String = Self.json) throws -> [UInt8] {
-        let (status, answer) = try send("POST", path, body, type)
-        guard status == 200 else { throw failure(status, (try? JSONValue(parsing: answer))?.object) }
-        return answer
-    }
-
-    private func ask(_ method: String, _ path: String, _ payload: [UInt8]?) throws -> JSONObject {
-        let (status, body) = try send(method, path, payload, Self.json)
-        let object = (try? JSONValue(parsing: body))?.object
-        guard status == 200, let object else { throw failure(status, object) }
-        return object
-    }
 
     private func failure(_ status: Int, _ answer: JSONObject?) -> any Error {
         let text =
@@ -107,29 +97,16 @@ struct AdminClient {
         return Failure(description: "\(url): \(text)")
     }
 
-    private func send(_ method: String, _ path: String, _ payload: [UInt8]?, _ type: String) throws -> (Int, [UInt8]) {
-        let response =
-            isSecure ? try askSecurely(method, path, payload, type) : try askPlainly(method, path, payload, type)
-        if response.status == 200, let member = response.headers.first(where: { $0.name == MemberHeader.name }) {
-            scope?.announce(member: member.value)
-        }
-        return (response.status, response.body)
-    }
-
-    private func askSecurely(
-        _ method: String,
-        _ path: String,
-        _ payload: [UInt8]?,
-        _ type: String
-    ) throws -> HTTPResponse {
-        var headers = payload == nil ? [] : [HTTPField("content-type", type)]
+    private func askSecurely(_ method: String, _ path: String, _ input: some AdminInput) throws -> HTTPResponse {
+        let payload = input.payload
+        var headers = payload.map { [HTTPField("content-type", $0.type)] } ?? []
         if let token { headers.append(HTTPField("authorization", "Bearer \(token)")) }
         guard
             let request = HTTPClientRequest(
                 method: method,
                 url: "https://\(place)\(path)",
                 headers: headers,
-                body: payload ?? []
+                body: payload?.bytes ?? []
             )
         else { throw Failure(description: "\(url) is no address for a request") }
         do {
@@ -144,16 +121,12 @@ struct AdminClient {
         }
     }
 
-    private func askPlainly(
-        _ method: String,
-        _ path: String,
-        _ payload: [UInt8]?,
-        _ type: String
-    ) throws -> HTTPResponse {
+    private func askPlainly(_ method: String, _ path: String, _ input: some AdminInput) throws -> HTTPResponse {
+        let payload = input.payload
         var head = "\(method) \(path) HTTP/1.1\r\nhost: \(place)\r\nconnection: close\r\n"
         if let token { head += "authorization: Bearer \(token)\r\n" }
-        if let payload { head += "content-type: \(type)\r\ncontent-length: \(payload.count)\r\n" }
-        let answer = try exchange(Data((head + "\r\n").utf8) + Data(payload ?? []))
+        if let payload { head += "content-type: \(payload.type)\r\ncontent-length: \(payload.bytes.count)\r\n" }
+        let answer = try exchange(Data((head + "\r\n").utf8) + Data(payload?.bytes ?? []))
         guard let end = answer.range(of: Data("\r\n\r\n".utf8)),
             let status = String(decoding: answer[..<end.lowerBound], as: UTF8.self).split(separator: " ").dropFirst()
                 .first.flatMap({ Int($0) })

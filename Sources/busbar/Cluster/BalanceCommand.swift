@@ -58,7 +58,7 @@ struct BalanceCommand: AsyncParsableCommand {
 
     func run() async throws {
         let clients = try clients()
-        let before = try clients.map(Self.sample)
+        let before = try clients.map { try $0.call(\.load) }
         if let twice = before.first(where: { load in before.count { $0.cell == load.cell } > 1 }) {
             throw ValidationError("Cell \(twice.cell) is named twice")
         }
@@ -71,7 +71,7 @@ struct BalanceCommand: AsyncParsableCommand {
         (limits.tolerance, limits.minimumRate, limits.maximumMoves, limits.kept) = (
             tolerance, minLoad, maxMoves, Set(keep)
         )
-        let plan = try BalancePlan(before: before, after: clients.map(Self.sample), limits: limits)
+        let plan = try BalancePlan(before: before, after: clients.map { try $0.call(\.load) }, limits: limits)
         for line in json ? [String(decoding: plan.jsonBytes, as: UTF8.self)] : lines(plan) { print(line) }
         guard apply else { return }
         _ = StandardStreams.flush()
@@ -91,21 +91,14 @@ struct BalanceCommand: AsyncParsableCommand {
         }
     }
 
-    private static func sample(_ client: AdminClient) throws -> CellLoad {
-        guard let load = CellLoad(json: JSONValue.object(try client.get("/load")).bytes) else {
-            throw AdminClient.Failure(description: "\(client.address) reports its load in an unknown form")
-        }
-        return load
-    }
-
     private static func run(_ move: BalancePlan.Move, at client: AdminClient) async throws {
         let say = { (line: String) in StandardStreams.say("\(move.account): \(line)") }
         let advice =
             "The remaining moves were not begun. `busbar account move \(move.account) --to \(move.to)` at \(move.from) continues"
         do {
             let view = try await AccountCommand.Move.follow(move.account, to: move.to, at: client, report: say)
-            guard view["state"]?.string == "moved" else { throw ExitCode(1) }
-            for line in (view["advice"]?.array ?? []).compactMap(\.string) { say(line) }
+            guard view.state == .moved else { throw ExitCode(1) }
+            for line in view.advice ?? [] { say(line) }
         } catch {
             StandardStreams.say("\(advice) this one.")
             throw error

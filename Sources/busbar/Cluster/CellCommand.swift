@@ -1,5 +1,6 @@
 import ArgumentParser
 import EventModel
+import NodeRuntime
 import NodeSettings
 import Replication
 
@@ -26,16 +27,16 @@ struct CellCommand: AsyncParsableCommand {
 
         func run() async throws {
             let client = try node.client()
-            var view = try client.get("/cell")
+            var view = try client.call(\.cell)
             var problem: String?
-            if view["active"]?.string != nil {
+            if view.active != nil {
                 // The active member probes the others. A standby passes the question on.
-                do { view = try client.get("/cell/members") } catch {
+                do { view = try client.call(\.members) } catch {
                     problem = "The leader does not respond: \(error)"
                 }
             }
             if json {
-                print(JSONValue.object(view).text)
+                print(JSONValue.object(view.json).text)
             } else {
                 for line in CellCommand.lines(view) { print(line) }
                 if let problem { print(problem) }
@@ -65,8 +66,8 @@ struct CellCommand: AsyncParsableCommand {
         @OptionGroup var node: AdminOptions
 
         func run() async throws {
-            let member: JSONObject = ["name": .string(name), "address": .string(address)]
-            try CellCommand.change("/cell/members", ["add": .object(member)], node)
+            let member = try MembersInput.Member.with { ($0.name, $0.address) = (name, address) }
+            try CellCommand.change(.with { $0.add = member }, node)
         }
     }
 
@@ -82,7 +83,7 @@ struct CellCommand: AsyncParsableCommand {
 
         @OptionGroup var node: AdminOptions
 
-        func run() async throws { try CellCommand.change("/cell/members", ["remove": .string(name)], node) }
+        func run() async throws { try CellCommand.change(.with { $0.remove = name }, node) }
     }
 
     struct HandOver: AsyncParsableCommand {
@@ -101,58 +102,44 @@ struct CellCommand: AsyncParsableCommand {
 
         func run() async throws {
             let client = try node.client()
-            let watch = HandOverWatch(before: try client.get("/cell/members"), wanted: name)
-            _ = try client.post("/cell/hand-over", name.map { ["to": .string($0)] } ?? [:])
+            let watch = HandOverWatch(before: try client.call(\.members), wanted: name)
+            try client.call(\.handOver, .with { $0.to = name })
             print("\(try await watch.wait(asking: client)) is now the leader.")
         }
     }
 }
 
 extension CellCommand {
-    private static func change(_ path: String, _ body: JSONObject, _ node: AdminOptions) throws {
-        let answer = try node.client().post(path, body)
-        print(answer["text"]?.string ?? "Done.")
-        if answer["done"]?.bool == false { print("This goes on; `busbar cell status` shows how far it is.") }
+    private static func change(_ input: MembersInput, _ node: AdminOptions) throws {
+        let answer = try node.client().call(\.changeMembers, input)
+        print(answer.text)
+        if !answer.done { print("This goes on; `busbar cell status` shows how far it is.") }
     }
 
-    static func standsLoss(_ view: JSONObject) -> Bool { (view["spareMembers"]?.integer ?? 0) > 0 }
+    static func standsLoss(_ view: CellView) -> Bool { (view.spareMembers ?? 0) > 0 }
 
     /// Whether no member is unfit, other than for maintenance.
-    static func isFit(_ view: JSONObject) -> Bool {
-        problems(view).allSatisfy { UnfitCause(rawValue: $0.cause)?.isPlanned == true }
-    }
-
-    private static func problems(_ view: JSONObject) -> [(cause: String, line: String)] {
-        (view["members"]?.array ?? []).compactMap(\.object).flatMap { member in
-            (member["unfit"]?.array ?? []).compactMap(\.object).map { problem in
-                func text(_ key: String) -> String { problem[key]?.string ?? "" }
-                let (name, cause) = (member["name"]?.string ?? "", text("cause"))
-                return (cause, "\(name) is unfit to lead (\(cause)): \(text("problem")). \(text("remedy"))")
-            }
-        }
+    static func isFit(_ view: CellView) -> Bool {
+        view.members.flatMap { $0.unfit ?? [] }.allSatisfy { UnfitCause(rawValue: $0.cause)?.isPlanned == true }
     }
 
     /// The members as a table with aligned columns, and whether the cell stands the loss of a node.
-    static func lines(_ view: JSONObject) -> [String] {
-        let members = (view["members"]?.array ?? []).compactMap(\.object)
-        let table =
-            members.isEmpty
-            ? [] : TextTable.lines([["MEMBER", "ROLE", "ADDRESS", "LAST ENTRY", "BEHIND"]] + members.map(row))
-        let reach = view["logSince"]?.string.map { "The log of \(view["node"]?.string ?? "") reaches back to \($0)." }
-        let drain = view["draining"]?.bool == true ? "The cell is drained, and refuses new events." : nil
-        return table + problems(view).map(\.line)
-            + [reach, drain, view["upgrade"]?.string, view["summary"]?.string].compactMap { $0 }
+    static func lines(_ view: CellView) -> [String] {
+        let head = ["MEMBER", "ROLE", "ADDRESS", "LAST ENTRY", "BEHIND"]
+        let table = view.members.isEmpty ? [] : TextTable.lines([head] + view.members.map(row))
+        let problems = view.members.flatMap { member in
+            (member.unfit ?? []).map { "\(member.name) is unfit to lead (\($0.cause)): \($0.problem). \($0.remedy)" }
+        }
+        let reach = view.logSince.map { "The log of \(view.node) reaches back to \($0)." }
+        let drain = view.draining == true ? "The cell is drained, and refuses new events." : nil
+        return table + problems + [reach, drain, view.upgrade, view.summary].compactMap { $0 }
     }
 
-    private static func row(_ member: JSONObject) -> [String] {
-        let isActive = member["role"]?.string == "active"
-        let role = member["votes"]?.bool == false ? "joining" : member["role"]?.string ?? ""
-        func number(_ key: String) -> String { member[key]?.integer.map(ClusterCommand.Members.grouped) ?? "-" }
-        var behind = isActive ? "-" : number("missingEntries")
-        if let trouble = member["trouble"]?.string { behind += ", \(trouble)" }
-        return [
-            member["name"]?.string ?? "", role + (member["preferred"]?.bool == true ? ", preferred" : ""),
-            member["address"]?.string ?? "", number("lastIndex"), behind,
-        ]
+    private static func row(_ member: CellView.Member) -> [String] {
+        let role = (member.votes ? member.role.rawValue : "joining") + (member.preferred == true ? ", preferred" : "")
+        func number(_ value: Int?) -> String { value.map(ClusterCommand.Members.grouped) ?? "-" }
+        var behind = member.role == .active ? "-" : number(member.missingEntries)
+        if let trouble = member.trouble { behind += ", \(trouble)" }
+        return [member.name, role, member.address, number(member.lastIndex), behind]
     }
 }

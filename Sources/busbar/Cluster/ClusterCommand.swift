@@ -1,5 +1,6 @@
 import ArgumentParser
 import EventModel
+import NodeRuntime
 import NodeSettings
 
 struct ClusterCommand: AsyncParsableCommand {
@@ -22,23 +23,22 @@ struct ClusterCommand: AsyncParsableCommand {
         var json = false
 
         func run() async throws {
-            let view = try node.client().get("/cluster")
-            guard !json else { return print(JSONValue.object(view).text) }
+            let view = try node.client().call(\.cluster)
+            guard !json else { return print(JSONValue.object(view.json).text) }
             for line in Self.table(view) + Self.uplinks(view) + Self.unknownKeys(view) { print(line) }
         }
 
         /// Members and edges as a table with aligned columns.
-        static func table(_ view: JSONObject) -> [String] {
-            let members = (view["members"]?.array ?? []).compactMap(\.object)
-            let edges = (view["edges"]?.array ?? []).compactMap(\.object)
+        static func table(_ view: ClusterView) -> [String] {
+            let (members, edges) = (view.members, view.edges ?? [])
             guard !members.isEmpty else { return [reasonForNoMembers(view)] + uplinksOfEdges(view) }
             var rows = [["NODE", "STATE", "SINCE", "PEERS", "ACCOUNTS"]]
-            rows += members.map { row($0, since: $0["since"]?.string ?? "", peers: $0["peer"]?.string ?? "") }
+            rows += members.map { row($0, since: $0.since ?? "", peers: $0.peer ?? "") }
             rows += edges.map { edge in
-                let sponsors = (edge["sponsors"]?.array ?? []).compactMap { $0.string?.split(separator: "/").last }
+                let sponsors = (edge.sponsors ?? []).compactMap { $0.split(separator: "/").last }
                 return row(edge, since: "-", peers: sponsors.isEmpty ? "-" : "via " + sponsors.joined(separator: ", "))
             }
-            if (members + edges).contains(where: { $0["clockAheadSeconds"] != nil }) {
+            if (members + edges).contains(where: { $0.clockAheadSeconds != nil }) {
                 for (place, clock) in (["CLOCK"] + (members + edges).map(clock)).enumerated() {
                     rows[place].insert(clock, at: 3)
                 }
@@ -47,36 +47,35 @@ struct ClusterCommand: AsyncParsableCommand {
             return TextTable.lines(rows) + [counts.map { "\($1) \($0)\($1 == 1 ? "" : "s")" }.joined(separator: ", ")]
         }
 
-        private static func reasonForNoMembers(_ view: JSONObject) -> String {
-            view["role"]?.string == "edge"
+        private static func reasonForNoMembers(_ view: ClusterView) -> String {
+            view.role == "edge"
                 ? "This node is an edge and hears nothing of gossip: ask a node that it dials (`uplink.seeds`)."
                 : "This node takes no part in gossip: its configuration has no `gossip`."
         }
 
         /// The uplinks of an edge, one per line.
-        static func uplinks(_ view: JSONObject) -> [String] {
-            (view["dialled"]?.array ?? []).compactMap(\.object).map { uplink in
-                let state = uplink["isUp"]?.bool == true ? "up\(silence(uplink))" : "down"
-                let node = uplink["node"]?.string.map { ", \(withoutScheme($0))" } ?? ""
-                let count = uplink["accountCount"]?.integer ?? 0
+        static func uplinks(_ view: ClusterView) -> [String] {
+            (view.dialled ?? []).map { uplink in
+                let state = uplink.isUp ? "up\(silence(uplink.silentSeconds))" : "down"
+                let node = uplink.node.map { ", \(withoutScheme($0))" } ?? ""
+                let count = uplink.accountCount
                 let accounts = count > 0 ? ", hosts \(count) account\(count == 1 ? "" : "s")" : ""
-                return "Uplink to \(uplink["address"]?.string ?? ""): \(state)\(node)\(accounts)"
+                return "Uplink to \(uplink.address): \(state)\(node)\(accounts)"
             }
         }
 
         /// The uplinks of edges to a node that takes no part in gossip, one per line.
-        private static func uplinksOfEdges(_ view: JSONObject) -> [String] {
-            (view["uplinks"]?.array ?? []).compactMap(\.object).map { uplink in
-                "Uplink from \(withoutScheme(uplink["node"]?.string ?? "")): up\(silence(uplink))"
-            }
+        private static func uplinksOfEdges(_ view: ClusterView) -> [String] {
+            view.uplinks.map { "Uplink from \(withoutScheme($0.node)): up\(silence($0))" }
         }
 
+        private static func silence(_ seconds: Int?) -> String { seconds.map { ", silent for \($0) s" } ?? "" }
+
         /// Tells of a node that does not answer, or that is away, and of the events that wait for it.
-        private static func silence(_ node: JSONObject) -> String {
-            let seconds = node["silentSeconds"]?.integer
-            var text = seconds.map { ", silent for \($0) s" } ?? ""
-            let waiting = node["waitingEvents"]?.integer ?? 0
-            if waiting > 0, seconds != nil || node["state"]?.string == "away" {
+        private static func silence(_ node: ClusterView.Node) -> String {
+            var text = silence(node.silentSeconds)
+            let waiting = node.waitingEvents ?? 0
+            if waiting > 0, node.silentSeconds != nil || node.state == "away" {
                 text += ", \(grouped(waiting)) event\(waiting == 1 ? " waits" : "s wait")"
             }
             return text
@@ -90,18 +89,18 @@ struct ClusterCommand: AsyncParsableCommand {
         }
 
         /// How far a clock is ahead of most nodes' clocks.
-        private static func clock(_ node: JSONObject) -> String {
-            guard case .number(let seconds)? = node["clockAheadSeconds"] else { return "-" }
+        private static func clock(_ node: ClusterView.Node) -> String {
+            guard case .number(let seconds)? = node.clockAheadSeconds else { return "-" }
             let sign = seconds.hasPrefix("-") ? "" : "+"
-            return "\(sign)\(seconds) s\(node["isClockWrong"]?.bool == true ? ", wrong" : "")"
+            return "\(sign)\(seconds) s\(node.isClockWrong == true ? ", wrong" : "")"
         }
 
         /// Where datagrams come from that the node cannot read.
-        static func unknownKeys(_ view: JSONObject) -> [String] {
-            (view["unknownKeys"]?.array ?? []).compactMap(\.object).map { source in
-                let node = source["node"]?.string.map { " (\(withoutScheme($0)))" } ?? ""
-                return "Gossip from \(source["address"]?.string ?? "")\(node) cannot be read: it is sealed with key "
-                    + "\(source["key"]?.string ?? ""), which this node's key ring does not have."
+        static func unknownKeys(_ view: ClusterView) -> [String] {
+            (view.unknownKeys ?? []).map { source in
+                let node = source.node.map { " (\(withoutScheme($0)))" } ?? ""
+                return "Gossip from \(source.address)\(node) cannot be read: it is sealed with key "
+                    + "\(source.key), which this node's key ring does not have."
             }
         }
 
@@ -109,12 +108,12 @@ struct ClusterCommand: AsyncParsableCommand {
             uri.hasPrefix("spiffe://") ? String(uri.dropFirst("spiffe://".count)) : uri
         }
 
-        private static func row(_ node: JSONObject, since: String, peers: String) -> [String] {
-            var accounts = (node["accounts"]?.array ?? []).compactMap(\.string)
-            let others = (node["accountCount"]?.integer ?? 0) - accounts.count
+        private static func row(_ node: ClusterView.Node, since: String, peers: String) -> [String] {
+            var accounts = node.accounts
+            let others = (node.accountCount ?? 0) - accounts.count
             if others > 0 { accounts.append("and \(others) more") }
             return [
-                withoutScheme(node["node"]?.string ?? ""), (node["state"]?.string ?? "") + silence(node), since, peers,
+                withoutScheme(node.node), (node.state ?? "") + silence(node), since, peers,
                 accounts.isEmpty ? "-" : accounts.joined(separator: " "),
             ]
         }
@@ -135,13 +134,10 @@ struct ClusterCommand: AsyncParsableCommand {
         func run() async throws {
             var last = 0
             while true {
-                let answer = try node.client().get("/cluster/events?after=\(last)")
-                for event in (answer["events"]?.array ?? []).compactMap(\.object) {
-                    print("\(event["time"]?.string ?? "")  \(event["text"]?.string ?? "")")
-                }
-                let next = answer["last"]?.integer ?? last
+                let answer = try node.client().call(\.changes, ChangesInput(after: last))
+                for event in answer.events { print("\(event.time)  \(event.text)") }
                 // The numbers start again when the node was restarted.
-                last = next < last ? 0 : next
+                last = answer.last < last ? 0 : answer.last
                 guard StandardStreams.flush(), !once else { return }
                 try await Task.sleep(for: .seconds(1))
             }
@@ -160,7 +156,7 @@ struct ClusterCommand: AsyncParsableCommand {
         @OptionGroup var node: AdminOptions
 
         func run() async throws {
-            _ = try node.client().post("/cluster/leave")
+            try node.client().call(\.leave, .with { _ in })
             print("The node has left.")
         }
     }

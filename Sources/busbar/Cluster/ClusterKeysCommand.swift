@@ -1,5 +1,5 @@
 import ArgumentParser
-import EventModel
+import NodeRuntime
 import NodeSettings
 
 extension ClusterCommand {
@@ -21,7 +21,7 @@ extension ClusterCommand {
         @OptionGroup var node: AdminOptions
 
         func run() async throws {
-            for name in try GossipKeyRing.names(in: try node.client().get("/cluster")) { print(name) }
+            for name in try GossipKeyRing.names(in: try node.client().call(\.cluster)) { print(name) }
         }
     }
 
@@ -52,7 +52,7 @@ extension ClusterCommand {
 
         func run() async throws {
             let clients = try Self.clients(admin, credentials)
-            let plan = try KeyRotationPlan(views: try clients.map { try $0.get("/cluster") })
+            let plan = try KeyRotationPlan(views: try clients.map { try $0.call(\.cluster) })
             if !incomplete, let obstacle = plan.obstacle { throw AdminClient.Failure(description: obstacle) }
             let nodes = plan.nodes.map { (client: clients[$0.place], node: $0) }
             if plan.obstacle == nil {
@@ -60,17 +60,17 @@ extension ClusterCommand {
             }
             let key = try SealingKey.generate()
             guard let number = GossipKeyRing.key(hexadecimal: key)?.name else { return }
-            for (client, _) in nodes { _ = try client.post("/cluster/keys", ["add": .string(key)]) }
-            for (client, _) in nodes { _ = try client.post("/cluster/keys", ["use": .string(number)]) }
+            for (client, _) in nodes { try client.call(\.changeRing, .with { $0.add = key }) }
+            for (client, _) in nodes { try client.call(\.changeRing, .with { $0.use = number }) }
             for (client, _) in nodes {
-                let names = try GossipKeyRing.names(in: try client.get("/cluster"))
+                let names = try GossipKeyRing.names(in: try client.call(\.cluster))
                 try Self.remove(names.filter { $0 != number }, client)
             }
             print("\(nodes.count) node\(nodes.count == 1 ? " now uses" : "s now use") key \(number) and no other.")
         }
 
         private static func remove(_ keys: [String], _ client: AdminClient) throws {
-            for key in keys { _ = try client.post("/cluster/keys", ["remove": .string(key)]) }
+            for key in keys { try client.call(\.changeRing, .with { $0.remove = key }) }
         }
 
         /// One client for each different address.

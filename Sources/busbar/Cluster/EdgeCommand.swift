@@ -50,17 +50,12 @@ struct EdgeCommand: AsyncParsableCommand {
         }
 
         func run() async throws {
-            var body: JSONObject = [
-                "accounts": .array(account.map(JSONValue.string)), "seconds": .integer(ttl),
-                "seeds": .array(seed.map(JSONValue.string)),
-            ]
-            body["name"] = name.map(JSONValue.string)
-            body["organization"] = organization.map(JSONValue.string)
-            let response = try node.client().post("/edges/invitations", body)
-            func text(_ field: String) -> String { response[field]?.string ?? "" }
-            print(text("token"))
+            var input = try EdgeInput.with { ($0.accounts, $0.seconds, $0.seeds) = (account, ttl, seed) }
+            (input.name, input.organization) = (name, organization)
+            let response = try node.client().call(\.inviteEdge, input)
+            print(response.token)
             StandardStreams.say(
-                "Invitation \(text("id")) for \(text("name")) expires at \(text("expires")). On the edge: sudo busbar join TOKEN --start"
+                "Invitation \(response.id) for \(response.name ?? "") expires at \(response.expires). On the edge: sudo busbar join TOKEN --start"
             )
         }
     }
@@ -80,11 +75,8 @@ struct EdgeCommand: AsyncParsableCommand {
         var json: Bool = false
 
         func run() async throws {
-            let response = JSONValue.object(try node.client().get("/edges"))
-            if json { return print(response.text) }
-            guard let listing = EdgeListing(json: response.bytes) else {
-                throw AdminClient.Failure(description: "this program cannot read the node's response; use --json")
-            }
+            let listing = try node.client().call(\.edges)
+            if json { return print(try JSONValue(parsing: listing.jsonBytes).text) }
             guard !listing.edges.isEmpty else { return print("This cell has no edges.") }
             let now = Timestamp(milliseconds: listing.time)
             let rows = listing.edges.map { edge -> [String] in
@@ -118,16 +110,10 @@ struct EdgeCommand: AsyncParsableCommand {
         @OptionGroup var node: AdminOptions
 
         func run() async throws {
-            let response = try node.client().post("/edges/revocations", ["name": .string(name)])
-            if response["wasEnrolled"]?.bool == true {
-                print("\(name) is revoked. Its open connections end within a minute.")
-            }
-            if let tokens = response["tokens"]?.text, tokens != "0" {
-                print("Unused tokens revoked for \(name): \(tokens).")
-            }
-            for warning in (response["warnings"]?.array ?? []).compactMap(\.string) {
-                StandardStreams.say("warning: \(warning)")
-            }
+            let response = try node.client().call(\.revoke, .with { $0.name = name })
+            if response.wasEnrolled { print("\(name) is revoked. Its open connections end within a minute.") }
+            if response.tokens != 0 { print("Unused tokens revoked for \(name): \(response.tokens).") }
+            for warning in response.warnings { StandardStreams.say("warning: \(warning)") }
         }
     }
 
@@ -141,7 +127,7 @@ struct EdgeCommand: AsyncParsableCommand {
         @OptionGroup var node: AdminOptions
 
         func run() async throws {
-            let lists = (try node.client().get("/edges/revocations")["lists"]?.array ?? []).compactMap(\.string)
+            let lists = try node.client().call(\.revocations).lists
             guard !lists.isEmpty else { throw AdminClient.Failure(description: "this cell knows no edge CA") }
             for line in lists.joined().split(separator: "\n") { print(String(line)) }
         }

@@ -1,9 +1,9 @@
-import EventModel
+import NodeRuntime
 
 /// Follows a handover until another leader serves. The former leader cannot report that, because it restarts.
 struct HandOverWatch {
     /// The response of `GET /cell/members` before the handover.
-    let before: JSONObject
+    let before: CellView
     /// The member that was asked for; nil for any.
     let wanted: String?
 
@@ -13,7 +13,7 @@ struct HandOverWatch {
     func wait(asking client: AdminClient) async throws -> String {
         let deadline = ContinuousClock.now + Self.limit
         while ContinuousClock.now < deadline {
-            if let view = try client.getIfAvailable("/cell/members"), let name = try successor(in: view) { return name }
+            if let view = try client.ifAvailable(\.members), let name = try successor(in: view) { return name }
             try await Task.sleep(for: .milliseconds(50))
         }
         throw AdminClient.Failure(
@@ -22,12 +22,10 @@ struct HandOverWatch {
     }
 
     /// The new leader; nil while the handover is under way. Throws if it has ended at another member than intended.
-    func successor(in view: JSONObject) throws -> String? {
+    func successor(in view: CellView) throws -> String? {
         // Earlier versions do not tell whether they serve.
-        guard let leader = view["active"]?.string, view["term"]?.integer ?? 0 > before["term"]?.integer ?? 0,
-            view["serving"]?.bool != false
-        else { return nil }
-        guard leader != before["active"]?.string, leader == wanted ?? leader else {
+        guard let leader = view.active, view.term ?? 0 > before.term ?? 0, view.serving != false else { return nil }
+        guard leader != before.active, leader == wanted ?? leader else {
             throw AdminClient.Failure(
                 description: "the handover failed, and \(leader) is the leader; run `busbar cell status`"
             )

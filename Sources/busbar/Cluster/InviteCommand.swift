@@ -1,5 +1,5 @@
 import ArgumentParser
-import EventModel
+import NodeRuntime
 
 struct InviteCommand: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
@@ -26,11 +26,9 @@ struct InviteCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        var body: JSONObject = ["seconds": .integer(ttl)]
-        body["node"] = name.map(JSONValue.string)
-        let response = try node.client().post("/cell/invitations", body)
-        print(response["token"]?.string ?? "")
-        let (id, end) = (response["id"]?.string ?? "", response["expires"]?.string ?? "")
+        let response = try node.client().call(\.invite, .with { ($0.seconds, $0.node) = (ttl, name) })
+        print(response.token)
+        let (id, end) = (response.id, response.expires)
         StandardStreams.say("Invitation \(id) expires at \(end). On the new machine: sudo busbar join TOKEN --start")
     }
 }

@@ -42,7 +42,7 @@ extension JoinCommand {
         try Self.execute(command)
         let client = try AdminOptions.parse(["--config", layout.configuration]).client(nil)
         let deadline = ContinuousClock.now + .seconds(wait)
-        while try client.getIfAvailable("/cluster")?["dialled"]?.array?.contains(where: Self.isUp) != true {
+        while try client.ifAvailable(\.cluster)?.dialled?.contains(where: \.isUp) != true {
             guard .now < deadline else {
                 throw JoinFailure(
                     "\(edge.name) has no uplink after \(wait) s, and keeps trying; `busbar doctor` shows why"
@@ -52,6 +52,4 @@ extension JoinCommand {
         }
         print("\(edge.name) is connected.")
     }
-
-    private static func isUp(_ uplink: JSONValue) -> Bool { uplink.object?["isUp"]?.bool == true }
 }

@@ -1,4 +1,5 @@
 import EventModel
+import NodeRuntime
 import NodeSettings
 
 /// What a rotation of the gossip keys must know about the nodes before it changes any of them.
@@ -20,22 +21,21 @@ struct KeyRotationPlan: Equatable {
     private(set) var away: [String] = []
 
     /// Reads the `GET /cluster` of each node.
-    init(views: [JSONObject]) throws {
+    init(views: [ClusterView]) throws {
         var present: Set<String> = []
         var gone: Set<String> = []
         for (place, view) in views.enumerated() {
             let keys = try GossipKeyRing.names(in: view)
-            guard let uri = view["node"]?.string, !nodes.contains(where: { $0.uri == uri }) else { continue }
-            nodes.append(Node(place: place, uri: uri, keys: keys))
-            for member in (view["members"]?.array ?? []).compactMap(\.object) {
-                guard let uri = member["node"]?.string, let state = member["state"]?.string else { continue }
-                if state == "alive" || state == "suspect" { present.insert(uri) }
-                if state == "dead" || state == "left" { gone.insert(uri) }
+            guard !nodes.contains(where: { $0.uri == view.node }) else { continue }
+            nodes.append(Node(place: place, uri: view.node, keys: keys))
+            for member in view.members {
+                if member.state == "alive" || member.state == "suspect" { present.insert(member.node) }
+                if member.state == "dead" || member.state == "left" { gone.insert(member.node) }
             }
         }
         // A former leader gets the ring from its cell.
         let cell = { (uri: String) in NodeIdentity(uri: uri).map { [$0.authority, $0.cell] } }
-        let sharing = views.filter { $0["sharesKeys"]?.bool == true }.compactMap { $0["node"]?.string.flatMap(cell) }
+        let sharing = views.filter { $0.sharesKeys == true }.compactMap { cell($0.node) }
         let named = nodes.map(\.uri) + present.union(gone).filter { cell($0).map(sharing.contains) == true }
         unnamed = present.subtracting(named).sorted()
         away = gone.subtracting(named).subtracting(present).sorted()
@@ -70,10 +70,9 @@ struct KeyRotationPlan: Equatable {
 
 extension GossipKeyRing {
     /// The numbers of a node's keys in its `GET /cluster`; the first one encrypts.
-    static func names(in view: JSONObject) throws -> [String] {
-        let names = (view["keys"]?.array ?? []).compactMap(\.string)
-        guard !names.isEmpty else {
-            throw AdminClient.Failure(description: "\(view["node"]?.string ?? "The node") takes no part in gossip.")
+    static func names(in view: ClusterView) throws -> [String] {
+        guard let names = view.keys, !names.isEmpty else {
+            throw AdminClient.Failure(description: "\(view.node) takes no part in gossip.")
         }
         return names
     }

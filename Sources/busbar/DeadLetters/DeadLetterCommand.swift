@@ -1,6 +1,7 @@
 import ArgumentParser
 import EventModel
 import Glibc
+import NodeRuntime
 import NodeSettings
 import SansIO
 
@@ -38,11 +39,11 @@ struct DeadLetterCommand: AsyncParsableCommand {
 
         func run() async throws {
             let client = try LetterClient(node, tenant)
-            let answer = try client.send(account.map { ["account": .string($0)] } ?? [:])
-            let queues = (answer["queues"]?.array ?? []).compactMap(\.object)
+            let answer = try client.queues(of: account)
+            let (queues, remote) = (answer.queues, answer.remoteQueues)
             for (index, queue) in queues.enumerated() {
-                let (arn, count) = (queue["queue"]?.string ?? "", queue["messages"]?.integer ?? 0)
-                let walk = LetterWalk(client, queue: arn, end: answer["end"])
+                let (arn, count) = (queue.queue, queue.messages)
+                let walk = try LetterWalk(client, queue: arn, end: answer.end)
                 let sum = count == 0 ? LetterSum() : try walk.sum("count", most: Self.most)
                 if json {
                     print(JSONValue.object(Self.object(arn, count, sum)).text)
@@ -51,12 +52,11 @@ struct DeadLetterCommand: AsyncParsableCommand {
                     for line in Self.lines(arn, count, sum, now: .system) { print(line) }
                 }
             }
-            let remote = (answer["remoteQueues"]?.array ?? []).compactMap(\.string)
             for arn in remote where !json { print("\(arn): in another cell; `busbar dlq peek` shows its letters") }
             if queues.isEmpty, remote.isEmpty, !json {
                 print("No target has a dead-letter queue. Events that cannot be delivered are lost: give targets one.")
             }
-            if answer["isCut"]?.bool == true { StandardStreams.say("There are further queues: name an --account.") }
+            if answer.isCut { StandardStreams.say("There are further queues: name an --account.") }
         }
 
         private static func object(_ arn: String, _ count: Int, _ sum: LetterSum) -> JSONObject {

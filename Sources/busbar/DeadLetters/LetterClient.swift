@@ -2,6 +2,7 @@ import AWSWire
 import ArgumentParser
 import EventModel
 import InspectionAPI
+import NodeRuntime
 import Router
 import SansIO
 
@@ -14,17 +15,21 @@ enum LetterClient {
         self = try tenant.calls(beside: node).map(Self.tenant) ?? .admin(node.client())
     }
 
-    func send(_ body: JSONObject = [:]) throws -> JSONObject {
+    func queues(of account: String? = nil) throws -> LetterQueues {
+        try LetterQueues(json: send(.with { $0.account = account }))
+    }
+
+    func send(_ body: LetterInput) throws -> JSONObject {
         switch self {
-        case .admin(let client): return try client.post("/dead-letters", body)
+        case .admin(let client): return try client.call(\.letters, body)
         case .tenant(var calls):
-            guard body["account"] == nil else {
+            guard body.account == nil else {
                 throw ValidationError("An access key shows its own account: omit --account.")
             }
-            var input = body
+            var input = body.json
             input["action"] = nil
-            input["before"] = body["before"]?.integer.map { Timestamp(milliseconds: Int64(max(0, $0))).jsonSeconds }
-            let action = body["action"]?.string.flatMap(LetterRequest.Action.init)
+            input["before"] = body.before.map { Timestamp(milliseconds: Int64(max(0, $0))).jsonSeconds }
+            let action = body.action.flatMap(LetterRequest.Action.init)
             return try calls.call(action?.operation ?? "ListDeadLetterQueues", input)
         }
     }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import EventModel
+import NodeRuntime
 import NodeSettings
 import SansIO
 
@@ -20,14 +21,11 @@ struct LetterOptions: ParsableArguments {
         }
     }
 
-    func members(now: Timestamp) -> JSONObject {
-        var members = JSONObject()
-        members["reason"] = reason.map(JSONValue.string)
-        members["target"] = target.map(JSONValue.string)
-        members["rule"] = rule.map(JSONValue.string)
-        let age = olderThan.flatMap { ShortText.duration($0) }
-        members["before"] = age.map { .integer((now + (.zero - $0)).milliseconds) }
-        return members
+    func input(now: Timestamp) throws -> LetterInput {
+        try .with {
+            ($0.reason, $0.target, $0.rule) = (reason, target, rule)
+            $0.before = olderThan.flatMap { ShortText.duration($0) }.map { Int((now + (.zero - $0)).milliseconds) }
+        }
     }
 }
 
@@ -37,36 +35,31 @@ struct LetterWalk {
     /// The ARN of the queue.
     let queue: String
     /// The members of each request: which letters, and up to where.
-    let choice: JSONObject
+    private var choice: LetterInput
 
     /// Finds a dead-letter queue by its ARN, or by a name that only one has.
     init(_ client: LetterClient, _ name: String, _ options: LetterOptions) throws {
         self.client = client
-        let answer = try client.send()
+        let answer = try client.queues()
         queue = try Self.queue(name, in: answer)
-        var choice = options.members(now: .system)
-        choice["end"] = answer["end"]
-        if !(answer["queues"]?.array ?? []).map({ $0.object?["queue"]?.string }).contains(queue) {
-            let first: JSONObject = ["queue": .string(queue), "action": "peek", "limit": 1]
-            choice["remoteEnd"] = try client.send(first)["remoteEnd"]
-        }
-        self.choice = choice
+        choice = try options.input(now: .system)
+        choice.end = answer.end
+        guard !answer.queues.map(\.queue).contains(queue) else { return }
+        let first = try LetterWalk(client, queue: queue, end: nil).page("peek", after: nil, limit: 1)
+        choice.remoteEnd = first["remoteEnd"]?.string
     }
 
     /// The ARN of the dead-letter queue with a name, in the node's list of them.
-    static func queue(_ name: String, in answer: JSONObject) throws -> String {
+    static func queue(_ name: String, in answer: LetterQueues) throws -> String {
         // A cell can have more queues than the list. Another account may have one with the same name behind its end.
         if name.hasPrefix("arn:") { return name }
-        if answer["isCut"]?.bool == true {
+        if answer.isCut {
             throw ValidationError(
                 "This cell has too many dead-letter queues to find one by its name: give the ARN of \(name)."
             )
         }
-        let queues = (answer["queues"]?.array ?? []).compactMap(\.object)
-        var found = queues.compactMap { $0["queue"]?.string }.filter { ARN($0)?.resource == name }
-        if found.isEmpty {
-            found = (answer["remoteQueues"]?.array ?? []).compactMap(\.string).filter { ARN($0)?.resource == name }
-        }
+        var found = answer.queues.map(\.queue).filter { ARN($0)?.resource == name }
+        if found.isEmpty { found = answer.remoteQueues.filter { ARN($0)?.resource == name } }
         guard let first = found.first else {
             let way = "`busbar dlq list` shows the dead-letter queues"
             throw ValidationError("There is no dead-letter queue \(name): \(way).")
@@ -78,19 +71,16 @@ struct LetterWalk {
         return first
     }
 
-    init(_ client: LetterClient, queue: String, end: JSONValue?) {
+    init(_ client: LetterClient, queue: String, end: String?) throws {
         self.client = client
         self.queue = queue
-        choice = ["end": end ?? .null]
+        choice = try .with { $0.end = end }
     }
 
     /// Does something with the letters behind a cursor.
     func page(_ action: String, after cursor: JSONValue?, limit: Int = 100) throws -> JSONObject {
         var body = choice
-        body["queue"] = .string(queue)
-        body["action"] = .string(action)
-        body["limit"] = .integer(limit)
-        body["after"] = cursor
+        (body.queue, body.action, body.limit, body.after) = (queue, action, limit, cursor?.string)
         return try client.send(body)
     }
 

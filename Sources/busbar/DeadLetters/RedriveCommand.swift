@@ -1,6 +1,7 @@
 import ArgumentParser
 import EventModel
 import Glibc
+import NodeRuntime
 import NodeSettings
 
 extension DeadLetterCommand {
@@ -81,7 +82,7 @@ struct LetterRun {
         let start = clock.now
         // A tenth of a second's worth at a time, because a whole one would come in one piece.
         let limit = rate.map { min(100, max(1, $0 / 10)) } ?? 100
-        progress.show(view(nil))
+        progress.show(try view(nil))
         while true {
             let page: JSONObject
             do {
@@ -95,7 +96,7 @@ struct LetterRun {
             sum.add(page)
             cursor = page["cursor"]
             let reason = page["wait"]?.string
-            progress.show(view(reason))
+            progress.show(try view(reason))
             tell(reason, unless: progress.isTerminal)
             if page["isLast"]?.bool != false, reason == nil { break }
             let due = rate.map { start + .milliseconds(done * 1_000 / $0) } ?? start
@@ -105,13 +106,11 @@ struct LetterRun {
         progress.end()
     }
 
-    private func view(_ reason: String?) -> JSONObject {
-        var view: JSONObject = [
-            "percent": .integer(total == 0 ? 100 : min(100, done * 100 / total)), "events": .integer(done),
-            "isOver": false,
-        ]
-        view["reason"] = reason.map { .string("Waiting: \(ShortText.cut($0, to: 120))") }
-        return view
+    private func view(_ reason: String?) throws -> ReplayView {
+        try .with {
+            ($0.percent, $0.events) = (total == 0 ? 100 : min(100, done * 100 / total), done)
+            $0.reason = reason.map { "Waiting: \(ShortText.cut($0, to: 120))" }
+        }
     }
 
     /// Tells once why the command waits, where no bar shows it.

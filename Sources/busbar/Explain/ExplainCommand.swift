@@ -1,6 +1,7 @@
 import ArgumentParser
 import EventModel
 import Explain
+import NodeRuntime
 import NodeSettings
 
 struct ExplainCommand: AsyncParsableCommand {
@@ -31,7 +32,7 @@ struct ExplainCommand: AsyncParsableCommand {
             )
         }
         var calls = try tenant.calls(beside: node)
-        var answer = try calls?.call("ExplainEvent", ["id": .string(event)]) ?? node.client().get("/explain/\(event)")
+        var answer = try calls?.call("ExplainEvent", ["id": .string(event)]) ?? node.client().call(\.explain, event)
         guard json else {
             for line in Self.lines(answer) { print(line) }
             return

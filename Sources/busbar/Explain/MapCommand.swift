@@ -49,11 +49,7 @@ struct MapCommand: AsyncParsableCommand {
                 throw ValidationError("An account has twelve digits, not '\(account)'.")
             }
         }
-        let answer = try node.client().get("/map\(filter.query)")
-        if json {
-            print((answer["map"] ?? .null).text)
-        } else {
-            for line in answer["lines"]?.array ?? [] { print(line.string ?? "") }
-        }
+        let answer = try node.client().call(\.map, filter)
+        for line in json ? [answer.map.text] : answer.lines { print(line) }
     }
 }

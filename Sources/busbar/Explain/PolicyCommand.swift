@@ -2,6 +2,7 @@ import AccessPolicy
 import ArgumentParser
 import EventModel
 import Foundation
+import NodeRuntime
 import NodeSettings
 
 struct PolicyCommand: AsyncParsableCommand {
@@ -103,15 +104,8 @@ struct PolicyCommand: AsyncParsableCommand {
             } catch {
                 throw ValidationError("\(event) is not JSON: \(error.words(in: bytes)).")
             }
-            let answer = try node.client().post(
-                "/policy/simulate",
-                ["event": parsed, "from": .string(from), "bus": .string(bus)]
-            )
-            if json {
-                print((answer["walk"] ?? .null).text)
-            } else {
-                for line in answer["lines"]?.array ?? [] { print(line.string ?? "") }
-            }
+            let answer = try node.client().call(\.simulate, .with { ($0.event, $0.from, $0.bus) = (parsed, from, bus) })
+            for line in json ? [answer.walk.text] : answer.lines { print(line) }
         }
     }
 }

@@ -70,13 +70,13 @@ extension PolicyCommand {
             }
             let answer = isOffline ? try decide(pairs) : try ask(pairs)
             if json {
-                print(JSONValue.object(answer).text)
+                print(JSONValue.object(answer.json).text)
             } else {
-                if let message = answer["message"]?.string { print(message) }
-                for line in answer["lines"]?.array ?? [] { print(line.string ?? "") }
+                if let message = answer.message { print(message) }
+                for line in answer.lines { print(line) }
             }
-            if answer["open"]?.bool == true { throw ExitCode(2) }
-            if answer["allowed"]?.bool != true { throw ExitCode(1) }
+            if answer.open { throw ExitCode(2) }
+            if !answer.allowed { throw ExitCode(1) }
         }
 
         private func contextPairs() throws -> [(key: String, values: [String])] {
@@ -96,19 +96,15 @@ extension PolicyCommand {
             return pairs
         }
 
-        private func ask(_ pairs: [(key: String, values: [String])]) throws -> JSONObject {
+        private func ask(_ pairs: [(key: String, values: [String])]) throws -> AccessView {
             var context = JSONObject()
             for (key, values) in pairs { context[key] = .array(values.map(JSONValue.string)) }
-            return try node.client().post(
-                "/policy/explain",
-                [
-                    "principal": .string(principal), "action": .string(action), "resource": .string(resource),
-                    "context": .object(context), "sessionToken": sessionToken.map(JSONValue.string) ?? .null,
-                ]
-            )
+            var input = try AccessInput.with { ($0.principal, $0.action, $0.resource) = (principal, action, resource) }
+            (input.context, input.sessionToken) = (.object(context), sessionToken)
+            return try node.client().call(\.access, input)
         }
 
-        private func decide(_ pairs: [(key: String, values: [String])]) throws -> JSONObject {
+        private func decide(_ pairs: [(key: String, values: [String])]) throws -> AccessView {
             let caller = try self.caller()
             var request = AuthorizationRequest(principal: caller, action: PolicyAction(action), resource: resource)
             for (key, values) in pairs {
@@ -125,7 +121,7 @@ extension PolicyCommand {
                 permissionsBoundary: try boundary.map { CompiledPolicy(try PolicyCommand.parse($0, .identity)) }
             )
             let explanation = PolicyEvaluator.explain(request, under: policies)
-            return PolicyEndpoints.json(AccessExplanation(explanation, of: request))
+            return AccessView(AccessExplanation(explanation, of: request))
         }
 
         private func caller() throws -> Principal {

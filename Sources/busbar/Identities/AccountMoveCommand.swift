@@ -1,5 +1,6 @@
 import ArgumentParser
 import EventModel
+import NodeRuntime
 import NodeSettings
 
 extension AccountCommand {
@@ -30,18 +31,17 @@ extension AccountCommand {
 
         /// Begins a move, or undoes it if `to` is nil. Reports its progress, and returns its last status.
         static func follow(_ account: String, to: String?, at client: AdminClient, report: (String) -> Void)
-            async throws -> JSONObject
+            async throws -> MoveView
         {
-            var body: JSONObject = ["account": .string(account)]
-            body["to"] = to.map(JSONValue.string)
-            var view = try client.post("/moves", body)
+            guard let id = AccountID(account) else { throw ValidationError("An account is twelve digits.") }
+            var view = try client.call(\.move, .with { ($0.account, $0.to) = (account, to) })
             var told = ""
-            while view["state"]?.string == "moving" {
+            while view.state == .moving {
                 let line = Self.line(view)
                 if line != told { report(line) }
                 told = line
                 try await Task.sleep(for: .milliseconds(500))
-                view = try client.get("/moves/\(account)")
+                view = try client.call(\.moveStatus, id)
             }
             report(Self.line(view))
             return view
@@ -49,10 +49,10 @@ extension AccountCommand {
 
         func run() async throws {
             let view = try await Self.follow(account, to: to, at: node.client()) { print($0) }
-            guard view["state"]?.string == (undo ? "stayed" : "moved") else { throw ExitCode(1) }
+            guard view.state == (undo ? .stayed : .moved) else { throw ExitCode(1) }
             guard let to else { return }
             print("Its clients must call cell \(to) from now on, with the same access keys, unless they use a gateway.")
-            for line in (view["advice"]?.array ?? []).compactMap(\.string) { print(line) }
+            for line in view.advice ?? [] { print(line) }
         }
 
         private static let nouns = [
@@ -63,9 +63,9 @@ extension AccountCommand {
         ]
 
         /// What happens, and what was copied so far.
-        static func line(_ view: JSONObject) -> String {
-            let text = view["text"]?.string ?? "the node has forgotten the move"
-            let parts = (view["counts"]?.object?.members ?? []).compactMap { member -> String? in
+        static func line(_ view: MoveView) -> String {
+            let text = view.text ?? "the node has forgotten the move"
+            let parts = (view.counts?.object?.members ?? []).compactMap { member -> String? in
                 guard let count = member.value.integer, count > 0 else { return nil }
                 let (one, many) = nouns[member.key] ?? (member.key, member.key)
                 return "\(count) \(count == 1 ? one : many)"

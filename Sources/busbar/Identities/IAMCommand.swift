@@ -1,5 +1,6 @@
 import ArgumentParser
 import EventModel
+import NodeRuntime
 
 struct IAMCommand: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
@@ -22,18 +23,14 @@ struct IAMCommand: AsyncParsableCommand {
             guard AccountID(account) != nil else {
                 throw ValidationError("An account is twelve digits, not '\(account)'.")
             }
-            let response = try node.client().get("/iam/\(account)")
-            let identities = (response["identities"]?.array ?? []).compactMap(\.object).map {
-                ($0["arn"]?.string ?? "", $0)
-            }
-            for (arn, identity) in identities.sorted(by: { $0.0 < $1.0 }) {
-                print(arn + (identity["isHidden"]?.bool == true ? " (hidden by the configuration)" : ""))
-                for key in (identity["keys"]?.array ?? []).compactMap(\.object) {
-                    let use = key["lastUsed"]?.string.map { "last used \($0)" } ?? "never used"
-                    print("  \(key["id"]?.string ?? "") \(key["status"]?.string ?? ""), \(use)")
+            let response = try node.client().call(\.identities, account)
+            for identity in response.identities.sorted(by: { $0.arn < $1.arn }) {
+                print(identity.arn + (identity.isHidden ? " (hidden by the configuration)" : ""))
+                for key in identity.keys {
+                    print("  \(key.id) \(key.status), \(key.lastUsed.map { "last used \($0)" } ?? "never used")")
                 }
             }
-            guard let placeholders = response["placeholderRoles"]?.array else {
+            guard let placeholders = response.placeholderRoles.array else {
                 return print("The account has never had a role, so it can use any role ARN as a placeholder.")
             }
             for arn in placeholders.compactMap(\.string) { print("\(arn) (placeholder)") }
@@ -59,8 +56,8 @@ struct IAMCommand: AsyncParsableCommand {
         @OptionGroup var node: AdminOptions
 
         func run() async throws {
-            let response = try node.client().post("/iam/keys", ["id": .string(id), "action": .string(action.rawValue)])
-            print("The key \(id) of account \(response["account"]?.string ?? "") is \(action.rawValue)d.")
+            let response = try node.client().call(\.changeKey, .with { ($0.id, $0.action) = (id, action.rawValue) })
+            print("The key \(id) of account \(response.account) is \(action.rawValue)d.")
         }
     }
 }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import EventModel
+import NodeRuntime
 import NodeSettings
 
 extension ConfigCommand {
@@ -26,19 +27,15 @@ extension ConfigCommand {
 
         func run() async throws {
             let client = try node.client()
-            var request: JSONObject = [:]
+            var request = try ReloadInput(json: [:])
             if overwrite {
                 // A member of an earlier release has no such route, and would pass the request to the leader.
-                request["overwriteFrom"] = try client.get("/cell")["node"]
-                _ = try client.get("/cell/state")
+                request.overwriteFrom = .string(try client.call(\.cell).node)
+                _ = try client.call(\.cellState)
             }
-            let answer = try client.post("/config/reload", request)
-            if json {
-                print(JSONValue.object(answer).text)
-            } else {
-                for line in answer["lines"]?.array ?? [] { print(line.string ?? "") }
-            }
-            if answer["refused"]?.array?.isEmpty != true { throw ExitCode(1) }
+            let answer = try client.call(\.reload, request)
+            for line in json ? [JSONValue.object(answer.json).text] : answer.lines { print(line) }
+            if !answer.refused.isEmpty { throw ExitCode(1) }
         }
     }
 }

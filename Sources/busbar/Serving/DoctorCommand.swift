@@ -1,6 +1,5 @@
 import ArgumentParser
 import EventModel
-import Foundation
 import NodeRuntime
 
 struct DoctorCommand: AsyncParsableCommand {
@@ -27,10 +26,7 @@ struct DoctorCommand: AsyncParsableCommand {
         let client = try node.client()
         let diagnosis: Diagnosis
         do {
-            diagnosis = try JSONDecoder().decode(
-                Diagnosis.self,
-                from: Data(JSONValue.object(try client.get("/doctor")).bytes)
-            )
+            diagnosis = try client.call(\.doctor)
         } catch let failure as AdminClient.Failure {
             let remedy =
                 client.isListening

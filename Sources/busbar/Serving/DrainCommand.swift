@@ -1,5 +1,5 @@
 import ArgumentParser
-import EventModel
+import NodeRuntime
 import NodeSettings
 
 struct DrainCommand: AsyncParsableCommand {
@@ -38,53 +38,53 @@ struct DrainCommand: AsyncParsableCommand {
         guard !node || !cell else { throw ValidationError("Give --node or --cell, not both.") }
     }
 
-    /// Earlier versions would ignore a scope in the body, but refuse an unknown path.
-    private var path: String { node ? "/drain/node" : cell ? "/drain/cell" : "/drain" }
-
     func run() async throws {
         let client = try admin.client(nil)
-        var view = try client.post(path, ["drain": .bool(!cancel)])
+        // Earlier versions would ignore a scope in the body, but refuse an unknown path.
+        let change: AdminClient.Route<DrainInput, DrainView> = node ? \.drainNode : cell ? \.drainCell : \.drain
+        let status: AdminClient.Route<NoInput, DrainView> =
+            node ? \.nodeDrainStatus : cell ? \.cellDrainStatus : \.drainStatus
+        let input = try DrainInput.with { $0.drain = !cancel }
+        var view = try client.call(change, input)
         announce(view)
-        if cancel, view["scope"]?.string == "node", try client.getIfAvailable("/drain/cell")?["draining"]?.bool == true
-        {
+        if cancel, view.scope == .node, try client.ifAvailable(\.cellDrainStatus)?.draining == true {
             return print("The node's drain has ended, but the cell still refuses new events: add --cell to end that.")
         }
         if cancel { return print("The node takes new events and messages again.") }
-        var told: Int?
+        var told: UInt64?
         var seconds = 0
-        while view["done"]?.bool != true, seconds < wait {
+        while !view.done, seconds < wait {
             seconds += 1
-            let count = view["deliveries"]?.integer
-            if let count, count != told, view["scope"]?.string != "node" { print("\(count) waiting for delivery") }
-            told = count
+            if view.deliveries != told, view.scope != .node { print("\(view.deliveries) waiting for delivery") }
+            told = view.deliveries
             try await Task.sleep(for: .seconds(1))
             // A member that hands over closes its listeners for a moment. The last request reports a failure.
             let mayPause = (node || cell) && seconds < wait
-            guard let next = mayPause ? try client.getIfAvailable(path) : try client.get(path) else { continue }
-            guard next["draining"]?.bool == true else {
+            guard let next = mayPause ? try client.ifAvailable(status) : try client.call(status) else { continue }
+            guard next.draining else {
                 throw AdminClient.Failure(
                     description: "the drain has ended early, by --cancel, a restart or a failover"
                 )
             }
-            view = seconds % Self.retrySeconds == 0 ? try client.post(path, ["drain": true]) : next
+            view = seconds % Self.retrySeconds == 0 ? try client.call(change, input) : next
         }
-        let isDone = view["done"]?.bool == true
-        if isDone, let name = view["node"]?.string {
+        let isDone = view.done
+        if isDone, let name = view.node {
             try await awaitMajority(without: name, client, seconds: wait - seconds)
         }
-        for line in (view["lines"]?.array ?? []).compactMap(\.string) { print(line) }
+        for line in view.lines { print(line) }
         if !isDone { throw ExitCode(1) }
     }
 
     /// The node decides on the scope. A lone node names none.
-    private func announce(_ view: JSONObject) {
-        guard let scope = view["scope"]?.string else { return }
-        if scope == "node" {
-            StandardStreams.say("Scope: node \(view["node"]?.string ?? ""). For the whole cell, use --cell.")
+    private func announce(_ view: DrainView) {
+        guard let scope = view.scope else { return }
+        if scope == .node {
+            StandardStreams.say("Scope: node \(view.node ?? ""). For the whole cell, use --cell.")
         } else if cancel {
             StandardStreams.say("Scope: cell.")
         } else {
-            let end = view["survivesFailover"]?.bool == true ? "--cancel" : "--cancel or a failover"
+            let end = view.survivesFailover == true ? "--cancel" : "--cancel or a failover"
             StandardStreams.say("Scope: cell. All members refuse new events until \(end). For one member, use --node.")
         }
     }
@@ -92,12 +92,11 @@ struct DrainCommand: AsyncParsableCommand {
     /// Waits until the cell can serve without a member.
     private func awaitMajority(without name: String, _ client: AdminClient, seconds: Int) async throws {
         for left in (0...seconds).reversed() {
-            let view = left > 0 ? try client.getIfAvailable("/cell/members") : try client.get("/cell/members")
-            let voters = (view?["members"]?.array ?? []).compactMap(\.object).filter { $0["votes"]?.bool == true }
+            let view = left > 0 ? try client.ifAvailable(\.members) : try client.call(\.members)
+            let voters = view?.members.filter(\.votes) ?? []
             // Another drained member may stop at any time.
             let staying = voters.filter { member in
-                let isDrained = member["unfit"]?.array?.contains { $0.object?["cause"]?.string == "drained" } == true
-                return member["name"]?.string != name && member["trouble"] == nil && !isDrained
+                member.name != name && member.trouble == nil && member.unfit?.contains { $0.cause == "drained" } != true
             }
             if staying.count > voters.count / 2 { return }
             if left > 0 { try await Task.sleep(for: .seconds(1)) }

@@ -3,6 +3,7 @@ import EmbeddedStore
 import EventModel
 import Foundation
 import Glibc
+import NodeRuntime
 import NodeSettings
 import RootKeys
 import StorePorts
@@ -40,35 +41,35 @@ struct BackupCommand: AsyncParsableCommand {
         func run() async throws {
             let client = try node.client()
             let path = URL(fileURLWithPath: directory).standardizedFileURL.path
-            var view = try client.post("/backup", ["directory": .string(path)])
-            let id = view["id"]?.integer
-            while view["state"]?.string == "running" {
+            var view = try client.call(\.backup, .with { $0.directory = path })
+            let id = view.id
+            while view.state == .running {
                 try await Task.sleep(for: .milliseconds(100))
                 do {
-                    view = try client.get("/backup")
+                    view = try client.call(\.backupStatus)
                 } catch {
                     throw Failure(description: "\(error) There is no backup unless \(path) exists.")
                 }
-                guard view["id"]?.integer == id else {
+                guard view.id == id else {
                     throw Failure(description: "The node was restarted during the backup, which was not completed.")
                 }
             }
-            guard view["state"]?.string == "complete" else {
-                throw Failure(description: view["error"]?.string ?? "The node does not tell what became of the backup.")
+            guard view.state == .complete else {
+                throw Failure(description: view.error ?? "The node does not tell what became of the backup.")
             }
-            if let leader = view["leader"]?.string, try client.get("/cell")["node"]?.string != leader {
+            if let leader = view.leader, try client.call(\.cell).node != leader {
                 StandardStreams.say("The backup is on the machine of the leader, \(leader).")
             } else if access(path, F_OK) != 0, errno == ENOENT {
                 // The node may run elsewhere, behind a tunnel, or have a /tmp of its own.
                 let reason = "It runs on another host, or systemd gives it other directories (PrivateTmp)."
                 throw Failure(description: "The node wrote \(path), which does not exist here. \(reason)")
             }
-            let size = BackupCommand.size(files: view["files"]?.integer ?? 0, bytes: view["bytes"]?.integer ?? 0)
-            print("\(path): \(size), as of \(view["time"]?.string ?? "")")
-            guard let rootKey = view["rootKey"]?.string else { return }
+            let size = BackupCommand.size(files: view.files ?? 0, bytes: view.bytes ?? 0)
+            print("\(path): \(size), as of \(view.time ?? "")")
+            guard let rootKey = view.rootKey else { return }
             StandardStreams.say(RootKeyCheck.reminder(rootKey))
             // A nightly job must not replace good backups with ones that nobody can open.
-            if let error = try client.get("/encryption/check")["rootKeyError"]?.string {
+            if let error = try client.call(\.checkRootKey).rootKeyError {
                 throw Failure(description: "The backup is kept, but the node could not open it now: \(error)")
             }
         }

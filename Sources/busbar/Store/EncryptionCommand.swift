@@ -1,5 +1,6 @@
 import ArgumentParser
 import EventModel
+import NodeRuntime
 
 struct EncryptionCommand: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
@@ -11,17 +12,15 @@ struct EncryptionCommand: AsyncParsableCommand {
     private static let forceHelp: String =
         "Continue although other members are down or cannot use the root key. They cannot lead without it."
 
-    private static func state(_ view: JSONObject) -> String {
-        let number = { (name: String) in view[name]?.integer ?? 0 }
-        let state = view["state"]?.string ?? ""
+    private static func state(_ view: EncryptionView) -> String {
         let progress =
-            switch state {
+            switch view.state {
             case "converting":
-                ", \(number("completedSteps")) of \(number("totalSteps")) steps, \(number("convertedRows")) rows"
+                ", \(view.completedSteps) of \(view.totalSteps) steps, \(view.convertedRows) rows"
             case "purging": " files that may contain plaintext"
-            default: view["obstacle"] == nil ? "" : ", purging replaced keys"
+            default: view.obstacle == nil ? "" : ", purging replaced keys"
             }
-        return "Encryption at rest: \(state)\(progress)" + (view["obstacle"]?.string.map { "; waiting: \($0)" } ?? "")
+        return "Encryption at rest: \(view.state)\(progress)" + (view.obstacle.map { "; waiting: \($0)" } ?? "")
     }
 
     struct Status: AsyncParsableCommand {
@@ -39,15 +38,15 @@ struct EncryptionCommand: AsyncParsableCommand {
         @OptionGroup var node: AdminOptions
 
         func run() async throws {
-            let view = try node.client().get("/encryption/check")
-            print(json ? JSONValue.object(view).text : state(view))
-            if !json, let rootKey = view["rootKey"]?.string {
-                print("Root key: \(rootKey), since \(view["rootKeySince"]?.string ?? "")")
-                if view["needsRotation"]?.bool == true {
+            let view = try node.client().call(\.checkRootKey)
+            print(json ? JSONValue.object(view.json).text : state(view))
+            if !json, let rootKey = view.rootKey {
+                print("Root key: \(rootKey), since \(view.rootKeySince ?? "")")
+                if view.needsRotation == true {
                     print("It is one of previousRootKeys: run 'busbar encryption rotate'.")
                 }
             }
-            guard let error = view["rootKeyError"]?.string else { return }
+            guard let error = view.rootKeyError else { return }
             throw BackupCommand.Failure(
                 description: "The root key cannot be used, so the node could not restart: \(error)"
             )
@@ -76,15 +75,13 @@ struct EncryptionCommand: AsyncParsableCommand {
 
         func run() async throws {
             let client = try node.client()
-            var view = try client.post("/encryption/enable", ["force": .bool(force)])
-            print(
-                "Keep the root key \(view["rootKey"]?.string ?? ""): the data and new backups are useless without it."
-            )
+            var view = try client.call(\.encrypt, .with { $0.force = force })
+            print("Keep the root key \(view.rootKey ?? ""): the data and new backups are useless without it.")
             print(state(view))
-            while !noWait, view["state"]?.string != "on" {
+            while !noWait, view.state != "on" {
                 try await Task.sleep(for: .seconds(1))
                 let shown = state(view)
-                do { view = try client.get("/encryption") } catch {
+                do { view = try client.call(\.encryption) } catch {
                     throw BackupCommand.Failure(
                         description: "\(error) The conversion resumes by itself: see 'busbar encryption status'."
                     )
@@ -113,8 +110,8 @@ struct EncryptionCommand: AsyncParsableCommand {
 
         func run() async throws {
             let client = try node.client()
-            let former = try client.get("/encryption")["rootKey"]?.string ?? ""
-            let current = try client.post("/encryption/rotate", ["force": .bool(force)])["rootKey"]?.string ?? ""
+            let former = try client.call(\.encryption).rootKey ?? ""
+            let current = try client.call(\.rotate, .with { $0.force = force }).rootKey ?? ""
             guard current != former else {
                 return print("Wrapped the store key again, with the same root key: \(current).")
             }

@@ -132,29 +132,26 @@ struct StoreCommand: AsyncParsableCommand {
 
         func run() async throws {
             let client = try node.client(.node)
-            let started = try client.post("/store/scrub", [:])
+            let started = try client.call(\.scrub, .with { _ in })
             var view = started
-            var findings: [JSONValue] { view["corruption"]?.array ?? [] }
-            while view["lastScrub"]?.integer ?? 0 < started["scrub"]?.integer ?? 0 {
+            while view.lastScrub < started.scrub ?? 0 {
                 try await Task.sleep(for: .milliseconds(100))
                 do {
-                    let next = try client.get("/store")
-                    guard next["run"] == started["run"] else {
+                    let next = try client.call(\.store)
+                    guard next.run == started.run else {
                         throw BackupCommand.Failure(
                             description: "The node restarted during the scrub. Its log tells why."
                         )
                     }
                     view = next
-                } catch  where !findings.isEmpty {
+                } catch  where !view.corruption.isEmpty {
                     print("The node stopped before the scrub ended. A member of a cell restarts when it heals.")
                     break
                 }
             }
-            for finding in findings.compactMap(\.object) {
-                print("Corrupt: \(finding["file"]?.string ?? ""): \(finding["detail"]?.string ?? "")")
-            }
-            guard findings.isEmpty else { throw corrupt }
-            if let error = view["scrubError"]?.string {
+            for finding in view.corruption { print("Corrupt: \(finding.file): \(finding.detail)") }
+            guard view.corruption.isEmpty else { throw corrupt }
+            if let error = view.scrubError {
                 throw BackupCommand.Failure(description: "The scrub failed: \(error)")
             }
             print("The store is intact.")

@@ -1,5 +1,6 @@
 import ArgumentParser
 import EventModel
+import NodeRuntime
 import NodeSettings
 
 extension TenantCommand.Remove {
@@ -12,13 +13,13 @@ extension TenantCommand.Remove {
                 description: "--purge needs a running node and its admin address. Nothing was changed."
             )
         }
-        let status = try client.get("/purges/\(account)")
-        if let obstacle = status["obstacle"]?.string {
+        let status = try client.call(\.purgeStatus, account)
+        if let obstacle = status.obstacle {
             throw AdminClient.Failure(description: "\(obstacle). Nothing was changed.")
         }
         TenantCommand.say("This deletes the data of account \(account), and cannot be undone:")
         if isListed { TenantCommand.say("- its access keys, users and roles") }
-        for resource in status["resources"]?.object?.members ?? [] {
+        for resource in status.resources.object?.members ?? [] {
             TenantCommand.say("- \(resource.key): \(resource.value.text)")
         }
         TenantCommand.say("- any messages, archived events, waiting events and metrics")
@@ -28,15 +29,14 @@ extension TenantCommand.Remove {
         }
         if isListed { try files.remove(account) }
         try node.apply(files, account, isHosted: false)
-        _ = try client.post("/purges", ["account": .string(account.description)])
+        try client.call(\.purge, .with { $0.account = account.description })
         do {
             try await waitForPurge(of: account, client)
         } catch let failure as AdminClient.Failure {
             let advice = "The node continues the purge by itself; run the command again to confirm its end."
             throw AdminClient.Failure(description: "\(failure.description)\n\(advice)")
         }
-        let wasKnown: Bool =
-            isListed || status["isPending"]?.bool == true || status["resources"]?.object?.members.isEmpty == false
+        let wasKnown: Bool = isListed || status.isPending || status.resources.object?.members.isEmpty == false
         TenantCommand.say(
             wasKnown
                 ? "The data of account \(account) is deleted. Existing backups still contain it."
@@ -46,9 +46,9 @@ extension TenantCommand.Remove {
 
     private func waitForPurge(of account: AccountID, _ client: AdminClient) async throws {
         while true {
-            let status = try client.get("/purges/\(account)")
-            if status["isPending"]?.bool == false { return }
-            if let fault = status["fault"]?.string { throw AdminClient.Failure(description: fault) }
+            let status = try client.call(\.purgeStatus, account)
+            if !status.isPending { return }
+            if let fault = status.fault { throw AdminClient.Failure(description: fault) }
             try await Task.sleep(for: .milliseconds(250))
         }
     }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import EventModel
 import Foundation
+import NodeRuntime
 import NodeSettings
 
 struct TenantCommand: AsyncParsableCommand {
@@ -58,7 +59,7 @@ struct TenantCommand: AsyncParsableCommand {
             let account = try TenantCommand.account(account)
             let files = try node.files()
             try node.checkCanSubmit(files)
-            guard try node.client(files)?.getIfAvailable("/purges/\(account)")?["isPending"]?.bool != true else {
+            guard try node.client(files)?.ifAvailable(\.purgeStatus, account)?.isPending != true else {
                 throw AdminClient.Failure(
                     description:
                         "Account \(account) is being purged. `busbar tenant remove \(account) --purge` waits for the end. Nothing was changed."
@@ -125,7 +126,7 @@ struct TenantCommand: AsyncParsableCommand {
             try node.checkCanSubmit(files)
             if purge { return try await removeAndPurge(account, files) }
             let tenant = try files.removable(account)
-            let view = try node.client(files)?.getIfAvailable("/accounts/\(account)")
+            let view = try node.client(files)?.ifAvailable(\.account, account)
             for line in TenantCommand.warning(tenant, view) { TenantCommand.say(line) }
             guard yes || isConfirmed(account) else {
                 TenantCommand.say("Nothing was changed.")
@@ -146,7 +147,7 @@ struct TenantCommand: AsyncParsableCommand {
     }
 
     /// What a removal ends, and what it leaves. `view` is what the node says about the account, if it answers.
-    static func warning(_ tenant: TenantFiles.Tenant, _ view: JSONObject?) -> [String] {
+    static func warning(_ tenant: TenantFiles.Tenant, _ view: AccountView?) -> [String] {
         func count(_ number: Int, _ noun: String, _ plural: String? = nil) -> String {
             "\(number) \(number == 1 ? noun : plural ?? noun + "s")"
         }
@@ -154,10 +155,9 @@ struct TenantCommand: AsyncParsableCommand {
         let keys =
             "\(count(tenant.keys, "access key")), \(count(tenant.users, "user")) and \(count(tenant.roles, "role"))"
         var resources = "Its buses, rules and queues"
-        if let buses = view?["buses"]?.integer, let rules = view?["rules"]?.integer,
-            let queues = view?["queues"]?.integer
-        {
-            resources = "\(count(buses, "bus", "buses")), \(count(rules, "rule")) and \(count(queues, "queue"))"
+        if let view {
+            resources =
+                "\(count(view.buses, "bus", "buses")), \(count(view.rules, "rule")) and \(count(view.queues, "queue"))"
         }
         return [
             "This removes account \(tenant.account)\(name) from the node:",
@@ -180,8 +180,7 @@ struct TenantCommand: AsyncParsableCommand {
 
         func run() async throws {
             let files = try node.files()
-            let answer = try node.client(files)?.getIfAvailable("/accounts")
-            let hosted = answer?["accounts"]?.array.map { Set($0.compactMap(\.string)) }
+            let hosted = try node.client(files)?.ifAvailable(\.accounts).map { Set($0.accounts) }
             let tenants = try files.tenants()
             guard !json else {
                 let values = tenants.map { TenantCommand.json($0, hosted) }

@@ -33,12 +33,12 @@ struct TenantNodeOptions: ParsableArguments {
     /// - Throws: a failure that names the machine for the command.
     func checkCanSubmit(_ files: TenantFiles) throws {
         // Fails before any file is changed if the node does not accept the credentials.
-        if files.configuration.cellMembers == nil { _ = try client(files)?.getIfAvailable("/accounts") }
-        guard files.configuration.cellMembers != nil, let view = try client(files)?.getIfAvailable("/cell"),
-            view["role"]?.string == "standby"
+        if files.configuration.cellMembers == nil { _ = try client(files)?.ifAvailable(\.accounts) }
+        guard files.configuration.cellMembers != nil, let view = try client(files)?.ifAvailable(\.cell),
+            view.role == .standby
         else { return }
-        if view["active"]?.string != nil, try followsCell(files) { return }
-        let place = view["active"]?.string.map { "on the machine of the leader, \($0)" } ?? "when the cell has a leader"
+        if view.active != nil, try followsCell(files) { return }
+        let place = view.active.map { "on the machine of the leader, \($0)" } ?? "when the cell has a leader"
         throw AdminClient.Failure(
             description: "\(files.configuration.node) stands by. Run the command \(place). Nothing was changed."
         )
@@ -47,10 +47,10 @@ struct TenantNodeOptions: ParsableArguments {
     /// Whether a standby has the cell's state. In a new cell, it gets it a moment after the election.
     private func followsCell(_ files: TenantFiles) throws -> Bool {
         let deadline = ContinuousClock.now + .seconds(10)
-        while .now < deadline, let state = try client(files)?.getIfAvailable("/cell/state"),
-            state["node"]?.string == files.configuration.node
+        while .now < deadline, let state = try client(files)?.ifAvailable(\.cellState),
+            state.node == files.configuration.node
         {
-            if state["revision"]?.integer != nil { return true }
+            if state.revision != nil { return true }
             usleep(100_000)
         }
         return false
@@ -60,15 +60,14 @@ struct TenantNodeOptions: ParsableArguments {
     /// when it starts.
     func apply(_ files: TenantFiles, _ account: AccountID, isHosted: Bool) throws {
         let change = isHosted ? "hosts account \(account)" : "does not host account \(account) any more"
-        guard let client = try client(files), try client.getIfAvailable("/accounts") != nil else {
+        guard let client = try client(files), try client.ifAvailable(\.accounts) != nil else {
             let place = admin ?? Self.address(of: files.configuration) ?? "its admin address"
             TenantCommand.say("")
             TenantCommand.say("The node does not respond at \(place). It \(change) after its next start or reload.")
             return
         }
-        let answer = try client.post("/config/reload")
-        let refusals = (answer["lines"]?.array ?? []).compactMap(\.string).filter { $0.hasPrefix("refused: ") }
-        guard try client.get("/accounts/\(account)")["isHosted"]?.bool == isHosted else {
+        let refusals = try client.call(\.reload, .with { _ in }).lines.filter { $0.hasPrefix("refused: ") }
+        guard try client.call(\.account, account).isHosted == isHosted else {
             throw TenantFiles.Failure(
                 description: "\(files.identities.file) is changed, but the node did not take the change:\n"
                     + refusals.map(TerminalText.escaped).joined(separator: "\n")

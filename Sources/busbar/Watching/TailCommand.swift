@@ -2,6 +2,7 @@ import ArgumentParser
 import EventModel
 import Foundation
 import Glibc
+import NodeRuntime
 import NodeSettings
 import SansIO
 
@@ -46,7 +47,8 @@ struct TailCommand: AsyncParsableCommand {
 
     func run() async throws {
         var source: any TailSource =
-            endpoint == nil && profile == nil ? AdminTail(client: try node.client(), self) : try SignedTail(self)
+            endpoint == nil && profile == nil
+            ? AdminTail(client: try node.client(), command: self) : try SignedTail(self)
         let name = try source.begin()
         if format == .text { StandardStreams.say("Events of \(name). Ctrl-C ends.") }
         var left = count ?? .max
@@ -92,28 +94,20 @@ protocol TailSource {
 /// A tail at the admin address.
 private struct AdminTail: TailSource {
     let client: AdminClient
-    let request: JSONObject
-    var id: JSONValue?
-
-    init(client: AdminClient, _ command: TailCommand) {
-        self.client = client
-        var request = JSONObject()
-        request["bus"] = command.bus.map(JSONValue.string)
-        request["pattern"] = command.pattern.map(JSONValue.string)
-        request["account"] = command.account.map(JSONValue.string)
-        request["region"] = command.region.map(JSONValue.string)
-        self.request = request
-    }
+    let command: TailCommand
+    var id: String?
 
     mutating func begin() throws -> String {
-        let answer = try client.post("/tail", request)
-        id = answer["tail"]
-        return answer["bus"]?.string ?? ""
+        var input = try TailInput.with { ($0.bus, $0.pattern) = (command.bus, command.pattern) }
+        (input.account, input.region) = (command.account, command.region)
+        let answer = try client.call(\.tail, input)
+        id = answer.tail
+        return answer.bus ?? ""
     }
 
     mutating func next(wait: Int) throws -> (events: [String], lost: Int) {
-        let page = try client.post("/tail", ["tail": id ?? .null, "wait": .integer(wait)])
-        return ((page["events"]?.array ?? []).compactMap(\.string), page["lost"]?.integer ?? 0)
+        let page = try client.call(\.tail, .with { ($0.tail, $0.wait) = (id, wait) })
+        return (page.events ?? [], page.lost ?? 0)
     }
 }
 

@@ -2,6 +2,7 @@ import ArgumentParser
 import EventModel
 import Foundation
 import Glibc
+import NodeRuntime
 import NodeSettings
 
 struct TopCommand: AsyncParsableCommand {
@@ -32,12 +33,12 @@ struct TopCommand: AsyncParsableCommand {
 
     func run() async throws {
         let client = try node.client()
-        let request: JSONObject = account.map { ["account": .string($0)] } ?? [:]
-        var former = try client.post("/overview", request)
+        let request = try OverviewInput.with { $0.account = account }
+        var former = try client.call(\.overview, request)
         if once || format == .json || isatty(STDOUT_FILENO) != 1 || isatty(STDIN_FILENO) != 1 {
             repeat {
                 try await Task.sleep(for: .seconds(once ? 1 : interval))
-                let view = try client.post("/overview", request)
+                let view = try client.call(\.overview, request)
                 let screen = TopScreen(view: view, former: former)
                 for line in format == .json ? [JSONValue.object(screen.json).text] : screen.lines { print(line) }
                 if !once, format == .text { print() }
@@ -65,7 +66,7 @@ struct TopCommand: AsyncParsableCommand {
             case .time: break
             }
             former = view
-            view = try client.post("/overview", request)
+            view = try client.call(\.overview, request)
             last = former
         }
     }

@@ -1,35 +1,80 @@
+import AccountMigration
 import EventModel
 import Queues
 import Router
-import SansIO
+import ServiceKit
 
-/// `GET /accounts` and `GET /accounts/ID`: the accounts that this node hosts, and what an account has here.
+/// The accounts that this node hosts, what an account has here, and the purge of that after its removal.
 struct AccountEndpoints {
-    private let router: EventRouter
-    private static let path = "/accounts"
+    let router: EventRouter
 
-    init(router: EventRouter) {
-        self.router = router
+    func serve(_ routes: AdminDispatcher) {
+        routes.serve(\.accounts) {
+            $1.send(AccountsView(accounts: router.catalog.state.accounts.sorted().map(\.description)))
+        }
+        routes.serve(\.account) { $1.send(view(of: $0)) }
+        routes.serve(\.purgeStatus) { $1.send(try purge(of: $0)) }
+        routes.serve(\.purge) { input, reply in
+            guard let account = AccountID(input.account) else { return reply.refuse(PurgeInput.usage) }
+            router.moves.purges.begin(account) { result in
+                if case .failure(let fault) = result { return reply.refuse(fault.text, status: 409) }
+                do { reply.send(try purge(of: account)) } catch { reply.refuse(error) }
+            }
+        }
     }
 
-    /// The answer to a GET for one of these paths; nil for any other request.
-    func respond(_ request: HTTPRequest) -> HTTPResponse? {
-        guard request.method == "GET", request.target.hasPrefix(Self.path) else { return nil }
-        let rest = request.target.dropFirst(Self.path.count)
-        let accounts = router.catalog.state.accounts
-        if rest.isEmpty {
-            return AdminResponse.json(["accounts": .array(accounts.sorted().map { .string($0.description) })])
-        }
-        guard rest.hasPrefix("/") else { return nil }
-        guard let account = AccountID(rest.dropFirst()) else {
-            return AdminResponse.json(["error": "the path must end with twelve digits"], status: 400)
-        }
-        let buses = router.catalog.state.storedBuses(of: account)
-        let rules = buses.reduce(0) { $0 + router.catalog.state.ruleNames(on: $1).count }
-        return AdminResponse.json([
-            "account": .string(account.description), "isHosted": .bool(accounts.contains(account)),
-            "buses": .integer(buses.count), "rules": .integer(rules),
-            "queues": .integer(router.queues.count(of: account)),
-        ])
+    /// The account to which a request restricts its response; nil for all.
+    static func filter(_ text: String?) throws -> AccountID? {
+        guard let text else { return nil }
+        guard let account = AccountID(text) else { throw AdminRefusal("an account has twelve digits") }
+        return account
     }
+
+    static func requireServing(_ router: EventRouter) throws {
+        guard router.isServing else { throw AdminRefusal("the node is starting or stopping", status: 503) }
+    }
+
+    private func view(of id: AccountID) -> AccountView {
+        let state = router.catalog.state
+        let (buses, isHosted, queues) = (
+            state.storedBuses(of: id), state.accounts.contains(id), router.queues.count(of: id)
+        )
+        let rules = buses.reduce(0) { $0 + state.ruleNames(on: $1).count }
+        return AccountView(account: "\(id)", isHosted: isHosted, buses: buses.count, rules: rules, queues: queues)
+    }
+
+    private func purge(of account: AccountID) throws -> PurgeView {
+        // Before the store is loaded, an unfinished purge would look complete.
+        try Self.requireServing(router)
+        let purges = router.moves.purges
+        let inventory = router.durableServices.inventory(of: account).sorted { $0.key < $1.key }
+        return PurgeView(
+            isPending: purges.isPending(account),
+            resources: .object(inventory.reduce(into: JSONObject()) { $0[$1.key] = .integer($1.value) }),
+            obstacle: purges.obstacle(for: account),
+            fault: purges.faults[account]
+        )
+    }
+}
+
+package struct AccountsView: AdminView {
+    package var accounts: [String]
+}
+
+package struct AccountView: AdminView {
+    var account: String
+    package var isHosted: Bool
+    package var buses, rules, queues: Int
+}
+
+package struct PurgeInput: AdminBody {
+    package static let usage: String = usage(#"{"account": ACCOUNT}"#)
+    package var account: String
+}
+
+package struct PurgeView: AdminView {
+    package var isPending: Bool
+    /// The number of each kind.
+    package var resources: JSONValue
+    package var obstacle, fault: String?
 }

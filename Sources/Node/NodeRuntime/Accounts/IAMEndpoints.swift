@@ -6,76 +6,77 @@ import SansIO
 /// `GET /iam/ACCOUNT` lists what a tenant has created through IAM, and `POST /iam/keys` changes one of its keys.
 struct IAMEndpoints {
     let router: EventRouter
-    private static let prefix: String = "/iam/"
 
-    /// Responds to a request for one of these routes; false for any other.
-    func answer(_ request: HTTPRequest, _ reply: any HTTPReply) -> Bool {
-        let isChange = request.method == "POST" && request.target == "/iam/keys"
-        guard isChange || (request.method == "GET" && request.target.hasPrefix(Self.prefix)) else { return false }
-        if !router.isServing {
-            reply.send(Self.error("the node is starting or stopping", 503))
-        } else if isChange {
-            changeKey(request.jsonBody ?? [:], reply)
-        } else if let account = AccountID(request.target.dropFirst(Self.prefix.count)) {
-            list(account, reply)
-        } else {
-            reply.send(Self.error("an account is twelve digits", 400))
-        }
-        return true
+    func serve(_ routes: AdminDispatcher) {
+        routes.serve(\.identities, list)
+        routes.serve(\.changeKey, changeKey)
     }
 
-    private func list(_ account: AccountID, _ reply: any HTTPReply) {
+    private func list(_ text: String, _ reply: AdminReply<IdentitiesView>) throws {
+        try AccountEndpoints.requireServing(router)
+        guard let account = AccountID(text) else { return reply.refuse("an account is twelve digits") }
         let store = router.iam
         let ids = store.identityIDs(of: account)
         guard store.isHosted(account) || !ids.isEmpty else {
-            return reply.send(Self.error("this cell does not host account \(account)", 404))
+            return reply.refuse("this cell does not host account \(account)", status: 404)
         }
-        var identities: [JSONValue] = []
+        var identities: [IdentitiesView.Identity] = []
         router.clock.inPieces(ids[...]) { id in
             guard let identity = store.identity(id: id, in: account) else { return }
+            let keys = store.keys(of: identity, in: account).map { key -> IdentitiesView.Key in
+                let used = store.lastUse(of: key).map { CivilTime(seconds: $0.time).iso8601 }
+                return .init(id: key.id, status: key.status.rawValue, lastUsed: used)
+            }
             identities.append(
-                .object([
-                    "arn": .string(identity.arn(in: account)), "isHidden": .bool(store.isHidden(identity, in: account)),
-                    "keys": .array(store.keys(of: identity, in: account).map(show)),
-                ])
+                .init(arn: identity.arn(in: account), isHidden: store.isHidden(identity, in: account), keys: keys)
             )
         } then: {
             let placeholders = store.placeholders.remaining(in: account).map { JSONValue(texts: $0.sorted()) }
-            reply.send(
-                AdminResponse.json(["identities": .array(identities), "placeholderRoles": placeholders ?? "any"])
-            )
+            reply.send(IdentitiesView(identities: identities, placeholderRoles: placeholders ?? "any"))
         }
     }
 
-    private func show(_ key: IAMAccessKey) -> JSONValue {
-        var object: JSONObject = ["id": .string(key.id), "status": .string(key.status.rawValue)]
-        object["lastUsed"] = router.iam.lastUse(of: key).map { .string(CivilTime(seconds: $0.time).iso8601) }
-        return .object(object)
-    }
-
-    private func changeKey(_ body: JSONObject, _ reply: any HTTPReply) {
-        guard let id = body["id"]?.string, let action = body["action"]?.string,
-            ["activate", "deactivate", "delete"].contains(action)
-        else {
-            return reply.send(
-                Self.error("the JSON body needs an id and an action: activate, deactivate or delete", 400)
-            )
-        }
+    private func changeKey(_ input: KeyInput, _ reply: AdminReply<KeyView>) throws {
+        try AccountEndpoints.requireServing(router)
+        let (id, action) = (input.id, input.action)
+        guard ["activate", "deactivate", "delete"].contains(action) else { return reply.refuse(KeyInput.usage) }
         let (store, unknown) = (router.iam, "no tenant of this cell has created the key \(id)")
-        guard let account = AccessKeyID.account(of: id) else { return reply.send(Self.error(unknown, 404)) }
+        guard let account = AccessKeyID.account(of: id) else { return reply.refuse(unknown, status: 404) }
         store.change(account) { change throws(IAMError) in
             guard var key = store.key(id, in: account) else { throw IAMError(.noSuchEntity, unknown) }
             key.status = action == "activate" ? .active : .blocked
             if action == "delete" { try change.delete(key) } else { try change.save(key) }
         } completion: { result in
             switch result {
-            case .success: reply.send(AdminResponse.json(["account": .string(account.description)]))
-            case .failure(let error): reply.send(Self.error(error.message, error.code == .noSuchEntity ? 404 : 409))
+            case .success: reply.send(KeyView(account: account.description))
+            case .failure(let error): reply.refuse(error.message, status: error.code == .noSuchEntity ? 404 : 409)
             }
         }
     }
+}
 
-    private static func error(_ text: String, _ status: Int) -> HTTPResponse {
-        AdminResponse.json(["error": .string(text)], status: status)
+package struct IdentitiesView: AdminView {
+    package struct Identity: JSONFields {
+        package var arn: String
+        package var isHidden: Bool
+        package var keys: [Key]
     }
+
+    package struct Key: JSONFields {
+        package var id, status: String
+        package var lastUsed: String?
+    }
+
+    package var identities: [Identity]
+    /// A list of ARNs, or `any`.
+    package var placeholderRoles: JSONValue
+}
+
+package struct KeyInput: AdminBody {
+    package static let usage: String = "the JSON body needs an id and an action: activate, deactivate or delete"
+    package var id, action: String
+}
+
+package struct KeyView: AdminView {
+    package var account: String
 }

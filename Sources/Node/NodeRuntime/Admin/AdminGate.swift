@@ -7,19 +7,6 @@ import Synchronization
 
 /// Authenticates and authorizes requests of the admin API. A process has one gate, whatever its role in a cell.
 final class AdminGate: Sendable {
-    struct Refusal: Error {
-        let status: Int
-        let text: String
-        /// The caller, if authenticated.
-        var user: String?
-
-        var response: HTTPResponse {
-            var response = AdminResponse.json(["error": .string(text)], status: status)
-            if status == 401 { response.headers.append(HTTPField("www-authenticate", #"Bearer realm="busbar""#)) }
-            return response
-        }
-    }
-
     /// The header in which an admitted request carries its user to the audit log. A value from outside is dropped.
     static let userHeader: String = "x-busbar-admin-user"
 
@@ -40,9 +27,9 @@ final class AdminGate: Sendable {
     }
 
     /// Why a request is refused for its `Host` or `Origin`; nil if it is not.
-    func foreignRefusal(of request: HTTPRequest, listener: String? = nil) -> Refusal? {
+    func foreignRefusal(of request: HTTPRequest, listener: String? = nil) -> AdminRefusal? {
         let check = HostCheck(listener: listener ?? host, allowedHosts: access.withLock { $0.allowedHosts })
-        return check.refusal(of: request).map { Refusal(status: 403, text: $0) }
+        return check.refusal(of: request).map { AdminRefusal($0, status: 403) }
     }
 
     /// Returns the request with its user, or sends and audits a refusal and returns nil.
@@ -54,7 +41,7 @@ final class AdminGate: Sendable {
         isRelayed: Bool = false,
         audit: OperatorChanges?
     ) -> HTTPRequest? {
-        do throws(Refusal) {
+        do throws(AdminRefusal) {
             if !isRelayed, let refusal = foreignRefusal(of: request) { throw refusal }
             var admitted = request
             admitted.headers.removeAll { $0.name == Self.userHeader }
@@ -68,20 +55,20 @@ final class AdminGate: Sendable {
     }
 
     /// The user of a permitted request; nil if it needs none.
-    private func authorize(_ request: HTTPRequest) throws(Refusal) -> AdminUser? {
-        guard let users = access.withLock({ $0.users }), !AdminRoutes.isProbe(request) else { return nil }
+    private func authorize(_ request: HTTPRequest) throws(AdminRefusal) -> AdminUser? {
+        guard let users = access.withLock({ $0.users }), let role = AdminRoutes.role(for: request) else { return nil }
         let matches = authenticate(request, among: users)
         // Credentials of several users grant the lesser role.
         guard let user = matches.first(where: { $0.role == .viewer }) ?? matches.first else {
             guard request.header("authorization") != nil || request.connection.clientIdentity != nil else {
-                throw Refusal(status: 401, text: "the admin API requires a bearer token or a client certificate")
+                throw AdminRefusal("the admin API requires a bearer token or a client certificate", status: 401)
             }
             let advice = isInCell ? "; all nodes of a cell need the same admin.users and tokens" : ""
-            throw Refusal(status: 401, text: "node \(node) has no admin user with these credentials\(advice)")
+            throw AdminRefusal("node \(node) has no admin user with these credentials\(advice)", status: 401)
         }
-        guard user.role == .operator || AdminRoutes.role(for: request) == .viewer else {
+        guard user.role == .operator || role == .viewer else {
             let text = "this request requires the role operator, and \(user.name) is a viewer"
-            throw Refusal(status: 403, text: text, user: user.name)
+            throw AdminRefusal(text, status: 403, user: user.name)
         }
         return user
     }

@@ -19,3 +19,21 @@ enum AdminResponse {
         )
     }
 }
+
+/// Why an admin request is refused.
+struct AdminRefusal: Error, Equatable {
+    let text: String
+    let status: Int
+    /// The caller, if the gate has authenticated it.
+    let user: String?
+
+    init(_ text: String, status: Int = 400, user: String? = nil) {
+        (self.text, self.status, self.user) = (text, status, user)
+    }
+
+    var response: HTTPResponse {
+        var response = AdminResponse.json(["error": .string(text)], status: status)
+        if status == 401 { response.headers.append(HTTPField("www-authenticate", #"Bearer realm="busbar""#)) }
+        return response
+    }
+}

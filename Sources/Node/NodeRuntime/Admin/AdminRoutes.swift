@@ -1,60 +1,98 @@
+import Archiving
 import EventModel
 import NodeSettings
 import SansIO
 
-/// The role that each route of the admin API requires. Whatever is not listed requires an operator.
-enum AdminRoutes {
-    /// By method and path. A path that ends with a slash stands for everything below it.
-    private static let roles: [String: AdminRole] = [
-        "GET /metrics": .viewer, "GET /map": .viewer, "POST /overview": .viewer,
-        "GET /accounts": .viewer, "GET /accounts/": .viewer,
-        "GET /iam/": .viewer,
-        "GET /quotas": .viewer, "GET /certificates": .viewer, "POST /console/session": .viewer,
-        "POST /policy/explain": .viewer, "POST /policy/simulate": .viewer,
-        "GET /cluster": .viewer, "GET /cluster/events": .viewer, "GET /cluster/accounts/": .viewer,
-        "GET /cell": .viewer, "GET /cell/members": .viewer, "GET /store": .viewer, "GET /cell/state": .viewer,
-        "GET /drain": .viewer, "GET /backup": .viewer, "GET /moves/": .viewer, "GET /replays/": .viewer,
-        "GET /drain/": .viewer, "GET /doctor": .viewer,
-        "GET /edges": .viewer, "GET /edges/revocations": .viewer, "GET /load": .viewer,
-        "GET /encryption": .viewer, "GET /encryption/check": .viewer,
-        // These show the contents of events.
-        "GET /explain/": .operator, "POST /tail": .operator, "POST /archives/export": .operator,
-        "POST /dead-letters": .operator,
-        // These change something.
-        "POST /iam/keys": .operator,
-        "POST /cluster/leave": .operator, "POST /cluster/keys": .operator,
-        "POST /cell/members": .operator, "POST /cell/hand-over": .operator,
-        "POST /drain": .operator, "POST /backup": .operator, "POST /moves": .operator, "POST /replays": .operator,
-        "POST /archives/import": .operator, "POST /config/reload": .operator, "POST /store/scrub": .operator,
-        "POST /drain/": .operator, "POST /cell/invitations": .operator,
-        "POST /edges/invitations": .operator, "POST /edges/revocations": .operator,
-        "POST /encryption/enable": .operator, "POST /encryption/rotate": .operator,
-        // The command asks for the status first, so a viewer is refused before any file changes.
-        "GET /purges/": .operator, "POST /purges": .operator,
-    ]
+/// The routes of the admin API (docs/reference/admin-api.md), each with its request, response, role and audit rule.
+package struct AdminRoutes: Sendable {
+    package typealias Route = AdminRoute
+    package typealias Page<Output: AdminOutput> = AdminRoute<NoInput, Output>
 
-    /// The method and the path of a request. HEAD counts as GET.
-    static func route(of request: HTTPRequest) -> String {
-        "\(request.method == "HEAD" ? "GET" : request.method) \(request.target.prefix { $0 != "?" })"
-    }
+    let livez: Page<HTTPResponse> = .init("GET /livez", nil, audit: .never)
+    let readyz: Page<HTTPResponse> = .init("GET /readyz", nil, audit: .never)
+    let metrics: Page<HTTPResponse> = .init("GET /metrics", .viewer, audit: .never)
+    let quotas: Page<JSONObject> = .init("GET /quotas", .viewer, audit: .never)
+    let certificates: Page<JSONObject> = .init("GET /certificates", .viewer, audit: .never)
+    let consoleSession: Page<JSONObject> = .init("POST /console/session", .viewer, audit: .never)
+    package let doctor: Page<Diagnosis> = .init("GET /doctor", .viewer, audit: .never)
+    package let reload: Route<ReloadInput, ReloadView> = .init("POST /config/reload", .operator, audit: .change)
 
-    /// Whether a request is a health probe, which needs no credentials.
-    static func isProbe(_ request: HTTPRequest) -> Bool { ["GET /livez", "GET /readyz"].contains(route(of: request)) }
+    package let map: Route<BusMapFilter, MapView> = .init("GET /map", .viewer, audit: .never)
+    package let overview: Route<OverviewInput, JSONObject> = .init("POST /overview", .viewer, audit: .never)
+    package let access: Route<AccessInput, AccessView> = .init("POST /policy/explain", .viewer, audit: .never)
+    package let simulate: Route<WalkInput, WalkView> = .init("POST /policy/simulate", .viewer, audit: .never)
 
-    /// The entry of the table that covers a request; nil if there is none.
-    static func entry(for request: HTTPRequest) -> String? {
-        let route = route(of: request)
-        return roles.keys.first { $0.hasSuffix("/") ? route.hasPrefix($0) : route == $0 }
-    }
+    package let accounts: Page<AccountsView> = .init("GET /accounts", .viewer, audit: .never)
+    package let account: Route<AccountID, AccountView> = .init("GET /accounts/ID", .viewer, audit: .never)
+    package let identities: Route<String, IdentitiesView> = .init("GET /iam/ACCOUNT", .viewer, audit: .never)
+    package let changeKey: Route<KeyInput, KeyView> = .init("POST /iam/keys", .operator, audit: .change)
+    package let move: Route<MoveInput, MoveView> = .init("POST /moves", .operator, audit: .change)
+    package let moveStatus: Route<AccountID, MoveView> = .init("GET /moves/ACCOUNT", .viewer, audit: .never)
+    package let purge: Route<PurgeInput, PurgeView> = .init("POST /purges", .operator, audit: .change)
+    /// The command asks for the status first, so a viewer is refused before any file changes.
+    package let purgeStatus: Route<AccountID, PurgeView> = .init("GET /purges/ACCOUNT", .operator, audit: .never)
 
-    static func role(for request: HTTPRequest) -> AdminRole {
-        guard let entry = entry(for: request) else { return .operator }
-        // Listing the queues and counting their letters shows no events.
-        if entry == "POST /dead-letters", let body = request.jsonBody,
-            body["action"] == nil || body["action"]?.string == "count"
-        {
-            return .viewer
-        }
-        return roles[entry] ?? .operator
-    }
+    package let cell: Page<CellView> = .init("GET /cell", .viewer, audit: .never)
+    package let cellState: Page<CellStateView> = .init("GET /cell/state", .viewer, audit: .never)
+    package let members: Page<CellView> = .init("GET /cell/members", .viewer, audit: .never)
+    package let changeMembers: Route<MembersInput, ChangeView> = .init("POST /cell/members", .operator, audit: .change)
+    package let handOver: Route<HandOverInput, ChangeView> = .init("POST /cell/hand-over", .operator, audit: .change)
+    package let invite: Route<InviteInput, InviteView> = .init("POST /cell/invitations", .operator, audit: .change)
+
+    package let drain: Route<DrainInput, DrainView> = .init("POST /drain", .operator, audit: .change)
+    package let drainNode: Route<DrainInput, DrainView> = .init("POST /drain/node", .operator, audit: .change)
+    package let drainCell: Route<DrainInput, DrainView> = .init("POST /drain/cell", .operator, audit: .change)
+    package let drainStatus: Page<DrainView> = .init("GET /drain", .viewer, audit: .never)
+    package let nodeDrainStatus: Page<DrainView> = .init("GET /drain/node", .viewer, audit: .never)
+    package let cellDrainStatus: Page<DrainView> = .init("GET /drain/cell", .viewer, audit: .never)
+
+    package let store: Page<StoreView> = .init("GET /store", .viewer, audit: .never)
+    package let scrub: Route<ScrubInput, StoreView> = .init("POST /store/scrub", .operator, audit: .change)
+    package let backup: Route<BackupInput, BackupView> = .init("POST /backup", .operator, audit: .change)
+    package let backupStatus: Page<BackupView> = .init("GET /backup", .viewer, audit: .never)
+    package let encryption: Page<EncryptionView> = .init("GET /encryption", .viewer, audit: .never)
+    package let checkRootKey: Page<EncryptionView> = .init("GET /encryption/check", .viewer, audit: .never)
+    package let encrypt: Route<ForceInput, EncryptionView> = .init("POST /encryption/enable", .operator, audit: .change)
+    package let rotate: Route<ForceInput, EncryptionView> = .init("POST /encryption/rotate", .operator, audit: .change)
+
+    package let load: Page<CellLoad> = .init("GET /load", .viewer, audit: .never)
+    package let cluster: Page<ClusterView> = .init("GET /cluster", .viewer, audit: .never)
+    let host: Route<AccountID, JSONObject> = .init("GET /cluster/accounts/ID", .viewer, audit: .never)
+    package let changes: Route<ChangesInput, ChangesView> = .init("GET /cluster/events", .viewer, audit: .never)
+    package let leave: Route<LeaveInput, JSONObject> = .init("POST /cluster/leave", .operator, audit: .change)
+    package let changeRing: Route<RingInput, JSONObject> =
+        .init("POST /cluster/keys", .operator, audit: .init(hide: { $0.add = nil }))
+
+    package let edges: Page<EdgeListing> = .init("GET /edges", .viewer, audit: .never)
+    package let inviteEdge: Route<EdgeInput, InviteView> = .init("POST /edges/invitations", .operator, audit: .change)
+    package let revoke: Route<RevokeInput, RevokeView> = .init("POST /edges/revocations", .operator, audit: .change)
+    package let revocations: Page<RevocationsView> = .init("GET /edges/revocations", .viewer, audit: .never)
+
+    package let replay: Route<ReplayInput, ReplayView> = .init("POST /replays", .operator, audit: .change)
+    package let replayStatus: Route<String, ReplayView> =
+        .init("GET /replays/REGION/ACCOUNT/NAME", .viewer, audit: .never)
+    package let importEvents: Route<EventLines<ImportHead>, ImportView> =
+        .init("POST /archives/import", .operator, audit: .change)
+
+    // These show events. Only the first page is recorded: records of all pages would crowd out those of changes.
+    package let explain: Route<String, JSONObject> =
+        .init("GET /explain/ID", .operator, audit: .init(effect: { _ in .readsEvents }))
+    package let exportEvents: Route<ExportInput, EventLines<ExportHead>> =
+        .init("POST /archives/export", .operator, audit: .init(effect: { $0?.cursor == nil ? .readsEvents : .none }))
+    package let tail: Route<TailInput, TailView> = .init(
+        "POST /tail",
+        .operator,
+        audit: .init(effect: { $0?.id == nil ? .readsEvents : .none }, hide: { $0.pattern = nil })
+    )
+    package let letters: Route<LetterInput, JSONObject> = .init(
+        "POST /dead-letters",
+        .operator,
+        audit: .init(
+            effect: { $0?.isChange == true ? .change : $0?.beginsToPeek == true ? .readsEvents : .none },
+            hide: { ($0.limit, $0.after, $0.end, $0.remoteEnd) = (nil, nil, nil, nil) },
+            // A redrive waits until there is room, and asks again and again.
+            isIdle: { $0["done"]?.integer == 0 }
+        ),
+        viewerMay: { $0.action == nil || $0.action == "count" }
+    )
 }

@@ -6,102 +6,128 @@ import StorePorts
 
 /// `/archives/export` and `/archives/import`, which `busbar archive` asks. Events are lines of JSON; the first line of a body
 /// is an object about the others.
-package struct ArchiveEndpoints {
+struct ArchiveEndpoints {
     let router: EventRouter
-    /// The content type of JSON Lines. As with JSON, a page in a browser cannot send it to another origin.
-    package static let linesType = "application/x-ndjson"
 
-    /// Answers a POST for one of the two paths; false for any other request.
-    func answer(_ request: HTTPRequest, _ reply: any HTTPReply) -> Bool {
-        guard request.method == "POST" else { return false }
-        switch request.target {
-        case "/archives/export": export(request, reply)
-        case "/archives/import": importEvents(request, reply)
-        default: return false
-        }
-        return true
+    func serve(_ routes: AdminDispatcher) {
+        routes.serve(\.exportEvents, export)
+        routes.serve(\.importEvents, importEvents)
     }
 
     /// Finds an archive by its ARN, or by a name that only one archive of this cell has.
-    static func find(_ text: String, in state: CatalogState) throws(ReplayFault) -> ArchiveAddress {
+    static func find(_ text: String, in state: CatalogState) throws -> ArchiveAddress {
         if let address = ArchiveAddress(arn: text), state.archive(address) != nil { return address }
         let found = state.archives.keys.filter { $0.name == text }.sorted { $0.arn < $1.arn }
-        guard let first = found.first else { throw ReplayFault("Archive \(text) does not exist.") }
+        guard let first = found.first else { throw AdminRefusal("Archive \(text) does not exist.") }
         guard found.count == 1 else {
             let names = found.prefix(10).map(\.arn).joined(separator: ", ")
-            throw ReplayFault("There are several archives with the name \(text). Name one by its ARN: \(names)")
+            throw AdminRefusal("There are several archives with the name \(text). Name one by its ARN: \(names)")
         }
         return first
     }
 
-    private func export(_ request: HTTPRequest, _ reply: any HTTPReply) {
-        let body = request.jsonBody ?? [:]
-        let time = { (name: String) in body[name]?.integer.map { Timestamp(milliseconds: Int64($0)) } }
-        let address: ArchiveAddress
-        do throws(ReplayFault) {
-            address = try Self.find(body["archive"]?.string ?? "", in: router.catalog.state)
-        } catch {
-            return MaintenanceEndpoints.refuse(error.text, reply)
-        }
-        guard let archive = router.catalog.state.archive(address) else { return }
+    private func export(_ input: ExportInput, _ reply: AdminReply<EventLines<ExportHead>>) throws {
+        let state = router.catalog.state
+        guard let archive = state.archive(try Self.find(input.archive ?? "", in: state)) else { return }
         router.exportEvents(
             of: archive,
-            from: time("from") ?? Timestamp(milliseconds: .min),
-            before: time("before") ?? .distantFuture,
-            after: body["after"]?.string.flatMap { ArchiveCursor($0) }
+            from: Timestamp(milliseconds: Int64(input.from ?? .min)),
+            before: input.before.map { Timestamp(milliseconds: Int64($0)) } ?? .distantFuture,
+            after: input.cursor
         ) { result in
             switch result {
-            case .failure(let error): MaintenanceEndpoints.refuse(error.reason, status: 500, reply)
-            case .success(let page): reply.send(Self.response(page))
+            case .failure(let error): reply.refuse(error.reason, status: 500)
+            case .success(let page):
+                let head = ExportHead(damage: page.damage, cursor: page.cursor?.description)
+                reply.send(EventLines(head: head, events: Self.lines(page)[...]))
             }
         }
     }
 
-    private static func response(_ page: ArchivePage) -> HTTPResponse {
-        var head: JSONObject = ["damage": .array(page.damage.map(JSONValue.string))]
-        head["cursor"] = page.cursor.map { .string($0.description) }
-        var body = JSONValue.object(head).bytes
-        body.reserveCapacity(page.events.reduce(body.count + 1) { $0 + $1.envelope.count + 1 })
-        body.append(0x0A)
+    private static func lines(_ page: ArchivePage) -> [UInt8] {
+        var body: [UInt8] = []
+        body.reserveCapacity(page.events.reduce(0) { $0 + $1.envelope.count + 1 })
         for event in page.events {
             // Outside of strings, which have none, the end of a line is only white space.
             let hasLines = event.envelope.contains { $0 == 0x0A || $0 == 0x0D }
             body += hasLines ? event.envelope.map { $0 == 0x0A || $0 == 0x0D ? 0x20 : $0 } : event.envelope
             body.append(0x0A)
         }
-        return HTTPResponse(status: 200, headers: [HTTPField("content-type", linesType)], body: body)
+        return body
     }
 
-    private func importEvents(_ request: HTTPRequest, _ reply: any HTTPReply) {
-        let lines = request.body.split(separator: 0x0A, omittingEmptySubsequences: false)
-        guard request.header("content-type") == Self.linesType, let first = lines.first,
-            let head = (try? JSONValue(parsing: Array(first)))?.object
-        else {
-            let text = "the body must be lines of JSON, sent as \(Self.linesType); the first is {\"archive\": ARCHIVE}"
-            return MaintenanceEndpoints.refuse(text, reply)
-        }
-        let address: ArchiveAddress
-        do throws(ReplayFault) {
-            address = try Self.find(head["archive"]?.string ?? "", in: router.catalog.state)
-        } catch {
-            return MaintenanceEndpoints.refuse(error.text, reply)
-        }
+    private func importEvents(_ input: EventLines<ImportHead>, _ reply: AdminReply<ImportView>) throws {
         router.importEvents(
-            Array(lines.dropFirst()),
-            firstLine: min(max(1, head["firstLine"]?.integer ?? 1), 1 << 40),
-            into: address
+            input.events.split(separator: 0x0A, omittingEmptySubsequences: false),
+            firstLine: min(max(1, input.head.firstLine ?? 1), 1 << 40),
+            into: try Self.find(input.head.archive ?? "", in: router.catalog.state)
         ) { result in
             switch result {
-            case .failure(let fault): MaintenanceEndpoints.refuse(fault.text, reply)
-            case .success(let count): reply.send(AdminResponse.json(["events": .integer(count)]))
+            case .failure(let fault): reply.refuse(fault.text)
+            case .success(let count): reply.send(ImportView(events: count))
             }
         }
     }
 }
 
-/// Why a request about archives and replays is refused, for a person.
-struct ReplayFault: Error {
-    let text: String
+/// Events as lines of JSON, after a line about them.
+package struct EventLines<Head: JSONFields>: AdminInput, AdminOutput {
+    /// As with JSON, a page in a browser cannot send this type to another origin.
+    private static var type: String { "application/x-ndjson" }
 
-    init(_ text: String) { self.text = text }
+    package let head: Head
+    package let events: ArraySlice<UInt8>
+
+    package init(head: Head, events: ArraySlice<UInt8>) { (self.head, self.events) = (head, events) }
+
+    private init?(_ body: [UInt8]) {
+        let first = body.prefix { $0 != 0x0A }
+        guard let object = try? JSONValue(parsing: Array(first)).object, let head = try? Head(json: object) else {
+            return nil
+        }
+        self.init(head: head, events: body.dropFirst(first.count + 1))
+    }
+
+    package init(_ request: HTTPRequest, rest: String) throws {
+        guard request.header("content-type") == Self.type, let lines = Self(request.body) else {
+            throw AdminRefusal(
+                #"the body must be lines of JSON, sent as \#(Self.type); the first is {"archive": ARCHIVE}"#
+            )
+        }
+        self = lines
+    }
+
+    package init(response: HTTPResponse) throws {
+        guard response.body.contains(0x0A), let lines = Self(response.body) else { throw JSONTree.Mismatch() }
+        self = lines
+    }
+
+    private var bytes: [UInt8] { JSONValue.object(head.json).bytes + [0x0A] + events }
+    package var payload: (type: String, bytes: [UInt8])? { (Self.type, bytes) }
+    package var parameters: JSONObject? { head.json }
+    package var response: HTTPResponse {
+        .init(status: 200, headers: [HTTPField("content-type", Self.type)], body: bytes)
+    }
+}
+
+package struct ExportInput: AdminBody {
+    package static func object(in request: HTTPRequest) -> JSONObject? { request.jsonBody ?? [:] }
+    package var archive, after: String?
+    package var from, before: Int?
+
+    var cursor: ArchiveCursor? { after.flatMap { ArchiveCursor($0) } }
+}
+
+package struct ExportHead: JSONFields {
+    package var damage: [String]
+    package var cursor: String?
+}
+
+package struct ImportHead: JSONFields {
+    package var archive: String?
+    package var firstLine: Int?
+}
+
+package struct ImportView: AdminView {
+    package var events: Int
 }

@@ -1,5 +1,5 @@
 /// The response to `GET /load`: the work that a cell has done for each account, and which accounts it could host.
-package struct CellLoad: JSONRecord, Sendable {
+package struct CellLoad: AdminOutput, JSONRecord {
     package struct Account: Codable, Sendable {
         package var id: String
         /// API calls, accepted events and deliveries since the leader began to serve.

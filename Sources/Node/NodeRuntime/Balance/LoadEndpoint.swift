@@ -15,9 +15,9 @@ struct LoadEndpoint {
     let members: () -> [AdvertisedMember]
     let epoch: String = UUID().uuidString
 
-    func answer(_ request: HTTPRequest, _ reply: any HTTPReply) {
+    func answer(_: NoInput, _ reply: AdminReply<CellLoad>) {
         guard cluster.configuration.role == .core, let file else {
-            return MaintenanceEndpoints.refuse("the accounts of an edge are not balanced", status: 409, reply)
+            return reply.refuse("the accounts of an edge are not balanced", status: 409)
         }
         let (router, members) = (cluster.router, members())
         let silent = members.first { $0.certificate == nil }.map { "its member \($0.name) has not responded" }
@@ -38,11 +38,7 @@ struct LoadEndpoint {
                 return account
             }
         )
-        side.run { [books = router.books] in
-            Self.complete(load, books: books, file: file).jsonBytes
-        } then: {
-            reply.send(HTTPResponse(status: 200, headers: [HTTPField("content-type", "application/json")], body: $0))
-        }
+        reply.send(on: side) { [books = router.books] in Self.complete(load, books: books, file: file) }
     }
 
     /// Adds the counters of the buses, and what the files say about the accounts.

@@ -68,7 +68,9 @@ final class CellEntrance {
         api.mayAnswer = mayAnswer
         admin.mayAnswer = mayAnswer
         let pages = CellPages(control, clock: clock) { [weak admin] in admin?.isServing ?? false }
-        pages.store = StoreEndpoints(integrity: setup.integrity)
+        pages.routes.audit = { [weak self] in self?.core?.admin.changes }
+        StoreEndpoints(integrity: setup.integrity).serve(pages.routes)
+        state.serve(pages.routes) { [weak self] in self?.core != nil }
         pages.isDraining = { [weak self] in self?.core?.router.isDraining }
         pages.addMetrics = { [weak self] page in
             page.add(setup.integrity.status)
@@ -77,11 +79,7 @@ final class CellEntrance {
             guard let certificates = self?.certificates, !certificates.isEmpty else { return }
             page.add(certificates.map(\.status), now: .system)
         }
-        admin.pages = { [weak self] request, reply in
-            let reply = self?.core?.admin.changes?.recorded(request, reply) ?? reply
-            if self?.state.answer(request, reply, isLeader: self?.core != nil) == true { return true }
-            return pages.answer(request, reply)
-        }
+        admin.pages = { pages.routes.answer($0, $1) }
         relay.onFailure = { [log = setup.log] error in
             log.notice("the leader accepts no requests at the moment", metadata: ["reason": "\(error)"])
         }

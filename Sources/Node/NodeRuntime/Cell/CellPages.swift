@@ -13,8 +13,7 @@ import SansIO
 final class CellPages {
     /// Adds what else a standby knows to its metrics, such as its certificates.
     var addMetrics: ((inout MetricsPage) -> Void)?
-    /// Answers for this member's own store.
-    var store: StoreEndpoints?
+    let routes: AdminDispatcher = AdminDispatcher()
     /// Whether the cell refuses new events; nil on a standby.
     var isDraining: () -> Bool? = { nil }
 
@@ -28,110 +27,82 @@ final class CellPages {
     /// - Parameters:
     ///   - control: the member.
     ///   - clock: the time of the shard.
-    ///   - isServing: whether the node's own endpoints answer ``answer(_:_:)`` leaves to them, because the member is active.
+    ///   - isServing: whether the node's own endpoints answer, because the member is active.
     init(_ control: any CellControl, clock: any ClockPort, isServing: @escaping () -> Bool) {
         self.control = control
         self.clock = clock
         self.isServing = isServing
-    }
-
-    /// Answers a request; false if the node itself or the active member has to.
-    func answer(_ request: HTTPRequest, _ reply: any HTTPReply) -> Bool {
-        if store?.answer(request, reply) == true { return true }
-        let status = control.status
-        let path = request.target.prefix { $0 != "?" }
-        switch (request.method, path) {
-        case ("GET", "/cell"): sendStatus(reply)
-        case ("GET", "/cell/members") where status.isActive: control.probe { [self] in sendStatus(reply) }
-        case ("POST", "/cell/members") where status.isActive: changeMembers(request, status, reply)
-        case ("POST", "/cell/hand-over") where status.isActive:
-            control.probe { [self] in handOver(request, control.status, reply) }
-        case ("GET", _), ("HEAD", _): return answerHealth(path, status, reply)
-        default: return false
+        routes.serve(\.cell) { [unowned self] in $1.send(view) }
+        routes.serve(\.members, if: { _ in control.status.isActive }) { [unowned self] _, reply in
+            control.probe { [self] in reply.send(view) }
         }
-        return true
-    }
-
-    private func sendStatus(_ reply: any HTTPReply) {
-        var view = control.status.json
-        view["draining"] = isDraining().map(JSONValue.bool)
-        view["serving"] = .bool(isServing())
-        reply.send(AdminResponse.json(view))
-    }
-
-    private func answerHealth(_ path: Substring, _ status: CellStatus, _ reply: any HTTPReply) -> Bool {
-        guard ["/livez", "/readyz", "/metrics"].contains(path), !isServing() else { return false }
-        switch path {
-        case "/livez": reply.send(AdminResponse.text(200, "ok\n"))
-        case "/readyz":
-            let reason = status.reasonNotReady
+        routes.serve(\.changeMembers, if: { _ in control.status.isActive }) { [unowned self] input, reply in
+            switch (input.add, input.remove) {
+            case (let member?, nil): add(member.name, member.address, control.status, reply)
+            case (nil, let name?): remove(name, control.status, reply)
+            default: reply.refuse(MembersInput.usage)
+            }
+        }
+        routes.serve(\.handOver, if: { _ in control.status.isActive }) { [unowned self] input, reply in
+            control.probe { [self] in handOver(to: input.to, control.status, reply) }
+        }
+        routes.serve(\.livez, if: { _ in !isServing() }) { $1.send(AdminResponse.text(200, "ok\n")) }
+        routes.serve(\.readyz, if: { _ in !isServing() }) { _, reply in
+            let reason = control.status.reasonNotReady
             reply.send(AdminResponse.text(reason == nil ? 200 : 503, (reason ?? "ok") + "\n"))
-        default:
+        }
+        routes.serve(\.metrics, if: { _ in !isServing() }) { [unowned self] _, reply in
             var page = MetricsPage()
-            page.add(status)
+            page.add(control.status)
             addMetrics?(&page)
             page.add(ProcessFigures.current())
             reply.send(page.response)
         }
-        return true
     }
 
-    private func changeMembers(_ request: HTTPRequest, _ status: CellStatus, _ reply: any HTTPReply) {
-        let body = request.jsonBody
-        if let name = body?["remove"]?.string, body?.members.count == 1 { return remove(name, status, reply) }
-        if let member = body?["add"]?.object, body?.members.count == 1, let name = member["name"]?.string,
-            let address = member["address"]?.string
-        {
-            return add(name, address, status, reply)
-        }
-        let text =
-            #"the body must be {"add": {"name": NAME, "address": HOST:PORT}} or {"remove": NAME}, sent as application/json"#
-        MaintenanceEndpoints.refuse(text, reply)
+    private var view: CellView {
+        var view = control.status.view
+        (view.draining, view.serving) = (isDraining(), isServing())
+        return view
     }
 
-    private func add(_ name: String, _ address: String, _ status: CellStatus, _ reply: any HTTPReply) {
+    private func add(_ name: String, _ address: String, _ status: CellStatus, _ reply: AdminReply<ChangeView>) {
         guard NodeIdentity(authority: "d", cell: "c", node: name) != nil else {
-            return MaintenanceEndpoints.refuse("'\(name)' is no name of a node", reply)
+            return reply.refuse("'\(name)' is no name of a node")
         }
         guard let endpoint = NodeEndpoint(text: address) else {
             let text = "'\(address)' is no address of a peer listener, which looks like 10.0.0.4:7401"
-            return MaintenanceEndpoints.refuse(text, reply)
+            return reply.refuse(text)
         }
         if let member = status.members.first(where: { $0.member.name == name || $0.member.endpoint == endpoint })?
             .member
         {
             let text =
                 "\(member.name) at \(member.endpoint) is a member already; remove it first if its machine is another one"
-            return MaintenanceEndpoints.refuse(text, status: 409, reply)
+            return reply.refuse(text, status: 409)
         }
         let member = CellSettings.Member(name: name, endpoint: endpoint)
         control.add(member, completion: completion("\(name) is a member now.", "\(name) is being added.", reply))
     }
 
-    private func remove(_ name: String, _ status: CellStatus, _ reply: any HTTPReply) {
+    private func remove(_ name: String, _ status: CellStatus, _ reply: AdminReply<ChangeView>) {
         guard isMember(name, of: status, reply) else { return }
         guard name != status.active else {
             let text = "\(name) is the leader; hand over first, with busbar cell hand-over"
-            return MaintenanceEndpoints.refuse(text, status: 409, reply)
+            return reply.refuse(text, status: 409)
         }
-        if let reason = status.needFor(name) { return MaintenanceEndpoints.refuse(reason, status: 409, reply) }
+        if let reason = status.needFor(name) { return reply.refuse(reason, status: 409) }
         control.remove(
             name,
             completion: completion("\(name) is no longer a member.", "\(name) is being removed.", reply)
         )
     }
 
-    private func handOver(_ request: HTTPRequest, _ status: CellStatus, _ reply: any HTTPReply) {
-        guard let body = request.jsonBody,
-            body.members.isEmpty || body.members.count == 1 && body["to"]?.string != nil
-        else {
-            return MaintenanceEndpoints.refuse(#"the body must be {"to": NAME} or {}, sent as application/json"#, reply)
-        }
-        let name = body["to"]?.string
+    private func handOver(to name: String?, _ status: CellStatus, _ reply: AdminReply<ChangeView>) {
         if let name {
             guard isMember(name, of: status, reply) else { return }
             guard name != status.active else {
-                return MaintenanceEndpoints.refuse("\(name) is already the leader", status: 409, reply)
+                return reply.refuse("\(name) is already the leader", status: 409)
             }
         }
         let heirs = status.members.filter { !$0.isActive && $0.member.votes && (name == nil || name == $0.member.name) }
@@ -139,34 +110,54 @@ final class CellPages {
             let reason = heirs.compactMap { heir in status.objection(to: heir).map { "\(heir.member.name) \($0)" } }
             let text =
                 reason.isEmpty ? "no other member could become the leader yet" : reason.joined(separator: ", and ")
-            return MaintenanceEndpoints.refuse(text, status: 409, reply)
+            return reply.refuse(text, status: 409)
         }
         control.handOver(to: name) { problem in
-            if let problem { return MaintenanceEndpoints.refuse(problem, status: 409, reply) }
+            if let problem { return reply.refuse(problem, status: 409) }
             let text = "\(name ?? "Another member") is asked to become the leader."
-            reply.send(AdminResponse.json(["done": false, "text": .string(text)]))
+            reply.send(ChangeView(done: false, text: text))
         }
     }
 
-    private func isMember(_ name: String, of status: CellStatus, _ reply: any HTTPReply) -> Bool {
+    private func isMember(_ name: String, of status: CellStatus, _ reply: AdminReply<ChangeView>) -> Bool {
         let names = status.members.map(\.member.name)
         if names.contains(name) { return true }
         let text = "the cell has no member \(name); its members are \(names.joined(separator: ", "))"
-        MaintenanceEndpoints.refuse(text, status: 404, reply)
+        reply.refuse(text, status: 404)
         return false
     }
 
     /// Answers when a change is done, or after a while that it is under way. A new member may have to fetch everything first.
-    private func completion(_ done: String, _ begun: String, _ reply: any HTTPReply) -> (String?) -> Void {
-        let timer = clock.schedule(after: Self.patience) {
-            reply.send(AdminResponse.json(["done": false, "text": .string(begun)]))
-        }
+    private func completion(_ done: String, _ begun: String, _ reply: AdminReply<ChangeView>) -> (String?) -> Void {
+        let timer = clock.schedule(after: Self.patience) { reply.send(ChangeView(done: false, text: begun)) }
         return { [clock] problem in
             clock.cancel(timer)
-            if let problem { return MaintenanceEndpoints.refuse(problem, status: 409, reply) }
-            reply.send(AdminResponse.json(["done": true, "text": .string(done)]))
+            if let problem { return reply.refuse(problem, status: 409) }
+            reply.send(ChangeView(done: true, text: done))
         }
     }
+}
+
+package struct MembersInput: AdminBody {
+    package struct Member: JSONFields {
+        package var name, address: String
+    }
+
+    package static let usage: String = usage(#"{"add": {"name": NAME, "address": HOST:PORT}} or {"remove": NAME}"#)
+    package static let isClosed: Bool = true
+    package var add: Member?
+    package var remove: String?
+}
+
+package struct HandOverInput: AdminBody {
+    package static let usage: String = usage(#"{"to": NAME} or {}"#)
+    package static let isClosed: Bool = true
+    package var to: String?
+}
+
+package struct ChangeView: AdminView {
+    package var done: Bool
+    package var text: String
 }
 
 extension CellStatus {

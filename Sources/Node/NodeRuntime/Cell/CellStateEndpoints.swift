@@ -82,44 +82,32 @@ final class CellStateEndpoints {
         }
     }
 
-    /// Responds to the admin requests that are about this member's files; false for all others.
-    func answer(_ request: HTTPRequest, _ reply: any HTTPReply, isLeader: Bool) -> Bool {
-        switch AdminRoutes.route(of: request) {
-        case "GET /cell/state": describe(reply)
-        case "POST /config/reload" where request.header("content-type") == "application/json":
-            let (named, node) = (request.jsonBody?["overwriteFrom"], setup.configuration.node)
+    /// Adds the admin routes that are about this member's files.
+    func serve(_ routes: AdminDispatcher, isLeader: @escaping () -> Bool) {
+        routes.serve(\.cellState, describe)
+        routes.serve(\.reload, if: { $0 != nil && ($0?.overwriteFrom != nil || !isLeader()) }) { [self] input, reply in
+            let (named, node) = (input.overwriteFrom, setup.configuration.node)
             guard named == nil || named?.string == node else {
-                MaintenanceEndpoints.refuse("overwriteFrom must name the member that responds, \(node)", reply)
-                return true
+                return reply.refuse("overwriteFrom must name the member that responds, \(node)")
             }
-            if isLeader {
-                guard named != nil else { return false }
-                reload(overwrites: true, after: nil, reply)
-            } else {
-                // The leader goes first: it authorizes the caller too, and reads its own files.
-                var plain = request
-                plain.body = Array("{}".utf8)
-                let next = LeaderReply { [weak self] in self?.reload(overwrites: named != nil, after: $0, reply) }
-                relay.pass(plain, from: .admin, next)
-            }
-        default: return false
+            if isLeader() { return reload(overwrites: true, after: nil, reply) }
+            // The leader goes first: it authorizes the caller too, and reads its own files.
+            let next = LeaderReply { [self] in reload(overwrites: named != nil, after: $0, reply) }
+            relay.pass(reply.head, from: .admin, next)
         }
-        return true
     }
 
-    private func reload(overwrites: Bool, after leader: HTTPResponse?, _ reply: any HTTPReply) {
+    private func reload(overwrites: Bool, after leader: HTTPResponse?, _ reply: AdminReply<ReloadView>) {
         if let leader, leader.status != 200 {
             // Users and certificates can be revoked on a standby whose leader is away or has other users.
-            withState({ $0.reloadOwnSettings() }, then: { _ in reply.send(leader) })
+            withState({ $0.reloadOwnSettings() }, then: { _ in reply.relay(leader) })
             return
         }
         let side = SideWork(eventLoop: setup.shard)
         let isQueued = reload(overwrites: overwrites) { report in
-            side.run({ AdminResponse.json(report.adding(leader: leader?.body).json) }, then: { reply.send($0) })
+            reply.send(on: side) { report.adding(leader: leader).view }
         }
-        if !isQueued {
-            MaintenanceEndpoints.refuse("too many reloads wait, or the node is stopping", status: 503, reply)
-        }
+        if !isQueued { reply.refuse(ReloadEndpoint.busy) }
     }
 
     private func reload(overwrites: Bool, completion: @escaping (ReloadReport) -> Void) -> Bool {
@@ -129,17 +117,14 @@ final class CellStateEndpoints {
         } ?? false
     }
 
-    private func describe(_ reply: any HTTPReply) {
-        withState { state -> JSONObject in
-            [
-                "node": .string(state.files.configuration.node),
-                "revision": state.version.map { .integer($0.revision) } ?? .null,
-                "differences": .array((state.differences + state.writeFailures).map(JSONValue.string)),
-            ]
+    private func describe(_: NoInput, _ reply: AdminReply<CellStateView>) {
+        withState { state -> CellStateView in
+            let (node, revision) = (state.files.configuration.node, state.version.map { Int($0.revision) })
+            return CellStateView(node: node, revision: revision, differences: state.differences + state.writeFailures)
         } then: { result in
             switch result {
-            case .success(let view): reply.send(AdminResponse.json(view))
-            case .failure(let error): MaintenanceEndpoints.refuse("\(error)", status: 503, reply)
+            case .success(let view): reply.send(view)
+            case .failure(let error): reply.refuse("\(error)", status: 503)
             }
         }
     }
@@ -151,6 +136,12 @@ final class CellStateEndpoints {
         guard let service else { return completion(.failure(StateFailure.unavailable("the member is starting"))) }
         setup.shard.makeFutureWithTask { try await service.withState(work) }.assumeIsolated().whenComplete(completion)
     }
+}
+
+package struct CellStateView: AdminView {
+    package var node: String
+    @Nullable package var revision: Int?
+    var differences: [String]
 }
 
 /// Receives the leader's response to a relayed request.

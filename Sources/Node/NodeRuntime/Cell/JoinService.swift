@@ -47,18 +47,11 @@ final class JoinService {
         invitations.pending(now: core.router.now).compactMap { _, use in obstacles[use.node].map { (use.node, $0) } }
     }
 
-    /// Answers `POST /cell/invitations`.
-    func invite(_ request: HTTPRequest, _ reply: any HTTPReply) {
-        let name = request.jsonBody?["node"]?.string
-        guard let body = request.jsonBody, body.members.count == (name == nil ? 1 : 2),
-            let seconds = body["seconds"]?.integer, Self.lifetimes.contains(seconds)
-        else {
-            let text =
-                #"the body must be {"seconds": 1 to 86400}, optionally with "node": NAME, sent as application/json"#
-            return MaintenanceEndpoints.refuse(text, reply)
-        }
+    func invite(_ input: InviteInput, _ reply: AdminReply<InviteView>) throws {
+        let (name, seconds) = (input.node, input.seconds)
+        guard Self.lifetimes.contains(seconds) else { return reply.refuse(InviteInput.usage) }
         if let name, setup.identities.uri(of: name) == nil {
-            return MaintenanceEndpoints.refuse("'\(name)' is not a valid node name", reply)
+            return reply.refuse("'\(name)' is not a valid node name")
         }
         var random = SystemRandomNumberGenerator()
         let expires = core.router.now + .seconds(seconds)
@@ -70,27 +63,20 @@ final class JoinService {
             expires: expires,
             using: &random
         )
-        do {
-            try checkRoom(for: name, at: nil)
-            let text = try token.text()
-            let invitation = Invitation(
-                tokenDigest: JoinToken.digest(text),
-                expires: token.expires,
-                issuers: members.map(\.id),
-                invitedBy: request.header(AdminGate.userHeader),
-                node: name
-            )
-            core.store.configure(try invitations.add(invitation, id: token.id, now: core.router.now)) { result in
-                if case .failure(let error) = result {
-                    return MaintenanceEndpoints.refuse("the invitation cannot be stored: \(error)", status: 503, reply)
-                }
-                let end = CivilTime(expires).iso8601
-                reply.send(
-                    AdminResponse.json(["token": .string(text), "id": .string(token.id), "expires": .string(end)])
-                )
+        try checkRoom(for: name, at: nil)
+        let text = try token.text()
+        let invitation = Invitation(
+            tokenDigest: JoinToken.digest(text),
+            expires: token.expires,
+            issuers: members.map(\.id),
+            invitedBy: reply.user,
+            node: name
+        )
+        core.store.configure(try invitations.add(invitation, id: token.id, now: core.router.now)) { result in
+            if case .failure(let error) = result {
+                return reply.refuse("the invitation cannot be stored: \(error)", status: 503)
             }
-        } catch {
-            MaintenanceEndpoints.refuse("\(error)", status: 409, reply)
+            reply.send(InviteView(token: text, id: token.id, expires: CivilTime(expires).iso8601))
         }
     }
 
@@ -212,4 +198,18 @@ final class JoinService {
             log.warning("an invitation cannot be closed; the next leader does it", metadata: ["error": "\(error)"])
         }
     }
+}
+
+package struct InviteInput: AdminBody {
+    package static let usage: String = usage(#"{"seconds": 1 to 86400}, optionally with "node": NAME"#)
+    package static let isClosed: Bool = true
+    package var seconds: Int
+    package var node: String?
+}
+
+package struct InviteView: AdminView {
+    package var token, id: String
+    /// The name of an edge.
+    package var name: String?
+    package var expires: String
 }

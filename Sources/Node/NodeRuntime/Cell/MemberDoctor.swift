@@ -34,7 +34,7 @@ final class MemberDoctor {
     }
 
     /// Answers `GET /doctor`.
-    func answer(_ reply: any HTTPReply) {
+    func answer(_: NoInput, _ reply: AdminReply<Diagnosis>) {
         let (others, own, cell) = (setup.others, setup.configuration.node, setup.configuration.cell)
         var (diagnosis, facts, left) = (Diagnosis(), [String: MemberFacts](), others.count + 1)
         var failures: [Finding] = []
@@ -48,7 +48,7 @@ final class MemberDoctor {
                 failures.contains { $0.check == found.check && $0.subject == found.subject }
             }
             diagnosis.findings += failures + MemberFacts.compare(facts, cell: cell)
-            reply.send(AdminResponse.json(diagnosis.json))
+            reply.send(diagnosis.sorted)
         }
         run.join({ take(own, $0) }, start: examine)
         for other in others {

@@ -17,30 +17,23 @@ struct MemberDrain {
 
     var isDrained: Bool { CellRestart.isDrained.load(ordering: .relaxed) }
 
-    /// Whether a request is about this member. `/drain` names no scope: it starts the drain of a standby, and reads or ends that of a
-    /// drained member. Otherwise it is the leader's.
-    func isMeant(by request: HTTPRequest, isLeader: Bool) -> Bool {
-        switch AdminRoutes.route(of: request) {
-        case "GET /drain/node", "POST /drain/node": true
-        case "GET /drain": isDrained
-        case "POST /drain": isDrained || !isLeader && request.jsonBody?["drain"]?.bool == true
-        default: false
-        }
+    func serve(_ routes: AdminDispatcher, isLeader: @escaping () -> Bool) {
+        routes.serve(\.readyz, if: { _ in isDrained }) { $1.send(AdminResponse.text(503, "draining\n")) }
+        routes.serve(\.nodeDrainStatus) { $1.send(view) }
+        routes.serve(\.drainNode, change)
+        // Without a scope, a request starts the drain of a standby, and reads or ends that of a drained member. Otherwise it is the
+        // leader's.
+        routes.serve(\.drainStatus, if: { _ in isDrained }) { $1.send(view) }
+        routes.serve(\.drain, if: { isDrained || !isLeader() && $0?.drain == true }, change)
     }
 
-    func answer(_ request: HTTPRequest, _ reply: any HTTPReply) {
-        if request.method == "POST" {
-            guard let drain = DrainEndpoint.wish(of: request, reply) else { return }
-            if CellRestart.isDrained.exchange(drain, ordering: .relaxed) != drain {
-                let user = request.header(AdminGate.userHeader) ?? "anonymous"
-                setup.log.notice(
-                    "this member is \(drain ? "drained" : "no longer drained")",
-                    metadata: ["user": "\(user)"]
-                )
-                report()
-            }
+    private func change(_ input: DrainInput, _ reply: AdminReply<DrainView>) {
+        if CellRestart.isDrained.exchange(input.drain, ordering: .relaxed) != input.drain {
+            let state = input.drain ? "drained" : "no longer drained"
+            setup.log.notice("this member is \(state)", metadata: ["user": "\(reply.user ?? "anonymous")"])
+            report()
         }
-        reply.send(AdminResponse.json(view))
+        reply.send(view)
     }
 
     private func report() {
@@ -49,7 +42,7 @@ struct MemberDrain {
     }
 
     /// Has the fields of the leader's view, for the scripts that read them.
-    private var view: JSONObject {
+    private var view: DrainView {
         let status = setup.board.status
         let isDone = !status.isActive && status.active != nil
         let line =
@@ -60,9 +53,13 @@ struct MemberDrain {
             } else {
                 "No other member has become the leader; `busbar cell status` shows why."
             }
-        return [
-            "draining": .bool(isDrained), "done": .bool(isDone), "deliveries": 0, "targets": .array([]),
-            "messages": .array([]), "lines": .array([.string(line)]), "scope": "node", "node": .string(status.node),
-        ]
+        return DrainView(
+            draining: isDrained,
+            done: isDone,
+            deliveries: 0,
+            lines: [line],
+            scope: .node,
+            node: status.node
+        )
     }
 }

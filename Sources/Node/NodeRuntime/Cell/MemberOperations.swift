@@ -18,7 +18,7 @@ final class MemberOperations: HTTPRequestHandler {
     private let setup: CellSetup
     private let front: CellFront
     private let control: CellNodeControl
-    private let drain: MemberDrain
+    private let routes: AdminDispatcher = AdminDispatcher()
     private let file: String?
     /// Nil unless this member leads.
     private var leading: (core: NodeCore, joins: JoinService, placement: LeaderReturn)? {
@@ -34,19 +34,15 @@ final class MemberOperations: HTTPRequestHandler {
         file: String?
     ) {
         (self.setup, self.front, self.control) = (setup, front, control)
-        (drain, self.doctor, self.file) = (MemberDrain(setup, driver), doctor, file)
+        (self.doctor, self.file) = (doctor, file)
+        routes.audit = { [weak self] in self?.leading?.core.admin.changes }
+        routes.serve(\.doctor, doctor.answer)
+        MemberDrain(setup, driver).serve(routes) { control.status.isActive && !front.isHolding }
     }
 
     func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
         let reply = MemberHeader.Reply(reply, member: "\(setup.configuration.cell)/\(setup.configuration.node)")
-        if drain.isMeant(by: request, isLeader: control.status.isActive && !front.isHolding) {
-            return drain.answer(request, leading?.core.admin.changes?.recorded(request, reply) ?? reply)
-        }
-        switch AdminRoutes.route(of: request) {
-        case "GET /readyz" where drain.isDrained: reply.send(AdminResponse.text(503, "draining\n"))
-        case "GET /doctor": doctor.answer(reply)
-        default: front.handle(request, reply)
-        }
+        if !routes.answer(request, reply) { front.handle(request, reply) }
     }
 
     /// Answers a request for one of the paths of ``JoinRequest``.
@@ -84,11 +80,11 @@ final class MemberOperations: HTTPRequestHandler {
             let stored = StoredDrain(drains.first, store: core.store) { [control] in
                 control.status.members.map(\.member.id)
             }
-            core.admin.maintenance?.drain.resume(stored)
+            core.admin.drain?.resume(stored)
             let joins = JoinService(setup, core, control, file: file, entries: invitations)
-            core.admin.routes["POST /cell/invitations"] = { [weak joins] in joins?.invite($0, $1) }
+            core.admin.routes.serve(\.invite) { [weak joins] in try joins?.invite($0, $1) }
             // A standby of an earlier version relays this request.
-            core.admin.routes["GET /doctor"] = { [doctor] in doctor.answer($1) }
+            core.admin.routes.serve(\.doctor, doctor.answer)
             leading = (core, joins, LeaderReturn(setup, core, control, entry: returns.first))
         }.nonisolated()
     }

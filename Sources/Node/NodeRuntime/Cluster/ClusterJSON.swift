@@ -4,50 +4,113 @@ import Membership
 import NodeSettings
 import SansIO
 
-extension [AccountID] {
-    /// The most accounts that a page shows for one node, besides their number.
-    fileprivate static let shownOfANode = 64
+/// The response to `GET /cluster`. A node that takes no part in gossip has no members, and none of the fields after `slowedAccounts`.
+package struct ClusterView: AdminView {
+    /// A member, an edge, or the other end of an uplink.
+    package struct Node: JSONFields {
+        package var node: String
+        package var state, incarnation, since, role, gossip, peer: String?
+        var pressure: Int?
+        package var sponsors: [String]?
+        var version: String?
+        package var accounts: [String] = []
+        package var accountCount: Int?
+        var certificate, certificateEnds: String?
+        var isRevoked: Bool?
+        package var clockAheadSeconds: JSONValue?
+        package var isClockWrong: Bool?
+        package var silentSeconds, waitingEvents: Int?
+    }
 
-    fileprivate var shown: JSONValue { .array(prefix(Self.shownOfANode).map { .string($0.description) }) }
+    /// An address that an edge dials, with the accounts of the node that it leads to.
+    package struct Dialled: JSONFields {
+        package var address: String
+        @Nullable package var node: String?
+        package var isUp: Bool
+        var accounts: [String]
+        package var accountCount: Int
+        package var silentSeconds: Int?
+    }
+
+    /// A source of datagrams under a key that the ring does not have.
+    package struct UnknownKey: JSONFields {
+        package var address: String
+        @Nullable package var node: String?
+        package var key: String
+        var datagrams: Int
+    }
+
+    struct Link: JSONFields {
+        var cell: String
+        var waiting, requests, allowedRequests: Int
+        var hasUplink, isCompressing: Bool
+        var trouble: String?
+    }
+
+    struct Remote: JSONFields {
+        struct Member: JSONFields { var node, address: String }
+
+        var cell: String
+        @Nullable var leader: String?
+        var members: [Member]
+    }
+
+    package var node, trustDomain, role: String
+    var links: [Link] = []
+    package var uplinks: [Node] = []
+    var tunnels: [JSONValue] = []
+    var remoteCells: [Remote] = []
+    package var dialled: [Dialled]?
+    var slowedAccounts: [JSONValue] = []
+    var present, leaves, localHealth: Int?
+    var view: String?
+    package var members: [Node] = []
+    package var edges: [Node]?
+    package var unknownKeys: [UnknownKey]?
+    var accountCount: Int?
+    var accounts: [JSONValue]?
+    package var sharesKeys: Bool?
+    package var keys: [String]?
+}
+
+extension [AccountID] {
+    /// The accounts that a page shows for one node, besides their number.
+    fileprivate var shown: [String] { prefix(64).map(\.description) }
 }
 
 extension Member {
-    /// The member in `GET /cluster`.
-    var json: JSONObject {
-        [
-            "node": .string(identity.uri), "state": .string(state.rawValue), "incarnation": .string("\(incarnation)"),
-            "since": .string(CivilTime(since).iso8601), "role": .string(description.role == .edge ? "edge" : "core"),
-            "gossip": .string(description.gossip.description), "peer": .string(description.peer.description),
-            "pressure": .integer(Int64(description.pressure)), "version": .string(description.version),
-            "accounts": description.accounts.shown, "accountCount": .integer(description.accounts.count),
-            "certificate": .string(certificate.description),
-            "certificateEnds": .string(CivilTime(notAfter).iso8601),
-        ]
+    var view: ClusterView.Node {
+        var view = ClusterView.Node(node: identity.uri, state: state.rawValue, incarnation: "\(incarnation)")
+        (view.since, view.role) = (CivilTime(since).iso8601, description.role == .edge ? "edge" : "core")
+        (view.gossip, view.peer) = (description.gossip.description, description.peer.description)
+        (view.pressure, view.version) = (Int(description.pressure), description.version)
+        (view.accounts, view.accountCount) = (description.accounts.shown, description.accounts.count)
+        (view.certificate, view.certificateEnds) = (certificate.description, CivilTime(notAfter).iso8601)
+        return view
     }
 }
 
 extension EdgeView {
-    /// The edge in `GET /cluster`.
-    var json: JSONObject {
-        [
-            "node": .string(identity.uri), "state": .string(isAttached ? "attached" : "away"),
-            "sponsors": .array(sponsors.map { .string($0.uri) }), "version": .string(version),
-            "accounts": accounts.shown, "accountCount": .integer(accounts.count),
-            "certificate": .string(certificate.description),
-            "certificateEnds": .string(CivilTime(notAfter).iso8601),
-        ]
+    var view: ClusterView.Node {
+        var view = ClusterView.Node(node: identity.uri, state: isAttached ? "attached" : "away", version: version)
+        (view.sponsors, view.accounts, view.accountCount) = (sponsors.map(\.uri), accounts.shown, accounts.count)
+        (view.certificate, view.certificateEnds) = (certificate.description, CivilTime(notAfter).iso8601)
+        return view
     }
 }
 
 extension UplinkKeeper.Status {
-    /// The address in `GET /cluster` of an edge, with the accounts of the node that it leads to.
-    func json(hosting accounts: [AccountID]) -> JSONValue {
-        var object: JSONObject = [
-            "address": .string(address.endpoint.description), "node": peer.map { .string($0.uri) } ?? .null,
-            "isUp": .bool(isUp), "accounts": accounts.shown, "accountCount": .integer(accounts.count),
-        ]
-        if let silence { object["silentSeconds"] = .integer(silence.milliseconds / 1_000) }
-        return .object(object)
+    func view(hosting accounts: [AccountID]) -> ClusterView.Dialled {
+        let (place, shown, count) = (address.endpoint.description, accounts.shown, accounts.count)
+        var view = ClusterView.Dialled(
+            address: place,
+            node: peer?.uri,
+            isUp: isUp,
+            accounts: shown,
+            accountCount: count
+        )
+        view.silentSeconds = silence.map { Int($0.milliseconds / 1_000) }
+        return view
     }
 }
 

@@ -38,19 +38,15 @@ final class ClusterLog {
     }
 
     /// The entries after a number, and the number for the next request.
-    func events(after number: Int) -> JSONObject {
-        let found = entries.filter { $0.number > number }
-        return [
-            "last": .integer(Int64(next - 1)),
-            "events": .array(
-                found.map { entry in
-                    .object([
-                        "number": .integer(Int64(entry.number)),
-                        "time": .string(CivilTime(entry.time).iso8601Milliseconds),
-                        "kind": .string(entry.kind), "text": .string(entry.text),
-                    ])
-                }
-            ),
-        ]
+    func events(after number: Int) -> ChangesView {
+        let found = entries.filter { $0.number > number }.map {
+            ChangesView.Event(
+                number: $0.number,
+                time: CivilTime($0.time).iso8601Milliseconds,
+                kind: $0.kind,
+                text: $0.text
+            )
+        }
+        return ChangesView(last: next - 1, events: found)
     }
 }

@@ -63,11 +63,8 @@ extension PeerLinkSettings {
 
 extension RemoteCell {
     /// The cell in `GET /cluster`.
-    var json: JSONValue {
-        let members = members.map { member -> JSONValue in
-            .object(["node": .string(member.identity.uri), "address": .string(member.endpoint.description)])
-        }
-        let leader: JSONValue = leader.map { .string($0.identity.uri) } ?? .null
-        return .object(["cell": .string(identity.description), "leader": leader, "members": .array(members)])
+    var view: ClusterView.Remote {
+        let all = members.map { ClusterView.Remote.Member(node: $0.identity.uri, address: $0.endpoint.description) }
+        return .init(cell: identity.description, leader: leader?.identity.uri, members: all)
     }
 }

@@ -47,54 +47,39 @@ struct ClusterSigns {
     }
 
     /// The uplinks that end here.
-    var uplinksJSON: JSONValue {
-        .array(
-            uplinks.map { node, accounts in
-                var object: JSONObject = [
-                    "node": .string(node.uri), "accounts": .array(accounts.map { .string($0.description) }),
-                ]
-                add(to: &object, node, waitingEvents: events(waitingFor: accounts))
-                return .object(object)
-            }
-        )
+    var uplinkViews: [ClusterView.Node] {
+        uplinks.map { node, accounts in
+            adding(to: .init(node: node.uri, accounts: accounts.map(\.description)), node, waitingFor: accounts)
+        }
     }
 
-    func json(_ member: Member) -> JSONValue {
-        var object = member.json
-        add(to: &object, member.identity, waitingEvents: nil)
-        return .object(object)
-    }
+    func view(_ member: Member) -> ClusterView.Node { adding(to: member.view, member.identity, waitingFor: nil) }
 
-    func json(_ edge: EdgeView) -> JSONValue {
-        var object = edge.json
-        if credentials?.certificate(edge.certificate)?.standing == .revoked { object["isRevoked"] = true }
-        add(to: &object, edge.identity, waitingEvents: events(waitingFor: edge.accounts))
-        return .object(object)
+    func view(_ edge: EdgeView) -> ClusterView.Node {
+        var view = adding(to: edge.view, edge.identity, waitingFor: edge.accounts)
+        if credentials?.certificate(edge.certificate)?.standing == .revoked { view.isRevoked = true }
+        return view
     }
 
     private func events(waitingFor accounts: [AccountID]) -> UInt64 {
         waiting.isEmpty ? 0 : accounts.reduce(0) { $0 + (waiting[$1] ?? 0) }
     }
 
-    private func add(to object: inout JSONObject, _ node: NodeIdentity, waitingEvents: UInt64?) {
+    private func adding(to view: ClusterView.Node, _ node: NodeIdentity, waitingFor: [AccountID]?) -> ClusterView.Node {
+        var view = view
         if let lead = clocks.leads[node] {
-            object["clockAheadSeconds"] = .number(lead.tenths)
-            object["isClockWrong"] = .bool(clocks.wrong.contains(node))
+            (view.clockAheadSeconds, view.isClockWrong) = (.number(lead.tenths), clocks.wrong.contains(node))
         }
-        if let time = silences[node] { object["silentSeconds"] = .integer(time.milliseconds / 1_000) }
-        if let waitingEvents { object["waitingEvents"] = .integer(Int64(clamping: waitingEvents)) }
+        view.silentSeconds = silences[node].map { Int($0.milliseconds / 1_000) }
+        view.waitingEvents = waitingFor.map { Int(clamping: events(waitingFor: $0)) }
+        return view
     }
 
-    /// The sources of datagrams under keys that the ring does not have.
-    var unknownKeysJSON: JSONValue {
-        .array(
-            unknownKeys.map { source, member in
-                .object([
-                    "address": .string(source.endpoint.description), "node": member.map { .string($0.uri) } ?? .null,
-                    "key": .string(GossipKeyRing.Key.name(source.key)), "datagrams": .integer(Int64(source.datagrams)),
-                ])
-            }
-        )
+    var unknownKeyViews: [ClusterView.UnknownKey] {
+        unknownKeys.map { source, member in
+            let key = GossipKeyRing.Key.name(source.key)
+            return .init(address: "\(source.endpoint)", node: member?.uri, key: key, datagrams: Int(source.datagrams))
+        }
     }
 
     var unknownKeyCount: Int { unknownKeys.count }

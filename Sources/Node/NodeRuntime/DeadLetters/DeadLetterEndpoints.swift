@@ -9,64 +9,61 @@ import StorePorts
 struct DeadLetterEndpoints {
     let router: EventRouter
 
-    /// Answers a POST for the path; false for any other request.
-    func answer(_ request: HTTPRequest, _ reply: any HTTPReply) -> Bool {
-        guard request.method == "POST", request.target == "/dead-letters" else { return false }
-        guard let body = request.jsonBody else {
-            MaintenanceEndpoints.refuse("the body must be a JSON object, sent as application/json", reply)
-            return true
-        }
-        guard let text = body["action"]?.string else {
-            list(body["account"]?.string, reply)
-            return true
-        }
+    func answer(_ input: LetterInput, _ reply: AdminReply<JSONObject>) throws {
+        guard let text = input.action else { return list(try AccountEndpoints.filter(input.account), reply) }
         guard let action = LetterRequest.Action(rawValue: text),
-            let queue = body["queue"]?.string.flatMap({ ARN($0) }).flatMap({ QueueKey($0) })
-        else {
-            let text = "the action must be count, peek, plan, redrive or purge, and the queue an ARN"
-            MaintenanceEndpoints.refuse(text, reply)
-            return true
-        }
-        var page = LetterRequest(action, of: queue, limit: min(max(1, body["limit"]?.integer ?? 100), 100))
-        page.after = body["after"]?.string.flatMap { MessageKey(text: $0) }
+            let queue = input.queue.flatMap({ ARN($0) }).flatMap({ QueueKey($0) })
+        else { return reply.refuse("the action must be count, peek, plan, redrive or purge, and the queue an ARN") }
+        var page = LetterRequest(action, of: queue, limit: min(max(1, input.limit ?? 100), 100))
+        page.after = input.cursor
         // The keys of another cell have their own end.
-        page.before = body[router.deadLetters.isRemote(queue) ? "remoteEnd" : "end"]?.string.flatMap {
+        page.before = (router.deadLetters.isRemote(queue) ? input.remoteEnd : input.end).flatMap {
             MessageKey(text: $0)
         }
-        page.choice.reason = body["reason"]?.string
-        page.choice.target = body["target"]?.string
-        page.choice.rule = body["rule"]?.string
-        page.choice.before = body["before"]?.integer.map { Timestamp(milliseconds: Int64($0)) }
+        (page.choice.reason, page.choice.target, page.choice.rule) = (input.reason, input.target, input.rule)
+        page.choice.before = input.before.map { Timestamp(milliseconds: Int64($0)) }
         router.deadLetters.page(page) { result in
             switch result {
-            case .failure(let fault): MaintenanceEndpoints.refuse(fault.text, status: 409, reply)
-            case .success(let page): reply.send(AdminResponse.json(page.json))
+            case .failure(let fault): reply.refuse(fault.text, status: 409)
+            case .success(let page): reply.send(page.json)
             }
         }
-        return true
     }
 
-    private func list(_ text: String?, _ reply: any HTTPReply) {
-        let account = text.flatMap { AccountID($0) }
-        guard text == nil || account != nil else {
-            return MaintenanceEndpoints.refuse("an account has twelve digits", reply)
-        }
+    private func list(_ account: AccountID?, _ reply: AdminReply<JSONObject>) {
         // Whatever comes into a queue from now on has a higher key.
         let end = router.deadLetters.end
-        var remote: [JSONValue] = []
+        var remote: [String] = []
         router.deadLetters.queues(of: account) { queues in
-            remote = queues.prefix(DeadLetters.mostQueues).map { .string($0.description) }
+            remote = queues.prefix(DeadLetters.mostQueues).map(\.description)
         } completion: { queues in
             let list = queues.prefix(DeadLetters.mostQueues).map { queue, size in
-                JSONValue.object(["queue": .string(queue.description), "messages": .integer(size.count)])
+                LetterQueues.Queue(queue: queue.description, messages: Int(clamping: size.count))
             }
             let isCut = queues.count > DeadLetters.mostQueues
-            reply.send(
-                AdminResponse.json([
-                    "queues": .array(list), "remoteQueues": .array(remote), "isCut": .bool(isCut),
-                    "end": .string(end.text),
-                ])
-            )
+            reply.send(LetterQueues(queues: list, remoteQueues: remote, isCut: isCut, end: end.text).json)
         }
     }
+}
+
+package struct LetterInput: AdminBody {
+    package var account, action, queue, reason, target, rule, after, end, remoteEnd: String?
+    package var before, limit: Int?
+
+    var cursor: MessageKey? { after.flatMap { MessageKey(text: $0) } }
+    var isChange: Bool { action == "redrive" || action == "purge" }
+    var beginsToPeek: Bool { action == "peek" && cursor == nil }
+}
+
+/// The response to a request without an action.
+package struct LetterQueues: JSONFields {
+    package struct Queue: JSONFields {
+        package var queue: String
+        package var messages: Int
+    }
+
+    package var queues: [Queue]
+    package var remoteQueues: [String]
+    package var isCut: Bool
+    package var end: String
 }

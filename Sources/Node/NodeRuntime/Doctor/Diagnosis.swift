@@ -1,5 +1,3 @@
-import EventModel
-
 /// One problem that `busbar doctor` has found.
 package struct Finding: Codable, Hashable, Sendable {
     package enum Severity: String, Codable, Sendable {
@@ -23,7 +21,7 @@ package struct Finding: Codable, Hashable, Sendable {
 }
 
 /// The result of checks. It is also the response to `GET /doctor`.
-package struct Diagnosis: Codable, Equatable, Sendable {
+package struct Diagnosis: AdminView, Codable, Equatable {
     /// The nodes whose own state was examined.
     package var nodes: [String] = []
     /// The other cells and edges, which were checked from outside.
@@ -39,22 +37,14 @@ package struct Diagnosis: Codable, Equatable, Sendable {
     }
 
     /// Without repetitions, and with the errors first.
-    package var json: JSONObject {
+    var sorted: Diagnosis {
         let sorted = Set(findings).sorted {
             ($0.severity.rawValue, $0.subject, $0.check, $0.problem) < (
                 $1.severity.rawValue, $1.subject, $1.check, $1.problem
             )
         }
-        let objects = sorted.map { finding -> JSONValue in
-            .object([
-                "severity": .string(finding.severity.rawValue), "check": .string(finding.check),
-                "subject": .string(finding.subject), "problem": .string(finding.problem),
-                "remedy": .string(finding.remedy),
-            ])
-        }
-        return [
-            "nodes": .array(Set(nodes).sorted().map(JSONValue.string)),
-            "remotes": .array(Set(remotes).sorted().map(JSONValue.string)), "findings": .array(objects),
-        ]
+        var result = Diagnosis(nodes: Set(nodes).sorted(), findings: sorted)
+        result.remotes = Set(remotes).sorted()
+        return result
     }
 }

@@ -4,7 +4,7 @@ import SansIO
 
 /// Checks other cells and edges by what `GET /cluster` shows of them. They do not disclose their own state to this cell.
 struct RemoteChecks {
-    private let view: JSONObject
+    private let view: ClusterView
     private let own: NodeIdentity
     private let now: Timestamp
 
@@ -12,27 +12,24 @@ struct RemoteChecks {
     private static let certificateNotice: Duration = .seconds(7 * 86_400)
     private static let lookThere: String = "Check that it runs and is reachable, and run `busbar doctor` there."
 
-    init(_ view: JSONObject, own: NodeIdentity, now: Timestamp) { (self.view, self.own, self.now) = (view, own, now) }
+    init(_ view: ClusterView, own: NodeIdentity, now: Timestamp) { (self.view, self.own, self.now) = (view, own, now) }
 
     var diagnosis: Diagnosis {
-        let present = (nodes("members") + nodes("edges") + nodes("uplinks")).filter {
-            !["dead", "left", "away"].contains($0.fields["state"]?.string)
-        }
+        let all = nodes(view.members + (view.edges ?? []) + view.uplinks)
+        let present = all.filter { !["dead", "left", "away"].contains($0.fields.state) }
         var diagnosis = Diagnosis(findings: checkGossip() + checkEdges() + checkLinks() + present.flatMap(check))
-        let all = ["members", "edges", "uplinks", "dialled"].flatMap(nodes).map(\.identity)
-        diagnosis.remotes = all.filter(isRemote).map(Self.cell)
+        let dialled = (view.dialled ?? []).compactMap { $0.node.flatMap { NodeIdentity(uri: $0) } }
+        diagnosis.remotes = (all.map(\.identity) + dialled).filter(isRemote).map(Self.cell)
         return diagnosis
     }
 
     /// The peer listeners of the other cells that this node knows from rosters and gossip.
     var addresses: [PeerAddress] {
-        let members = list("remoteCells").flatMap { $0["members"]?.array ?? [] }.compactMap(\.object)
-        let alive = nodes("members").filter {
-            isRemote($0.identity) && $0.fields["state"]?.string == "alive" && $0.fields["role"]?.string != "edge"
-        }
-        return (members + alive.map(\.fields)).compactMap { node in
-            let endpoint = (node["address"] ?? node["peer"])?.string.flatMap { NodeEndpoint(text: $0) }
-            return endpoint.map { PeerAddress(endpoint: $0, uri: node["node"]?.string) }
+        let members: [(String?, String)] = view.remoteCells.flatMap(\.members).map { ($0.address, $0.node) }
+        let alive = nodes(view.members).filter { isRemote($0.identity) }.map(\.fields)
+            .filter { $0.state == "alive" && $0.role != "edge" }
+        return (members + alive.map { ($0.peer, $0.node) }).compactMap { address, uri in
+            address.flatMap { NodeEndpoint(text: $0) }.map { PeerAddress(endpoint: $0, uri: uri) }
         }
     }
 
@@ -59,10 +56,8 @@ struct RemoteChecks {
         return diagnosis
     }
 
-    private func list(_ key: String) -> [JSONObject] { (view[key]?.array ?? []).compactMap(\.object) }
-
-    private func nodes(_ key: String) -> [(identity: NodeIdentity, fields: JSONObject)] {
-        list(key).compactMap { fields in fields["node"]?.string.flatMap { NodeIdentity(uri: $0) }.map { ($0, fields) } }
+    private func nodes(_ list: [ClusterView.Node]?) -> [(identity: NodeIdentity, fields: ClusterView.Node)] {
+        (list ?? []).compactMap { fields in NodeIdentity(uri: fields.node).map { ($0, fields) } }
     }
 
     private func isRemote(_ node: NodeIdentity) -> Bool { Self.cell(node) != Self.cell(own) }
@@ -73,9 +68,11 @@ struct RemoteChecks {
 
     /// Only the leader of a cell gossips, so its former leaders are dead or have left.
     private func checkGossip() -> [Finding] {
-        let cells = Dictionary(grouping: nodes("members").filter { isRemote($0.identity) }) { Self.cell($0.identity) }
+        let cells = Dictionary(grouping: nodes(view.members).filter { isRemote($0.identity) }) {
+            Self.cell($0.identity)
+        }
         let missing = cells.compactMap { cell, nodes -> Finding? in
-            let states = nodes.map { $0.fields["state"]?.string ?? "" }
+            let states = nodes.map { $0.fields.state ?? "" }
             guard !states.contains("alive") else { return nil }
             let problem =
                 "none of its nodes is alive in gossip ("
@@ -84,78 +81,55 @@ struct RemoteChecks {
             return Finding(isDead ? .error : .warning, "gossip", cell, problem, remedy: Self.lookThere)
         }
         return missing
-            + list("unknownKeys").map { source in
-                let problem =
-                    "it gossips with key \(source["key"]?.string ?? ""), which is not in the ring of this cell"
-                let subject =
-                    source["node"]?.string.flatMap { NodeIdentity(uri: $0) }.map(Self.name) ?? source["address"]?.string
-                    ?? ""
-                return Finding(
-                    .error,
-                    "gossip",
-                    subject,
-                    problem,
-                    remedy: "Give all cells the same key ring (docs/operations/gossip.md)."
-                )
+            + (view.unknownKeys ?? []).map { source -> Finding in
+                let problem = "it gossips with key \(source.key), which is not in the ring of this cell"
+                let subject = source.node.flatMap { NodeIdentity(uri: $0) }.map(Self.name) ?? source.address
+                let remedy = "Give all cells the same key ring (docs/operations/gossip.md)."
+                return Finding(.error, "gossip", subject, problem, remedy: remedy)
             }
     }
 
     private func checkEdges() -> [Finding] {
-        let away = nodes("edges").filter { isRemote($0.identity) && $0.fields["state"]?.string == "away" }
-            .filter { $0.fields["isRevoked"] == nil }
-        let silent = nodes("uplinks").filter { $0.fields["silentSeconds"] != nil }
+        let away = nodes(view.edges).filter { isRemote($0.identity) && $0.fields.state == "away" }
+            .filter { $0.fields.isRevoked == nil }
+        let silent = nodes(view.uplinks).filter { $0.fields.silentSeconds != nil }
         return (away + silent).map { edge, fields in
-            let state = fields["silentSeconds"]?.integer.map { "has been silent for \($0) s" } ?? "is not connected"
-            let problem = "the edge \(state); waiting events: \(fields["waitingEvents"]?.integer ?? 0)"
+            let state = fields.silentSeconds.map { "has been silent for \($0) s" } ?? "is not connected"
+            let problem = "the edge \(state); waiting events: \(fields.waitingEvents ?? 0)"
             return Finding(.warning, "edge", Self.name(edge), problem, remedy: Self.lookThere)
         }
     }
 
     private func checkLinks() -> [Finding] {
-        var findings = list("links").compactMap { link -> Finding? in
-            guard let trouble = link["trouble"]?.string else { return nil }
+        var findings = view.links.compactMap { link -> Finding? in
+            guard let trouble = link.trouble else { return nil }
             let problem = "the last attempt to forward events to it failed: \(trouble)"
-            return Finding(.warning, "link", link["cell"]?.string ?? "", problem, remedy: Self.lookThere)
+            return Finding(.warning, "link", link.cell, problem, remedy: Self.lookThere)
         }
         // A cell that has become a lone node names no leader. The test connection judges it.
-        for cell in list("remoteCells") where cell["leader"]?.string == nil && cell["members"]?.array?.count != 1 {
-            findings.append(
-                Finding(
-                    .error,
-                    "leader",
-                    cell["cell"]?.string ?? "",
-                    "it has no leader that this node can reach",
-                    remedy: Self.lookThere
-                )
-            )
+        for cell in view.remoteCells where cell.leader == nil && cell.members.count != 1 {
+            let problem = "it has no leader that this node can reach"
+            findings.append(Finding(.error, "leader", cell.cell, problem, remedy: Self.lookThere))
         }
-        let down = list("dialled").filter { $0["isUp"]?.bool != true || $0["silentSeconds"] != nil }
+        let down = (view.dialled ?? []).filter { !$0.isUp || $0.silentSeconds != nil }
         for uplink in down {
-            let problem =
-                "its uplink to \(uplink["address"]?.string ?? "") is \(uplink["isUp"]?.bool == true ? "silent" : "down")"
+            let problem = "its uplink to \(uplink.address) is \(uplink.isUp ? "silent" : "down")"
             let remedy = "Check the network, uplink.seeds and the certificates. The log of the edge has the reason."
-            findings.append(
-                Finding(
-                    down.count == list("dialled").count ? .error : .warning,
-                    "uplink",
-                    own.node,
-                    problem,
-                    remedy: remedy
-                )
-            )
+            let severity: Finding.Severity = down.count == view.dialled?.count ? .error : .warning
+            findings.append(Finding(severity, "uplink", own.node, problem, remedy: remedy))
         }
         return findings
     }
 
-    private func check(_ node: NodeIdentity, _ fields: JSONObject) -> [Finding] {
+    private func check(_ node: NodeIdentity, _ fields: ClusterView.Node) -> [Finding] {
         let name = isRemote(node) ? Self.name(node) : node.node
         var findings: [Finding] = []
-        if fields["isClockWrong"]?.bool == true {
-            let problem = "its clock differs from the others by \(fields["clockAheadSeconds"]?.text ?? "?") s"
+        if fields.isClockWrong == true {
+            let problem = "its clock differs from the others by \(fields.clockAheadSeconds?.text ?? "?") s"
             findings.append(Finding(.error, "clock", name, problem, remedy: "Set its clock, for example with NTP."))
         }
         guard isRemote(node) else { return findings }
-        if let version = fields["version"]?.string, version != GossipNode.version {
+        if let version = fields.version, version != GossipNode.version {
             let problem = "it runs \(version), and this cell \(GossipNode.version)"
             findings.append(
                 Finding(
@@ -168,7 +142,7 @@ struct RemoteChecks {
             )
         }
         // Times in this format sort as text.
-        if let end = fields["certificateEnds"]?.string, end < CivilTime(now + Self.certificateNotice).iso8601 {
+        if let end = fields.certificateEnds, end < CivilTime(now + Self.certificateNotice).iso8601 {
             findings.append(
                 Finding(
                     .warning,

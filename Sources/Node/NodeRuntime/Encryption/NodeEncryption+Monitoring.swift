@@ -10,18 +10,18 @@ extension NodeEncryption {
     /// Tenants create keys and resources, so reports name only this many.
     private static let maximumNames: Int = 20
 
-    var view: JSONObject {
+    var view: EncryptionView {
         let (status, root) = (router.encryption.status, keys.status)
-        var view: JSONObject = [
-            "state": .string(status.phase.rawValue), "convertedRows": .integer(status.convertedRows),
-            "completedSteps": .integer(status.completedSteps), "totalSteps": .integer(status.totalSteps),
-        ]
-        view["obstacle"] = status.obstacle.map(JSONValue.string)
+        var view = EncryptionView(
+            state: status.phase.rawValue,
+            convertedRows: Int(status.convertedRows),
+            completedSteps: Int(status.completedSteps),
+            totalSteps: Int(status.totalSteps),
+            obstacle: status.obstacle
+        )
         guard let wrapped = root.wrapped else { return view }
-        view["rootKey"] = .string(wrapped.rootKey)
-        view["rootKeySince"] = .string(wrapped.time)
-        view["rootKeyError"] = root.failure.map { .string($0.description) }
-        view["needsRotation"] = .bool(root.usesPreviousKey)
+        (view.rootKey, view.rootKeySince) = (wrapped.rootKey, wrapped.time)
+        (view.rootKeyError, view.needsRotation) = (root.failure?.description, root.usesPreviousKey)
         return view
     }
 

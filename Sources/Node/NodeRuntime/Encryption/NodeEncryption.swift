@@ -27,46 +27,36 @@ final class NodeEncryption {
         (self.keys, self.router, self.store, self.eventLoop, self.log) = (keys, router, store, eventLoop, log)
     }
 
-    /// Returns false for other routes.
-    func answer(_ request: HTTPRequest, _ reply: any HTTPReply) -> Bool {
-        switch AdminRoutes.route(of: request) {
-        case "GET /encryption": reply.send(AdminResponse.json(view))
-        case "GET /encryption/check":
+    func serve(_ routes: AdminDispatcher) {
+        routes.serve(\.encryption) { [self] in $1.send(view) }
+        routes.serve(\.checkRootKey) { [self] _, reply in
             checks.join { [self] in
-                reply.send(AdminResponse.json(view))
+                reply.send(view)
             } start: { finish in
                 eventLoop.makeFutureWithTask { [keys] in await keys.check() }.assumeIsolated().whenComplete { _ in
                     finish(())
                 }
             }
-        case "POST /encryption/enable": change(request, reply, enable)
-        case "POST /encryption/rotate": change(request, reply, rotate)
-        default: return false
         }
-        return true
+        routes.serve(\.encrypt) { [self] in change($0.force == true, $1, enable) }
+        routes.serve(\.rotate) { [self] in change($0.force == true, $1, rotate) }
     }
 
     private typealias Completion = (_ error: String?) -> Void
 
     private func change(
-        _ request: HTTPRequest,
-        _ reply: any HTTPReply,
+        _ force: Bool,
+        _ reply: AdminReply<EncryptionView>,
         _ operation: (Bool, @escaping Completion) -> Void
     ) {
-        guard let body = request.jsonBody, body.members.allSatisfy({ $0.key == "force" && $0.value.bool != nil }) else {
-            return MaintenanceEndpoints.refuse(
-                #"the body must be {} or {"force": true}, sent as application/json"#,
-                reply
-            )
-        }
         guard !isChanging else {
-            return MaintenanceEndpoints.refuse("another change of the root key is in progress", status: 409, reply)
+            return reply.refuse("another change of the root key is in progress", status: 409)
         }
         isChanging = true
-        operation(body["force"]?.bool == true) { [self] error in
+        operation(force) { [self] error in
             isChanging = false
-            if let error { return MaintenanceEndpoints.refuse(error, status: 409, reply) }
-            reply.send(AdminResponse.json(view))
+            if let error { return reply.refuse(error, status: 409) }
+            reply.send(view)
         }
     }
 
@@ -122,4 +112,17 @@ final class NodeEncryption {
             }
         }
     }
+}
+
+package struct ForceInput: AdminBody {
+    package static let usage: String = usage(#"{} or {"force": true}"#)
+    package static let isClosed: Bool = true
+    package var force: Bool?
+}
+
+package struct EncryptionView: AdminView {
+    package var state: String
+    package var convertedRows, completedSteps, totalSteps: Int
+    package var obstacle, rootKey, rootKeySince, rootKeyError: String?
+    package var needsRotation: Bool?
 }

@@ -10,7 +10,7 @@ extension AccessQuestion {
     /// Finds the session that the principal names, and returns what an operator should know about it.
     ///
     /// Only the token has a session's policies and tags. It cannot sign anything without the secret access key.
-    mutating func resolveSession(token: String?, in router: EventRouter) throws(PolicyEndpoints.Refusal) -> [String] {
+    mutating func resolveSession(token: String?, in router: EventRouter) throws -> [String] {
         var name = ARN(principal)
         name?.partition = "aws"
         let isNamed = { (role: String, session: String) in RoleSession.arn(of: role, name: session) == name?.description
@@ -24,11 +24,11 @@ extension AccessQuestion {
             }
         }
         guard let credentials = router.sessions.verify(token, digest: OpenSSLDigest()) else {
-            throw .init(text: "the session token is not valid in this cell, or its role has been deleted")
+            throw AdminRefusal("the session token is not valid in this cell, or its role has been deleted")
         }
         let (found, end) = (credentials.session, CivilTime(credentials.expiresAt).iso8601)
-        guard isNamed(found.roleARN, found.name) else { throw .init(text: "the token is that of \(found.label)") }
-        guard router.now < credentials.expiresAt else { throw .init(text: "\(found.label) expired at \(end)") }
+        guard isNamed(found.roleARN, found.name) else { throw AdminRefusal("the token is that of \(found.label)") }
+        guard router.now < credentials.expiresAt else { throw AdminRefusal("\(found.label) expired at \(end)") }
         session = found
         return ["the session is \(found.label), valid until \(end)"]
     }

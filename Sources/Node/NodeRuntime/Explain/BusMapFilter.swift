@@ -4,12 +4,7 @@ import Router
 import SansIO
 
 /// Which part of a map is wanted: the routes that match everything that is given.
-package struct BusMapFilter: Equatable {
-    /// Why a query is refused.
-    struct Fault: Error, Equatable {
-        let text: String
-    }
-
+package struct BusMapFilter: AdminInput, Equatable {
     /// An account at either end of a route.
     package var account: AccountID?
     /// The name or the ARN of a bus at either end of a route.
@@ -29,8 +24,14 @@ package struct BusMapFilter: Equatable {
         self.isFull = isFull
     }
 
+    package init(_ request: HTTPRequest, rest: String) throws {
+        try self.init(query: request.target.drop { $0 != "?" }.dropFirst())
+    }
+
+    package var targetSuffix: String { query }
+
     /// Reads the query of `GET /map`, such as `account=111122223333&cell=west`.
-    init(query: Substring) throws(Fault) {
+    init(query: Substring) throws(AdminRefusal) {
         for field in query.split(separator: "&") {
             let parts = field.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             let value = parts.count > 1 ? PercentEncoding.decode(Array(parts[1].utf8)[...]) : []
@@ -38,7 +39,7 @@ package struct BusMapFilter: Equatable {
             switch parts[0] {
             case "account":
                 account = AccountID(text)
-                if account == nil { throw Fault(text: "an account has twelve digits, not '\(text)'") }
+                if account == nil { throw AdminRefusal("an account has twelve digits, not '\(text)'") }
             case "bus": bus = text
             case "cell": cell = text
             case "full": isFull = text == "true"
@@ -48,7 +49,7 @@ package struct BusMapFilter: Equatable {
     }
 
     /// The query that ``init(query:)`` reads; empty if everything is wanted.
-    package var query: String {
+    var query: String {
         var fields: [String] = []
         for (name, value) in [("account", account?.description), ("bus", bus), ("cell", cell)] {
             if let value { fields.append("\(name)=\(Self.encoded(value))") }

@@ -2,7 +2,7 @@ import EventModel
 import SansIO
 
 /// The response to `GET /edges`: the edges that a cell has enrolled, and all others that dial it.
-package struct EdgeListing: JSONRecord, Sendable {
+package struct EdgeListing: AdminOutput, JSONRecord {
     package enum State: String, Codable, CaseIterable, Sendable {
         case connected, away, expired, revoked
     }

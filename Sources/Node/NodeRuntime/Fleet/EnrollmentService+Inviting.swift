@@ -4,27 +4,19 @@ import SansIO
 import StorePorts
 import TLS
 
+package struct EdgeInput: AdminBody {
+    package static let usage: String =
+        usage(#"{"accounts": [ID], "seconds": 1 to 604800}, optionally with "name", "organization" and "seeds""#)
+    package static let isClosed: Bool = true
+    package var accounts: [String]
+    package var seconds: Int
+    package var seeds: [String]?
+    package var name, organization: String?
+}
+
 extension EnrollmentService {
-    private struct Request: JSONRecord {
-        var accounts: [String]
-        var seconds: Int
-        var name: String?
-        var organization: String?
-        var seeds: [String]?
-
-        static let fields: Set<String> = ["accounts", "seconds", "name", "organization", "seeds"]
-    }
-
-    /// Answers `POST /edges/invitations`.
-    func invite(_ request: HTTPRequest, members: [AdvertisedMember], _ reply: any HTTPReply) {
-        guard request.jsonBody?.members.allSatisfy({ Request.fields.contains($0.key) }) == true,
-            let body = Request(json: request.body), (1...604_800).contains(body.seconds)
-        else {
-            let text =
-                #"the body must be {"accounts": [ID], "seconds": 1 to 604800}, optionally with "name", "organization" and "#
-                + #""seeds", sent as application/json"#
-            return MaintenanceEndpoints.refuse(text, reply)
-        }
+    func invite(_ body: EdgeInput, members: [AdvertisedMember], _ reply: AdminReply<InviteView>) {
+        guard (1...604_800).contains(body.seconds) else { return reply.refuse(EdgeInput.usage) }
         let given = body.seeds ?? []
         var edge = EdgeInvitation(
             name: body.name ?? "edge-\(body.accounts.first ?? "")",
@@ -33,18 +25,18 @@ extension EnrollmentService {
             seeds: given.isEmpty ? Set(members.map { "\($0.endpoint)" }).sorted() : given
         )
         edge.trustDomain = cluster.configuration.trustDomain
-        if let problem = edge.problem { return MaintenanceEndpoints.refuse(problem, reply) }
+        if let problem = edge.problem { return reply.refuse(problem) }
         // The operator may just have replaced the CA.
         refresh { [self, edge] failure in
             do {
                 if let failure { throw JoinFailure("the edge CA cannot be used: \(failure)") }
                 let token = try makeToken(for: edge, members: members, lifetime: .seconds(body.seconds))
-                let (text, user) = (try token.text(), request.header(AdminGate.userHeader))
+                let text = try token.text()
                 let invitation = Invitation(
                     tokenDigest: JoinToken.digest(text),
                     expires: token.expires,
                     issuers: members.map(\.id),
-                    invitedBy: user,
+                    invitedBy: reply.user,
                     node: edge.name
                 )
                 var changes = try invitations.add(invitation, id: token.id, now: now)
@@ -52,21 +44,13 @@ extension EnrollmentService {
                 for index in changes.indices { changes[index].minimumFormat = StoreMark.formatWithIAM }
                 store.configure(changes) { result in
                     if case .failure(let error) = result {
-                        return MaintenanceEndpoints.refuse(
-                            "the invitation cannot be stored: \(error)",
-                            status: 503,
-                            reply
-                        )
+                        return reply.refuse("the invitation cannot be stored: \(error)", status: 503)
                     }
                     let end = CivilTime(Timestamp(milliseconds: token.expires)).iso8601
-                    let response: JSONObject = [
-                        "token": .string(text), "id": .string(token.id), "name": .string(edge.name),
-                        "expires": .string(end),
-                    ]
-                    reply.send(AdminResponse.json(response))
+                    reply.send(InviteView(token: text, id: token.id, name: edge.name, expires: end))
                 }
             } catch {
-                MaintenanceEndpoints.refuse("\(error)", status: 409, reply)
+                reply.refuse(error)
             }
         }
     }

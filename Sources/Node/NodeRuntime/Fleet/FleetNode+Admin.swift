@@ -8,45 +8,36 @@ import TLS
 
 /// `/edges` of the admin API.
 extension FleetNode {
-    static let routes: [String] = [
-        "GET /edges", "GET /edges/revocations", "POST /edges/invitations", "POST /edges/revocations",
-    ]
-
-    /// Answers a request for one of ``routes``.
-    func answer(_ request: HTTPRequest, _ reply: any HTTPReply) {
-        switch (AdminRoutes.route(of: request), enrollment) {
-        case ("GET /edges", _): list(reply)
-        case ("GET /edges/revocations", _):
-            reply.send(AdminResponse.json(["lists": .array(relay.set.inForce.map { .string($0.pem) })]))
-        case (_, nil): MaintenanceEndpoints.refuse(enrollmentObstacle, status: 409, reply)
-        case ("POST /edges/invitations", let enrollment?): enrollment.invite(request, members: members(), reply)
-        case (_, let enrollment?): revoke(request, enrollment, reply)
-        }
+    func serve(_ routes: AdminDispatcher) {
+        routes.serve(\.edges, list)
+        routes.serve(\.revocations) { [self] in $1.send(RevocationsView(lists: relay.set.inForce.map(\.pem))) }
+        routes.serve(\.inviteEdge) { [self] in try requireEnrollment().invite($0, members: members(), $1) }
+        routes.serve(\.revoke) { [self] in revoke($0.name, try requireEnrollment(), $1) }
     }
 
-    private func list(_ reply: any HTTPReply) {
+    private func requireEnrollment() throws -> EnrollmentService {
+        guard let enrollment else { throw AdminRefusal(enrollmentObstacle, status: 409) }
+        return enrollment
+    }
+
+    private func list(_: NoInput, _ reply: AdminReply<EdgeListing>) {
         guard enrollment != nil || cluster.configuration.enrollment == nil else {
-            return MaintenanceEndpoints.refuse(enrollmentObstacle, status: 503, reply)
+            return reply.refuse(enrollmentObstacle, status: 503)
         }
         let (records, uplinks) = (enrollment?.registry.records ?? [:], cluster.uplinks.nodes)
         let (waiting, now) = (cluster.router.eventsWaitingForOtherCells, cluster.router.clock.wall)
-        side.run { [contacts] in
+        reply.send(on: side) { [contacts] in
             EdgeListing(
                 records: Array(records.values),
                 contacts: contacts,
                 uplinks: uplinks,
                 waiting: waiting,
                 now: now
-            ).jsonBytes
-        } then: {
-            reply.send(HTTPResponse(status: 200, headers: [HTTPField("content-type", "application/json")], body: $0))
+            )
         }
     }
 
-    private func revoke(_ request: HTTPRequest, _ enrollment: EnrollmentService, _ reply: any HTTPReply) {
-        guard let body = request.jsonBody, body.members.count == 1, let name = body["name"]?.string else {
-            return MaintenanceEndpoints.refuse(#"the body must be {"name": EDGE}, sent as application/json"#, reply)
-        }
+    private func revoke(_ name: String, _ enrollment: EnrollmentService, _ reply: AdminReply<RevokeView>) {
         // The tokens come first: a spare one would enroll the name again as soon as it is free.
         enrollment.revokeTokens(for: name) { [self] tokens in
             let record = enrollment.registry.records[name]
@@ -55,26 +46,23 @@ extension FleetNode {
                     if let failure { throw failure }
                     confirmRevocation(of: name, record, tokens: try tokens.get(), reply)
                 } catch {
-                    MaintenanceEndpoints.refuse("the revocation is not stored; repeat it: \(error)", status: 503, reply)
+                    reply.refuse("the revocation is not stored; repeat it: \(error)", status: 503)
                 }
             }
             if let record { enrollment.revoke(name, record, completion: respond) } else { respond(nil) }
         }
     }
 
-    private func confirmRevocation(of name: String, _ record: EdgeRecord?, tokens: Int, _ reply: any HTTPReply) {
+    private func confirmRevocation(of name: String, _ record: EdgeRecord?, tokens: Int, _ reply: AdminReply<RevokeView>)
+    {
         guard record != nil || tokens > 0 else {
             let text =
                 "this cell has not enrolled an edge \(name). Revoke it at the cell that has, or at the CA that has issued its certificate"
-            return MaintenanceEndpoints.refuse(text, status: 404, reply)
+            return reply.refuse(text, status: 404)
         }
         awaitSpreading { [self] in
             let warnings = record.map { revocationWarnings(name, $0) } ?? []
-            let response: JSONObject = [
-                "name": .string(name), "wasEnrolled": .bool(record != nil), "tokens": .integer(tokens),
-                "warnings": .array(warnings.map(JSONValue.string)),
-            ]
-            reply.send(AdminResponse.json(response))
+            reply.send(RevokeView(name: name, wasEnrolled: record != nil, tokens: tokens, warnings: warnings))
         }
     }
 
@@ -95,4 +83,21 @@ extension FleetNode {
             awaitSpreading(checks: checks - 1, completion: completion)
         }
     }
+}
+
+package struct RevokeInput: AdminBody {
+    package static let usage: String = usage(#"{"name": EDGE}"#)
+    package static let isClosed: Bool = true
+    package var name: String
+}
+
+package struct RevokeView: AdminView {
+    var name: String
+    package var wasEnrolled: Bool
+    package var tokens: Int
+    package var warnings: [String]
+}
+
+package struct RevocationsView: AdminView {
+    package var lists: [String]
 }

@@ -1,46 +1,46 @@
 import EmbeddedStore
-import EventModel
-import SansIO
 
 /// `GET /store` tells the known corruption of this node's store, and `POST /store/scrub` starts a scrub. Each member of a cell answers
 /// for its own store.
 struct StoreEndpoints {
     let integrity: StoreIntegrity
 
-    /// Answers one of the two requests; false for any other.
-    func answer(_ request: HTTPRequest, _ reply: any HTTPReply) -> Bool {
-        switch (request.method, request.target.prefix { $0 != "?" }) {
-        case ("GET", "/store"): reply.send(AdminResponse.json(view))
-        case ("POST", "/store/scrub"): scrub(request, reply)
-        default: return false
+    func serve(_ routes: AdminDispatcher) {
+        routes.serve(\.store) { $1.send(view(scrub: nil)) }
+        routes.serve(\.scrub) { _, reply in
+            guard let number = integrity.requestScrub() else {
+                return reply.refuse("the store of this node is not open at the moment", status: 409)
+            }
+            reply.send(view(scrub: Int(number)))
         }
-        return true
-    }
-
-    private func scrub(_ request: HTTPRequest, _ reply: any HTTPReply) {
-        guard request.jsonBody?.members.isEmpty == true else {
-            return MaintenanceEndpoints.refuse("the body must be {}, sent as application/json", reply)
-        }
-        guard let number = integrity.requestScrub() else {
-            return MaintenanceEndpoints.refuse("the store of this node is not open at the moment", status: 409, reply)
-        }
-        var view = view
-        view["scrub"] = .integer(number)
-        reply.send(AdminResponse.json(view))
     }
 
     /// Scrubs are numbered for each run of the program, and a member of a cell restarts when it heals.
     private static let run: String = String(UInt64.random(in: .min ... .max), radix: 16)
 
-    private var view: JSONObject {
+    private func view(scrub: Int?) -> StoreView {
         let status = integrity.status
-        var view: JSONObject = [
-            "corruption": .array(
-                status.findings.map { .object(["file": .string($0.file), "detail": .string($0.detail)]) }
-            ),
-            "run": .string(Self.run), "lastScrub": .integer(status.lastScrub),
-        ]
-        view["scrubError"] = status.scrubError.map(JSONValue.string)
-        return view
+        let (found, last) = (
+            status.findings.map { StoreView.Corruption(file: $0.file, detail: $0.detail) }, Int(status.lastScrub)
+        )
+        return StoreView(corruption: found, run: Self.run, lastScrub: last, scrubError: status.scrubError, scrub: scrub)
     }
+}
+
+package struct ScrubInput: AdminBody {
+    package static let usage: String = usage("{}")
+    package static let isClosed: Bool = true
+}
+
+package struct StoreView: AdminView {
+    package struct Corruption: JSONFields {
+        package var file, detail: String
+    }
+
+    package var corruption: [Corruption]
+    package var run: String
+    package var lastScrub: Int
+    package var scrubError: String?
+    /// The number of the scrub that the request has started.
+    package var scrub: Int?
 }

@@ -31,21 +31,15 @@ final class BackupEndpoint {
         self.log = log
     }
 
-    func answer(_ request: HTTPRequest, _ reply: any HTTPReply) {
-        if request.method == "POST" {
-            guard let directory = request.jsonBody?["directory"]?.string else {
-                return MaintenanceEndpoints.refuse(
-                    #"the body must be {"directory": PATH}, sent as application/json"#,
-                    reply
-                )
-            }
+    func serve(_ routes: AdminDispatcher) {
+        routes.serve(\.backupStatus) { [self] in $1.send(view) }
+        routes.serve(\.backup) { [self] input, reply in
             if let latest, latest.outcome == nil {
-                let text = "another backup is being made: \(latest.directory)"
-                return MaintenanceEndpoints.refuse(text, status: 409, reply)
+                return reply.refuse("another backup is being made: \(latest.directory)", status: 409)
             }
-            begin(directory)
+            begin(input.directory)
+            reply.send(view)
         }
-        reply.send(AdminResponse.json(view))
     }
 
     private func begin(_ directory: String) {
@@ -83,22 +77,33 @@ final class BackupEndpoint {
 
     var isRunning: Bool { latest.map { $0.outcome == nil } ?? false }
 
-    private var view: JSONObject {
-        guard let latest else { return ["state": "none"] }
-        var view: JSONObject = ["id": .integer(latest.id), "directory": .string(latest.directory)]
-        if configuration.cellMembers != nil { view["leader"] = .string(configuration.node) }
+    private var view: BackupView {
+        guard let latest else { return BackupView(state: .none) }
+        var view = BackupView(id: Int(latest.id), directory: latest.directory, state: .running)
+        if configuration.cellMembers != nil { view.leader = configuration.node }
         switch latest.outcome {
-        case nil: view["state"] = "running"
+        case nil: break
         case .success(let manifest):
-            view["state"] = "complete"
-            view["rootKey"] = latest.rootKey.map(JSONValue.string)
-            view["time"] = .string(manifest.time)
-            view["files"] = .integer(manifest.fileCount)
-            view["bytes"] = .integer(manifest.byteCount)
-        case .failure(let error):
-            view["state"] = "failed"
-            view["error"] = .string(error.message)
+            (view.state, view.rootKey, view.time) = (.complete, latest.rootKey, manifest.time)
+            (view.files, view.bytes) = (manifest.fileCount, manifest.byteCount)
+        case .failure(let error): (view.state, view.error) = (.failed, error.message)
         }
         return view
     }
+}
+
+package struct BackupInput: AdminBody {
+    package static let usage: String = usage(#"{"directory": PATH}"#)
+    package var directory: String
+}
+
+package struct BackupView: AdminView {
+    package enum State: String, Decodable, Sendable { case none, running, complete, failed }
+
+    package var id: Int?
+    package var directory, leader: String?
+    package var state: State
+    package var rootKey, time: String?
+    package var files, bytes: Int?
+    package var error: String?
 }

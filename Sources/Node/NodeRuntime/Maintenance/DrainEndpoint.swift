@@ -32,44 +32,37 @@ final class DrainEndpoint {
         if stored.isSet { change(true) }
     }
 
-    func answer(_ request: HTTPRequest, _ reply: any HTTPReply) {
-        let path = request.target.prefix { $0 != "?" }
-        guard stored == nil || path != "/drain/node" else {
-            return MaintenanceEndpoints.refuse(
-                "this member's version cannot be drained alone; it may stop without",
-                status: 409,
-                reply
-            )
-        }
-        guard request.method == "POST" else { return sendView(reply) }
-        guard let drain = Self.wish(of: request, reply) else { return }
-        guard let stored, drain ? path == "/drain/cell" : stored.isSet else {
+    func serve(_ routes: AdminDispatcher) {
+        routes.serve(\.drainStatus) { [self] in $1.send(view) }
+        routes.serve(\.cellDrainStatus) { [self] in $1.send(view) }
+        routes.serve(\.nodeDrainStatus) { [self] in $1.send(try alone().view) }
+        routes.serve(\.drain) { [self] in set($0.drain, isLasting: false, $1) }
+        routes.serve(\.drainCell) { [self] in set($0.drain, isLasting: true, $1) }
+        routes.serve(\.drainNode) { [self] in try alone().set($0.drain, isLasting: false, $1) }
+    }
+
+    /// A request about one member reaches the leader only through a standby of an earlier release.
+    private func alone() throws -> DrainEndpoint {
+        if stored == nil { return self }
+        throw AdminRefusal("this member's version cannot be drained alone; it may stop without", status: 409)
+    }
+
+    private func set(_ drain: Bool, isLasting: Bool, _ reply: AdminReply<DrainView>) {
+        guard let stored, drain ? isLasting : stored.isSet else {
             change(drain)
-            return sendView(reply)
+            return reply.send(view)
         }
         stored.set(drain) { [self] error in
-            if let error {
-                return MaintenanceEndpoints.refuse("the change cannot be stored: \(error)", status: 503, reply)
-            }
+            if let error { return reply.refuse("the change cannot be stored: \(error)", status: 503) }
             change(drain)
-            sendView(reply)
+            reply.send(view)
         }
     }
 
-    /// Whether a POST starts or ends the drain. For a malformed one, it sends the refusal and returns nil.
-    static func wish(of request: HTTPRequest, _ reply: any HTTPReply) -> Bool? {
-        if let drain = request.jsonBody?["drain"]?.bool { return drain }
-        MaintenanceEndpoints.refuse(
-            #"the body must be {"drain": true} or {"drain": false}, sent as application/json"#,
-            reply
-        )
-        return nil
-    }
-
-    private func sendView(_ reply: any HTTPReply) {
+    private var view: DrainView {
         var view = Self.view(router, router.queues.messages)
-        if let stored { (view["scope"], view["survivesFailover"]) = ("cell", .bool(stored.isSet)) }
-        reply.send(AdminResponse.json(view))
+        if let stored { (view.scope, view.survivesFailover) = (.cell, stored.isSet) }
+        return view
     }
 
     private func change(_ drain: Bool) {
@@ -85,7 +78,7 @@ final class DrainEndpoint {
         router.retryEverything()
     }
 
-    static func view(_ router: EventRouter, _ messages: [AccountID: UInt64]) -> JSONObject {
+    static func view(_ router: EventRouter, _ messages: [AccountID: UInt64]) -> DrainView {
         let targets = router.waitingTargets
         let count = targets.reduce(0) { $0 + $1.fresh + $1.parked }
         let isDone = count == 0 && !router.isWriting
@@ -93,14 +86,10 @@ final class DrainEndpoint {
         var lines = first(targets.lazy.map(line), of: "targets")
         lines += first(accounts.lazy.map { "\(plural($1, "message")) in the queues of account \($0)" }, of: "accounts")
         lines.append(conclusion(isDraining: router.isDraining, isDone: isDone, count, hasMessages: !messages.isEmpty))
-        return [
-            "draining": .bool(router.isDraining), "done": .bool(isDone), "deliveries": .integer(count),
-            "targets": .array(targets.prefix(shownTargets).map(json)),
-            "messages": .array(
-                accounts.map { .object(["account": .string($0.description), "messages": .integer($1)]) }
-            ),
-            "lines": .array(lines.map(JSONValue.string)),
-        ]
+        var view = DrainView(draining: router.isDraining, done: isDone, deliveries: count, lines: lines)
+        view.targets = targets.prefix(shownTargets).map(json)
+        view.messages = accounts.map { .object(["account": .string($0.description), "messages": .integer($1)]) }
+        return view
     }
 
     private static func first(_ lines: some Collection<String>, of what: String) -> [String] {
@@ -136,4 +125,23 @@ final class DrainEndpoint {
     private static func plural(_ count: UInt64, _ one: String, _ many: String? = nil) -> String {
         "\(count) \(count == 1 ? one : many ?? one + "s")"
     }
+}
+
+package struct DrainInput: AdminBody {
+    package static let usage: String = usage(#"{"drain": true} or {"drain": false}"#)
+    package var drain: Bool
+}
+
+package struct DrainView: AdminView {
+    package enum Scope: String, Decodable, Sendable { case node, cell }
+
+    package var draining, done: Bool
+    package var deliveries: UInt64
+    var targets: [JSONValue] = []
+    var messages: [JSONValue] = []
+    package var lines: [String]
+    /// Nil for a lone node.
+    package var scope: Scope?
+    package var survivesFailover: Bool?
+    package var node: String?
 }

@@ -2,7 +2,9 @@ import SansIO
 
 /// Answers only the questions that change nothing and show no events, so that more than the operators may reach the listener.
 final class MonitoringEndpoints: HTTPRequestHandler {
-    private static let paths: Set<Substring> = ["/livez", "/readyz", "/metrics"]
+    private static let routes: [String] = [\AdminRoutes.livez, \.readyz, \.metrics].map {
+        AdminRoutes.shared[keyPath: $0].name
+    }
 
     private let admin: any HTTPRequestHandler
 
@@ -10,8 +12,7 @@ final class MonitoringEndpoints: HTTPRequestHandler {
     init(_ admin: any HTTPRequestHandler) { self.admin = admin }
 
     func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
-        let path = request.target.prefix { $0 != "?" }
-        guard ["GET", "HEAD"].contains(request.method), Self.paths.contains(path) else {
+        guard let route = AdminRoutes.route(of: request), Self.routes.contains(route.name) else {
             return reply.send(AdminResponse.text(404, "There is nothing here but /livez, /readyz and /metrics.\n"))
         }
         admin.handle(request, reply)

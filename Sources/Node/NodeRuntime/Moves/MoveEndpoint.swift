@@ -8,42 +8,27 @@ import ServiceKit
 /// `/moves`, which `busbar account move` asks: POST begins or undoes the move of an account, and GET `/moves/ACCOUNT` shows it.
 struct MoveEndpoint {
     let router: EventRouter
-    private static let path = "/moves"
 
-    /// Answers a request for one of these paths; false for any other path.
-    func answer(_ request: HTTPRequest, _ reply: any HTTPReply) -> Bool {
-        guard request.target == Self.path || request.target.hasPrefix("\(Self.path)/") else { return false }
-        guard request.method == "POST" else {
-            let text = request.target.dropFirst(Self.path.count + 1)
-            guard request.method == "GET", let account = AccountID(text) else {
-                MaintenanceEndpoints.refuse("the path must end with twelve digits", reply)
-                return true
+    func serve(_ routes: AdminDispatcher) {
+        routes.refuse(below: \.move, "the path must end with twelve digits", status: 400)
+        routes.serve(\.moveStatus) { $1.send(view(of: $0)) }
+        routes.serve(\.move) { input, reply in
+            guard let account = AccountID(input.account) else { return reply.refuse(MoveInput.usage) }
+            do throws(MoveFault) {
+                if let cell = input.to {
+                    try router.moves.move(account, to: cell)
+                } else {
+                    try router.moves.undo(account)
+                }
+                reply.send(view(of: account))
+            } catch {
+                reply.refuse(error.text, status: 409)
             }
-            reply.send(AdminResponse.json(view(of: account)))
-            return true
         }
-        guard let body = request.jsonBody, let text = body["account"]?.string,
-            let account = AccountID(text)
-        else {
-            let text = #"the body must be {"account": ACCOUNT, "to": CELL}, sent as application/json"#
-            MaintenanceEndpoints.refuse(text, reply)
-            return true
-        }
-        do throws(MoveFault) {
-            if let cell = body["to"]?.string {
-                try router.moves.move(account, to: cell)
-            } else {
-                try router.moves.undo(account)
-            }
-            reply.send(AdminResponse.json(view(of: account)))
-        } catch {
-            MaintenanceEndpoints.refuse(error.text, status: 409, reply)
-        }
-        return true
     }
 
-    private func view(of account: AccountID) -> JSONObject {
-        guard let status = router.moves.status(of: account) else { return ["state": "none"] }
+    private func view(of account: AccountID) -> MoveView {
+        guard let status = router.moves.status(of: account) else { return MoveView(state: .none) }
         let totals = status.totals
         var counts: JSONObject = [
             "buses": .integer(totals.buses), "rules": .integer(totals.rules), "queues": .integer(totals.queues),
@@ -52,10 +37,28 @@ struct MoveEndpoint {
             "archivedEvents": .integer(totals.archivedEvents),
         ]
         for (name, rows) in totals.services.sorted(by: { $0.key < $1.key }) { counts["\(name) rows"] = .integer(rows) }
-        return [
-            "state": .string(status.isOver ? (status.isMoved ? "moved" : "stayed") : "moving"),
-            "text": .string(status.text), "counts": .object(counts),
-            "advice": .array(router.moves.advice(on: account).map(JSONValue.string)),
-        ]
+        let state: MoveView.State = status.isOver ? (status.isMoved ? .moved : .stayed) : .moving
+        return MoveView(
+            state: state,
+            text: status.text,
+            counts: .object(counts),
+            advice: router.moves.advice(on: account)
+        )
     }
+}
+
+package struct MoveInput: AdminBody {
+    package static let usage: String = usage(#"{"account": ACCOUNT, "to": CELL}"#)
+    package var account: String
+    /// Nil to undo the move.
+    package var to: String?
+}
+
+package struct MoveView: AdminView {
+    package enum State: String, Decodable, Sendable { case none, moving, moved, stayed }
+
+    package var state: State
+    package var text: String?
+    package var counts: JSONValue?
+    package var advice: [String]?
 }

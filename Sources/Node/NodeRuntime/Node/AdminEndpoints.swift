@@ -17,7 +17,7 @@ import TLS
 import Transport
 import WebhookSources
 
-/// `/livez`, `/readyz`, `/metrics`, and questions about policies.
+/// The admin API of a serving node.
 final class AdminEndpoints: HTTPRequestHandler {
     /// The labels of one series of the call counter.
     struct CallKey: Hashable {
@@ -35,12 +35,11 @@ final class AdminEndpoints: HTTPRequestHandler {
     var peerServer: HTTPServer?
     var certificates: [CertificateStore] = []
     var fleet: FleetNode?
-    var encryption: NodeEncryption?
-    var questions: PolicyEndpoints?
+    var encryption: NodeEncryption? { didSet { encryption?.serve(routes) } }
     var gateway: NodeGateway?
-    var maintenance: MaintenanceEndpoints?
-    /// Handlers that need more than the router, by method and path.
-    var routes: [String: (HTTPRequest, any HTTPReply) -> Void] = [:]
+    var drain: DrainEndpoint? { didSet { drain?.serve(routes) } }
+    var backup: BackupEndpoint? { didSet { backup?.serve(routes) } }
+    let routes: AdminDispatcher = AdminDispatcher()
     /// The state of the cell for the metrics; nil for a lone node.
     var cellStatus: (() -> CellStatus)?
     /// The audit log for the metrics, and what records changes in it; nil without one.
@@ -63,101 +62,67 @@ final class AdminEndpoints: HTTPRequestHandler {
         self.store = store
         self.side = side
         reloads = ReloadEndpoint(side: side)
+        routes.audit = { [weak self] in self?.changes }
+        routes.serve(\.livez) { $1.send(AdminResponse.text(200, "ok\n")) }
+        routes.serve(\.readyz) { [unowned self] in $1.send(readiness) }
+        routes.serve(\.metrics) { [unowned self] in sendMetrics($1) }
+        routes.serve(\.quotas) { $1.send(router.ledger.report(on: router.catalog.state.accounts)) }
+        routes.serve(\.certificates) { [unowned self] in $1.send(CertificateReport.json(certificates)) }
+        routes.serve(\.map) { [unowned self] in $1.send(map($0)) }
+        reloads.serve(routes)
+        StoreEndpoints(integrity: store.integrity).serve(routes)
+        PolicyEndpoints(router: router).serve(routes)
+        WatchEndpoints(router: router).serve(routes)
+        AccountEndpoints(router: router).serve(routes)
+        IAMEndpoints(router: router).serve(routes)
+        MoveEndpoint(router: router).serve(routes)
+        ArchiveEndpoints(router: router).serve(routes)
+        ReplayEndpoint(router: router).serve(routes)
+        routes.serve(\.letters, DeadLetterEndpoints(router: router).answer)
     }
 
-    /// Adds the endpoints and metrics of the cluster.
-    func join(_ cluster: ClusterNode?) {
+    /// Adds the endpoints and metrics of the cluster, and says why those of a cluster or a cell are missing.
+    func join(_ cluster: ClusterNode?, _ configuration: NodeConfiguration) {
         self.cluster = cluster
         clusterEndpoints = cluster.map { ClusterEndpoints(cluster: $0) }
+        // Without an admin listener, the API listener serves these routes.
+        if configuration.admin != nil { clusterEndpoints?.serve(routes) }
+        if configuration.cellMembers == nil {
+            let text = "this node is the only one of its cell: its configuration has no `cell.members`"
+            routes.refuse(below: \.cell, text, status: 404)
+        }
+        guard cluster == nil else { return }
+        let text = "this node stands alone: its configuration has no `peers`, so"
+        routes.refuse(below: \.cluster, "\(text) there is no cluster to ask about", status: 404)
+        routes.refuse(below: \.edges, "\(text) it has no edges", status: 404)
     }
 
     func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
-        let reply = changes?.recorded(request, reply) ?? reply
-        if let clusterEndpoints, clusterEndpoints.answer(request, reply) { return }
-        if answer(request, reply) { return }
-        reply.send(AdminResponse.text(404, "Unknown route. docs/reference/admin-api.md#routes lists them.\n"))
+        let unknown = AdminResponse.text(404, "Unknown route. docs/reference/admin-api.md#routes lists them.\n")
+        _ = routes.answer(request, reply, otherwise: unknown)
     }
 
-    /// The same as ``answer(_:_:)`` where no ``handle(_:_:)`` has come first.
-    func answerRecorded(_ request: HTTPRequest, _ reply: any HTTPReply) -> Bool {
-        answer(request, changes?.recorded(request, reply) ?? reply)
+    private var readiness: HTTPResponse {
+        if router.isDraining { return AdminResponse.text(503, "draining\n") }
+        let isTaken = store.takesAppends
+        if isReady, isTaken { return AdminResponse.text(200, "ok\n") }
+        let refusal = store.statistics.isFull ? "the disk is full\n" : "the journal is at its limit\n"
+        return AdminResponse.text(503, isTaken ? "starting or stopping\n" : refusal)
     }
 
-    /// Answers a request that does not concern the cluster; false for unknown requests.
-    func answer(_ request: HTTPRequest, _ reply: any HTTPReply) -> Bool {
-        if let handler = routes[AdminRoutes.route(of: request)] {
-            handler(request, reply)
-            return true
-        }
-        if let questions, questions.answer(request, reply) { return true }
-        if StoreEndpoints(integrity: store.integrity).answer(request, reply) { return true }
-        if let maintenance, maintenance.answer(request, reply) { return true }
-        if let encryption, encryption.answer(request, reply) { return true }
-        if reloads.answer(request, reply) { return true }
-        if ExplainEndpoint(router: router).answer(request, reply) { return true }
-        if MoveEndpoint(router: router).answer(request, reply) { return true }
-        if IAMEndpoints(router: router).answer(request, reply) { return true }
-        if PurgeEndpoint(router: router).answer(request, reply) { return true }
-        if ReplayEndpoint(router: router).answer(request, reply) { return true }
-        if ArchiveEndpoints(router: router).answer(request, reply) { return true }
-        if DeadLetterEndpoints(router: router).answer(request, reply) { return true }
-        if WatchEndpoints(router: router).answer(request, reply) { return true }
-        if clusterEndpoints == nil, ClusterEndpoints.isMeant(by: request.target) {
-            let text = "this node stands alone: its configuration has no `peers`, so there is no cluster to ask about"
-            reply.send(AdminResponse.json(["error": .string(text)], status: 404))
-            return true
-        }
-        if cellStatus == nil, AdminRoutes.isAboutCell(request.target) {
-            let text = "this node is the only one of its cell: its configuration has no `cell.members`"
-            reply.send(AdminResponse.json(["error": .string(text)], status: 404))
-            return true
-        }
-        if request.target.prefix(while: { $0 != "?" }) == "/metrics", ["GET", "HEAD"].contains(request.method) {
-            sendMetrics(reply)
-            return true
-        }
-        guard let response = AccountEndpoints(router: router).respond(request) ?? respond(request) else { return false }
-        reply.send(response)
-        return true
-    }
-
-    /// The answer to a GET for one of these paths; nil for any other request.
-    func respond(_ request: HTTPRequest) -> HTTPResponse? {
-        guard request.method == "GET" || request.method == "HEAD" else { return nil }
-        switch request.target.prefix(while: { $0 != "?" }) {
-        case "/livez": return AdminResponse.text(200, "ok\n")
-        case "/readyz":
-            if router.isDraining { return AdminResponse.text(503, "draining\n") }
-            let isTaken = store.takesAppends
-            if isReady, isTaken { return AdminResponse.text(200, "ok\n") }
-            let refusal = store.statistics.isFull ? "the disk is full\n" : "the journal is at its limit\n"
-            return AdminResponse.text(503, isTaken ? "starting or stopping\n" : refusal)
-        case "/quotas": return AdminResponse.json(router.ledger.report(on: router.catalog.state.accounts))
-        case "/certificates": return AdminResponse.json(CertificateReport.json(certificates))
-        case "/map": return map(request.target.drop { $0 != "?" }.dropFirst())
-        default: return nil
-        }
-    }
-
-    private func map(_ query: Substring) -> HTTPResponse {
-        do throws(BusMapFilter.Fault) {
-            let filter = try BusMapFilter(query: query)
-            let links: any AccountLinks = cluster ?? LoneCell(accounts: router.catalog.state.accounts)
-            var map = BusMap(router.catalog.state, links: links, filter: filter) { try? router.explain($0) }
-            let providers =
-                router.durableServices.all.compactMap { $0 as? any OutsideSourceProvider } + [router.webhookSources]
-            map.addSources(of: router.catalog.state.accounts, from: providers)
-            let sessions = SessionMap(router, filter: filter)
-            var json = map.json.object ?? [:]
-            json["sessions"] = sessions.json
-            let pollers = PollerMap(router, filter: filter)
-            json["pollers"] = .array(pollers.json)
-            json["otherPollers"] = .integer(pollers.others)
-            let lines = map.lines + sessions.lines + pollers.lines
-            return AdminResponse.json(["map": .object(json), "lines": .array(lines.map(JSONValue.string))])
-        } catch {
-            return AdminResponse.json(["error": .string(error.text)], status: 400)
-        }
+    private func map(_ filter: BusMapFilter) -> MapView {
+        let links: any AccountLinks = cluster ?? LoneCell(accounts: router.catalog.state.accounts)
+        var map = BusMap(router.catalog.state, links: links, filter: filter) { try? router.explain($0) }
+        let providers =
+            router.durableServices.all.compactMap { $0 as? any OutsideSourceProvider } + [router.webhookSources]
+        map.addSources(of: router.catalog.state.accounts, from: providers)
+        let sessions = SessionMap(router, filter: filter)
+        var json = map.json.object ?? [:]
+        json["sessions"] = sessions.json
+        let pollers = PollerMap(router, filter: filter)
+        json["pollers"] = .array(pollers.json)
+        json["otherPollers"] = .integer(pollers.others)
+        return MapView(map: .object(json), lines: map.lines + sessions.lines + pollers.lines)
     }
 
     func count(service: String, operation: String, status: Int, error: String?) {
@@ -169,21 +134,19 @@ final class AdminEndpoints: HTTPRequestHandler {
     }
 
     /// Answers with the page of metrics. With many buses it is long, so it is written beside the shard.
-    private func sendMetrics(_ reply: any HTTPReply) {
+    private func sendMetrics(_ reply: AdminReply<HTTPResponse>) {
         router.metrics.readTotals { [self] totals in
             router.countWaitingBytes { [self] waiting, fullest in
                 var calls = MetricsPage()
                 addCalls(to: &calls)
                 calls.add(totals)
                 let (first, books, rest) = (calls, router.books, otherMetrics())
-                side.run {
+                reply.send(on: side) {
                     var page = first
                     page.add(books: books)
                     page.add(waitingBytes: waiting, fullest: fullest)
                     page.append(rest)
                     return page.response
-                } then: {
-                    reply.send($0)
                 }
             }
         }
@@ -241,6 +204,11 @@ final class AdminEndpoints: HTTPRequestHandler {
             )
         }
     }
+}
+
+package struct MapView: AdminView {
+    package var map: JSONValue
+    package var lines: [String]
 }
 
 /// The links of a node that knows no other cell.

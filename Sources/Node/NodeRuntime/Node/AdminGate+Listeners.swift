@@ -23,10 +23,9 @@ extension AdminGate {
     func fallback(to admin: AdminEndpoints) -> (HTTPRequest, any HTTPReply) -> Bool {
         { [self] request, reply in
             guard !(reply.carrier is GatewayClient) else { return false }
-            let isListed = AdminRoutes.isProbe(request) || AdminRoutes.entry(for: request) != nil
-            guard isListed || foreignRefusal(of: request) == nil else { return false }
+            guard AdminRoutes.route(of: request) != nil || foreignRefusal(of: request) == nil else { return false }
             guard let admitted = admit(request, reply, audit: admin.changes) else { return true }
-            return admin.answerRecorded(admitted, reply)
+            return admin.routes.answer(admitted, reply)
         }
     }
 }

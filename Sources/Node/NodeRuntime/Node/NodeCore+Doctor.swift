@@ -15,7 +15,7 @@ extension NodeCore {
     /// Answers `GET /doctor` as a lone node. A member of a cell replaces the route.
     func serveDoctor(file: String?, side: SideWork) {
         let run = SharedRun<Diagnosis>()
-        admin.routes["GET /doctor"] = { [unowned self] _, reply in
+        admin.routes.serve(\.doctor) { [unowned self] _, reply in
             let checks = NodeChecks(
                 configuration: configuration,
                 file: file,
@@ -24,7 +24,7 @@ extension NodeCore {
                 lastReload: admin.reloads.last
             )
             run.join {
-                reply.send(AdminResponse.json($0.json))
+                reply.send($0.sorted)
             } start: { finish in
                 side.run {
                     checks.run(now: .system).findings

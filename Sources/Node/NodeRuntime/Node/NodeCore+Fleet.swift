@@ -15,16 +15,12 @@ extension NodeCore {
     func serveFleet(file: String?, on eventLoop: any EventLoop, members: @escaping () -> [AdvertisedMember])
         -> EventLoopFuture<Void>
     {
-        guard let fleet else {
-            let text = "this node stands alone: its configuration has no `peers`, so it has no edges"
-            for route in FleetNode.routes {
-                admin.routes[route] = { MaintenanceEndpoints.refuse(text, status: 404, $1) }
-            }
-            return eventLoop.makeSucceededVoidFuture()
-        }
-        for route in FleetNode.routes { admin.routes[route] = fleet.answer }
-        admin.routes["GET /load"] =
+        guard let fleet else { return eventLoop.makeSucceededVoidFuture() }
+        fleet.serve(admin.routes)
+        admin.routes.serve(
+            \.load,
             LoadEndpoint(cluster: fleet.cluster, file: file, side: fleet.side, members: members).answer
+        )
         admin.fleet = fleet
         return fleet.start(members: members, audit: admin.changes)
     }

@@ -155,13 +155,10 @@ final class NodeCore {
     }
 
     private func connectAdmin() {
-        admin.questions = PolicyEndpoints(router: router)
-        admin.maintenance = MaintenanceEndpoints(
-            drain: DrainEndpoint(router: router, links: cluster?.links, log: log),
-            backup: BackupEndpoint(store: store, configuration: configuration, clock: clock, log: log)
-        )
+        admin.drain = DrainEndpoint(router: router, links: cluster?.links, log: log)
+        admin.backup = BackupEndpoint(store: store, configuration: configuration, clock: clock, log: log)
         admin.gateway = gateway
-        admin.join(cluster)
+        admin.join(cluster, configuration)
     }
 
     /// Counts API calls in the metrics and writes the router's notices to the log. Tells the router of the member's fitness.

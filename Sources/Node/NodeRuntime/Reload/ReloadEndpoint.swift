@@ -11,28 +11,40 @@ final class ReloadEndpoint {
 
     init(side: SideWork) { self.side = side }
 
-    /// Answers a request for the path; false for any other path.
-    func answer(_ request: HTTPRequest, _ reply: any HTTPReply) -> Bool {
-        guard request.target == "/config/reload" else { return false }
-        func refuse(_ status: Int, _ text: String) {
-            reply.send(AdminResponse.json(["error": .string(text)], status: status))
+    static let busy: AdminRefusal = AdminRefusal("too many reloads wait, or the node is stopping", status: 503)
+
+    func serve(_ routes: AdminDispatcher) {
+        routes.refuse(below: \.reload, ReloadInput.usage, status: 400)
+        routes.serve(\.reload) { [self] _, reply in
+            guard let start else {
+                return reply.refuse("this node has no configuration file that it could read again", status: 404)
+            }
+            // With many users, the report has a line for each.
+            guard start({ [side] report in reply.send(on: side) { report.view } }) else { throw Self.busy }
         }
-        // A page in a browser cannot send JSON to another origin.
-        guard request.method == "POST", request.header("content-type") == "application/json" else {
-            refuse(400, "a reload is a POST with application/json")
-            return true
-        }
-        guard let start else {
-            refuse(404, "this node has no configuration file that it could read again")
-            return true
-        }
-        // With many users, the report has a line for each.
-        let answer = { [side] (report: ReloadReport) in
-            side.run({ AdminResponse.json(report.json) }, then: { reply.send($0) })
-        }
-        if !start(answer) {
-            refuse(503, "too many reloads wait, or the node is stopping")
-        }
-        return true
     }
+}
+
+package struct ReloadInput: AdminBody {
+    package static let usage: String = "a reload is a POST with application/json"
+    /// The name of the member whose files replace the state of the cell.
+    package var overwriteFrom: JSONValue?
+
+    package static func object(in request: HTTPRequest) -> JSONObject? {
+        request.header("content-type") == "application/json" ? request.jsonBody ?? [:] : nil
+    }
+}
+
+package struct ReloadView: AdminView {
+    package struct Refusal: JSONFields {
+        var file: String
+        @Nullable var line: Int?
+        @Nullable var entry: String?
+        var reason: String
+    }
+
+    var time: String
+    var applied: [String]
+    package var refused: [Refusal]
+    package var needsRestart, lines, notes: [String]
 }

@@ -19,20 +19,15 @@ package struct ReloadReport: Equatable, Sendable {
     var change: CellChange?
 
     /// The answer of the admin address.
-    var json: JSONObject {
-        [
-            "time": .string(CivilTime(time).iso8601), "applied": .array(applied.map(JSONValue.string)),
-            "refused": .array(
-                refused.map { refusal in
-                    .object([
-                        "file": .string(refusal.file), "line": refusal.line.map { .integer($0) } ?? .null,
-                        "entry": refusal.entry.map(JSONValue.string) ?? .null, "reason": .string(refusal.reason),
-                    ])
-                }
-            ),
-            "needsRestart": .array(needsRestart.map(JSONValue.string)), "lines": .array(lines.map(JSONValue.string)),
-            "notes": .array(notes.map(JSONValue.string)),
-        ]
+    var view: ReloadView {
+        ReloadView(
+            time: CivilTime(time).iso8601,
+            applied: applied,
+            refused: refused.map { .init(file: $0.file, line: $0.line, entry: $0.entry, reason: $0.reason) },
+            needsRestart: needsRestart,
+            lines: lines,
+            notes: notes
+        )
     }
 
     /// The report for people.
@@ -43,26 +38,18 @@ package struct ReloadReport: Equatable, Sendable {
         return (lines.isEmpty ? ["nothing has changed"] : lines) + notes.map { "note: \($0)" }
     }
 
-    /// A standby's report together with the ``json`` of the leader's.
-    func adding(leader body: [UInt8]?) -> ReloadReport {
-        guard let other = body.flatMap({ try? JSONValue(parsing: $0) })?.object else { return self }
-        let texts = { (field: String) in (other[field]?.array ?? []).compactMap(\.string) }
+    /// A standby's report together with the leader's.
+    func adding(leader response: HTTPResponse?) -> ReloadReport {
+        guard let response, let other = try? ReloadView(response: response) else { return self }
         var report = self
         let own = Set(applied)
-        report.applied = texts("applied").filter { !own.contains($0) } + applied
-        report.notes += texts("needsRestart").filter { !needsRestart.contains($0) }.map {
+        report.applied = other.applied.filter { !own.contains($0) } + applied
+        report.notes += other.needsRestart.filter { !needsRestart.contains($0) }.map {
             "it is the leader that needs a restart for \($0)"
         }
-        report.needsRestart = Set(needsRestart + texts("needsRestart")).sorted()
-        for fields in (other["refused"]?.array ?? []).compactMap(\.object) {
-            var refusal = ReloadRefusal(
-                file: fields["file"]?.string ?? "",
-                line: fields["line"]?.integer,
-                entry: fields["entry"]?.string,
-                reason: fields["reason"]?.string ?? ""
-            )
-            refusal.reason += " (on the leader)"
-            report.refused.append(refusal)
+        report.needsRestart = Set(needsRestart + other.needsRestart).sorted()
+        report.refused += other.refused.map {
+            ReloadRefusal(file: $0.file, line: $0.line, entry: $0.entry, reason: $0.reason + " (on the leader)")
         }
         return report
     }

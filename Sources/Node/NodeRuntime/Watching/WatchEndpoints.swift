@@ -1,86 +1,95 @@
 import EventModel
+import Explain
 import Polling
 import Router
 import SansIO
 
-/// `/overview`, which `busbar top` asks, and `/tail`, which `busbar tail` asks.
+/// The routes of `busbar top`, `tail` and `explain`.
 struct WatchEndpoints {
     let router: EventRouter
 
-    /// Answers a request for one of the two paths; false for any other request.
-    func answer(_ request: HTTPRequest, _ reply: any HTTPReply) -> Bool {
-        switch (request.method, request.target) {
-        case ("POST", "/overview"): overview(request.jsonBody ?? [:], reply)
-        case ("POST", "/tail"):
-            guard let body = request.jsonBody else {
-                MaintenanceEndpoints.refuse("the body must be a JSON object, sent as application/json", reply)
-                return true
-            }
-            if let id = body["tail"]?.string.flatMap({ UInt64($0) }) {
-                next(id, body, reply)
-            } else {
-                begin(body, reply)
-            }
-        default: return false
-        }
-        return true
+    func serve(_ routes: AdminDispatcher) {
+        routes.serve(\.overview) { overview(try AccountEndpoints.filter($0.account), $1) }
+        routes.serve(\.tail) { if let id = $0.id { next(id, wait: $0.wait ?? 0, $1) } else { begin($0, $1) } }
+        routes.serve(\.explain, explain)
+        routes.refuse(below: \.explain, "the method must be GET", status: 405)
     }
 
-    private func overview(_ body: JSONObject, _ reply: any HTTPReply) {
-        let text = body["account"]?.string
-        let account = text.flatMap { AccountID($0) }
-        guard text == nil || account != nil else {
-            return MaintenanceEndpoints.refuse("an account has twelve digits", reply)
+    private func explain(_ id: String, _ reply: AdminReply<JSONObject>) {
+        guard EventStory.isID(id) else {
+            return reply.refuse("an event's id looks like 5c8a3f0e-0a5c-4e1b-9d53-0f4a3c2b1a00; PutEvents returns it")
         }
+        router.story(of: id) { story in
+            var answer = story.json
+            answer["lines"] = .array(story.lines.map(JSONValue.string))
+            reply.send(answer)
+        }
+    }
+
+    private func overview(_ account: AccountID?, _ reply: AdminReply<JSONObject>) {
         router.overview(of: account) { [router] overview in
             let pollers = router.pollers.mostUrgent(Overview.mostTargets, of: account)
             var fields = overview.json(router)
             fields["pollers"] = .array(pollers.first.map(\.json))
             fields["otherPollers"] = .integer(pollers.others)
-            reply.send(AdminResponse.json(fields))
+            reply.send(fields)
         }
     }
 
-    private func begin(_ body: JSONObject, _ reply: any HTTPReply) {
+    private func begin(_ body: TailInput, _ reply: AdminReply<TailView>) {
         let state = router.catalog.state
-        let account = body["account"]?.string.flatMap { AccountID($0) }
+        let account = body.account.flatMap { AccountID($0) }
         let only = state.accounts.count == 1 ? state.accounts.first : nil
-        let name = body["bus"]?.string
+        let name = body.bus
         let address: BusAddress?
         if let name, name.hasPrefix("arn:") {
             address = BusAddress(arn: name)
         } else if let owner = account ?? only {
-            let region = body["region"]?.string ?? "us-east-1"
+            let region = body.region ?? "us-east-1"
             address = BusAddress(region: region, account: owner, name: name ?? BusAddress.defaultName)
         } else {
             let text = "this cell hosts \(state.accounts.count) accounts: name one with --account, or the ARN of a bus"
-            return MaintenanceEndpoints.refuse(text, reply)
+            return reply.refuse(text)
         }
         guard let address, state.bus(address) != nil else {
             let text = "there is no event bus \(address?.arn ?? name ?? ""): `busbar map` shows the buses of this cell"
-            return MaintenanceEndpoints.refuse(text, status: 404, reply)
+            return reply.refuse(text, status: 404)
         }
         do throws(EventTails.Fault) {
-            let id = try router.beginTail(on: address, pattern: body["pattern"]?.string)
-            reply.send(AdminResponse.json(["tail": .string(String(id)), "bus": .string(address.arn)]))
+            let id = try router.beginTail(on: address, pattern: body.pattern)
+            reply.send(TailView(tail: String(id), bus: address.arn))
         } catch {
-            MaintenanceEndpoints.refuse(error.text, reply)
+            reply.refuse(error.text)
         }
     }
 
-    private func next(_ id: UInt64, _ body: JSONObject, _ reply: any HTTPReply) {
+    private func next(_ id: UInt64, wait: Int, _ reply: AdminReply<TailView>) {
         guard router.tails.bus(of: id) != nil else {
-            return MaintenanceEndpoints.refuse(
-                "the tail has ended, because nobody asked for its events",
-                status: 404,
-                reply
-            )
+            return reply.refuse("the tail has ended, because nobody asked for its events", status: 404)
         }
-        router.tails.next(id, wait: .seconds(min(20, max(0, body["wait"]?.integer ?? 0)))) { page in
-            let events = page.events.map { JSONValue.string(String(decoding: $0, as: UTF8.self)) }
-            reply.send(AdminResponse.json(["events": .array(events), "lost": .integer(page.lost)]))
+        router.tails.next(id, wait: .seconds(min(20, max(0, wait)))) { page in
+            reply.send(TailView(events: page.events.map { String(decoding: $0, as: UTF8.self) }, lost: Int(page.lost)))
         }
     }
+}
+
+package struct OverviewInput: AdminBody {
+    package static func object(in request: HTTPRequest) -> JSONObject? { request.jsonBody ?? [:] }
+    package var account: String?
+}
+
+/// Begins a tail, or continues the one that it names.
+package struct TailInput: AdminBody {
+    package var bus, pattern, account, region, tail: String?
+    package var wait: Int?
+
+    var id: UInt64? { tail.flatMap { UInt64($0) } }
+}
+
+package struct TailView: AdminView {
+    package var tail, bus: String?
+    package var events: [String]?
+    package var lost: Int?
 }
 
 extension Overview {

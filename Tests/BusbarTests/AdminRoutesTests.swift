@@ -1,0 +1,52 @@
+import EventModel
+import Foundation
+import NodeSettings
+import SansIO
+import Testing
+
+@testable import NodeRuntime
+
+/// The declarations of the admin API, and the JSON of its messages.
+@Suite struct AdminRoutesTests {
+    @Test func theManualListsEachRouteWithItsRole() throws {
+        let root = URL(fileURLWithPath: #filePath).appendingPathComponent("../../..").standardized
+        let page = try String(contentsOf: root.appendingPathComponent("docs/reference/admin-api.md"), encoding: .utf8)
+        let section = page.components(separatedBy: "\n## ").first { $0.hasPrefix("Routes") } ?? ""
+        let listed = section.split(separator: "\n").filter { $0.hasPrefix("| `") }.flatMap { row in
+            let cells = row.split(separator: "|").map { $0.trimmingCharacters(in: .whitespaces) }
+            return cells[0].components(separatedBy: ", ").map { "\($0) \(cells[1])" }
+        }
+        #expect(listed.sorted() == AdminRoutes.all.map { "`\($0.name)` \($0.role?.rawValue ?? "none")" }.sorted())
+    }
+
+    @Test func noRouteHidesAnother() {
+        for route in AdminRoutes.all {
+            let target = String(route.name.drop { $0 != "/" })
+            #expect(AdminRoutes.route(of: .admin(route.method, target + "?a=/b"))?.name == route.name)
+        }
+    }
+
+    @Test func aResponseKeepsTheOrderOfItsFieldsAndItsNulls() throws {
+        let text = #"{"node":"a","revision":null,"differences":["x"]}"#
+        let view = try CellStateView(response: HTTPResponse(status: 200, body: Array(text.utf8)))
+        #expect(view.revision == nil && JSONValue.object(view.json).text == text)
+        let walk: JSONObject = ["walk": .object(["z": .number("1.50"), "a": .null]), "lines": .array([])]
+        #expect(try WalkView(json: walk).json == walk)
+        #expect(
+            try CellStateView(json: ["later": 1]).json == ["node": "", "revision": .null, "differences": .array([])]
+        )
+    }
+
+    @Test(arguments: [
+        (#"{"seconds":1}"#, true), (#"{"seconds":1,"node":"a"}"#, true), ("{}", false), ("[]", false), ("", false),
+        (#"{"seconds":"1"}"#, false), (#"{"seconds":1,"node":2}"#, false), (#"{"seconds":1,"name":"a"}"#, false),
+        (#"{"seconds":1,"seconds":2}"#, false),
+    ])
+    func aMalformedBodyReachesNoHandler(body: String, isAccepted: Bool) {
+        let (routes, reply) = (AdminDispatcher(), KeptReply())
+        routes.serveAll()
+        #expect(routes.answer(.admin("POST", "/cell/invitations", body), reply))
+        #expect(reply.response?.status == (isAccepted ? 200 : 400))
+        #expect(reply.object["error"]?.string == (isAccepted ? nil : InviteInput.usage))
+    }
+}
