@@ -14,7 +14,7 @@ import Testing
     @Test func onlyTheNewestFilesStay() throws {
         defer { try? FileManager.default.removeItem(at: folder) }
         let file = RotatingFile(path, maximumBytes: 10, count: 3)
-        for number in 1...9 { try file.append(Array("line \(number)\n".utf8)) }
+        for number in 1...9 { try file.append([Array("line \(number)\n".utf8)]) }
         #expect(text(path) == "line 9\n")
         #expect(text(path + ".1") == "line 8\n")
         #expect(text(path + ".2") == "line 7\n")
@@ -24,9 +24,9 @@ import Testing
     @Test func aFileThatSomebodyMovedAwayIsMadeAnew() throws {
         defer { try? FileManager.default.removeItem(at: folder) }
         let file = RotatingFile(path, maximumBytes: 1_000, count: 3)
-        try file.append(Array("one\n".utf8))
+        try file.append([Array("one\n".utf8)])
         try FileManager.default.moveItem(atPath: path, toPath: path + ".moved")
-        try file.append(Array("two\n".utf8))
+        try file.append([Array("two\n".utf8)])
         #expect(text(path) == "two\n")
     }
 
@@ -34,7 +34,7 @@ import Testing
         defer { try? FileManager.default.removeItem(at: folder) }
         try FileManager.default.createDirectory(atPath: folder.path + "/audit", withIntermediateDirectories: true)
         try "half a li".write(toFile: path, atomically: false, encoding: .utf8)
-        try RotatingFile(path, maximumBytes: 1_000, count: 3).append(Array("whole\n".utf8))
+        try RotatingFile(path, maximumBytes: 1_000, count: 3).append([Array("whole\n".utf8)])
         #expect(text(path) == "half a li\nwhole\n")
     }
 }

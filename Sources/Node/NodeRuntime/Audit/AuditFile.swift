@@ -32,8 +32,8 @@ final class AuditFile: AuditLog {
     private var lastWarning: Timestamp?
 
     private struct Batch {
-        var bytes: [UInt8] = []
-        var count: UInt64 = 0
+        var lines: [[UInt8]] = []
+        var size: Int = 0
         var completions: [() -> Void] = []
 
         mutating func complete() {
@@ -55,28 +55,32 @@ final class AuditFile: AuditLog {
     func write(_ line: [UInt8], completion: (() -> Void)?) {
         // JSON escapes only C0 controls by itself, and operators read this file in a terminal.
         let line = line.contains { $0 >= 0x7F } ? Array(TerminalText.json(line.dropLast()).utf8) + [0x0A] : line
-        guard waiting.bytes.count + line.count <= Self.maximumWaitingBytes else {
-            lose(1, because: "\(file.path) takes no more lines")
-            completion?()
-            return
-        }
-        waiting.bytes += line
-        waiting.count += 1
+        waiting.lines.append(line)
+        waiting.size += line.count
+        if waiting.size > Self.maximumWaitingBytes { shed() }
         if let completion {
             if isLate { completion() } else { waiting.completions.append(completion) }
         }
         if underWay == nil { writeNext() }
     }
 
+    /// Drops lines of those who fill the buffer. It frees half, so that this is rare.
+    private func shed() {
+        var kept: [[UInt8]] = []
+        AuditShares.select(from: waiting.lines, within: Self.maximumWaitingBytes / 2) { kept.append($0) }
+        lose(waiting.lines.count - kept.count, because: "\(file.path) takes no more lines")
+        (waiting.lines, waiting.size) = (kept, kept.reduce(0) { $0 + $1.count })
+    }
+
     private func writeNext() {
-        guard waiting.count > 0 else { return }
-        let bytes = waiting.bytes
+        let lines = waiting.lines
+        guard !lines.isEmpty || !waiting.completions.isEmpty else { return }
         underWay = waiting
         waiting = Batch()
         let timer = clock.schedule(after: Self.patience) { [weak self] in self?.stopWaiting() }
         run { file in
             do throws(RotatingFile.Failure) {
-                try file.append(bytes)
+                try file.append(lines)
                 return nil
             } catch {
                 return error.description
@@ -86,7 +90,7 @@ final class AuditFile: AuditLog {
             isLate = false
             var batch = underWay ?? Batch()
             underWay = nil
-            if let failure { lose(batch.count, because: failure) } else { counters.written += batch.count }
+            if let failure { lose(lines.count, because: failure) } else { counters.written += UInt64(lines.count) }
             batch.complete()
             synchroniseSoon()
             if underWay == nil { writeNext() }
@@ -119,6 +123,7 @@ final class AuditFile: AuditLog {
     /// Completes when all lines are on the disk, or cannot get there soon.
     func close(completion: @escaping () -> Void) {
         guard !isLate else { return completion() }
+        if underWay == nil { writeNext() }
         guard underWay == nil else {
             underWay?.completions.append { [self] in close(completion: completion) }
             return
@@ -131,8 +136,8 @@ final class AuditFile: AuditLog {
         }
     }
 
-    private func lose(_ count: UInt64, because reason: String) {
-        counters.lost += count
+    private func lose(_ count: Int, because reason: String) {
+        counters.lost += UInt64(count)
         warn(reason)
     }
 

@@ -2,8 +2,8 @@ import Foundation
 import Glibc
 import Synchronization
 
-/// A file that grows by whole lines. When it is full, it is renamed to `NAME.1`, that one to `NAME.2`, and so on; the last one
-/// is deleted.
+/// A file that grows by whole lines. When it is full, it is renamed to `NAME.1`, that one to `NAME.2`, and so on. The last one
+/// is not deleted, but merged with its successor by ``AuditShares``.
 final class RotatingFile: Sendable {
     struct Failure: Error, CustomStringConvertible {
         let description: String
@@ -30,28 +30,38 @@ final class RotatingFile: Sendable {
         present.withLock { if $0.descriptor >= 0 { close($0.descriptor) } }
     }
 
-    /// Appends lines, or nothing if that fails.
-    func append(_ lines: [UInt8]) throws(Failure) {
+    /// Appends lines, each of them whole or not at all.
+    func append(_ lines: [[UInt8]]) throws(Failure) {
         try present.withLock { (file) throws(Failure) in
             if file.descriptor < 0 || !isInPlace(file) { try open(&file) }
-            if file.size > 0, file.size + lines.count > maximumBytes {
-                rename(&file)
-                try open(&file)
-            }
-            var written = 0
-            while written < lines.count {
-                let count = lines[written...].withUnsafeBytes { write(file.descriptor, $0.baseAddress, $0.count) }
-                if count < 0, errno == EINTR { continue }
-                guard count > 0 else {
-                    let failure = Failure("\(path) cannot be written")
-                    // A part of a line would spoil the next one.
-                    _ = ftruncate(file.descriptor, off_t(file.size))
-                    throw failure
+            var pending: [UInt8] = []
+            for line in lines {
+                if file.size + pending.count > 0, file.size + pending.count + line.count > maximumBytes {
+                    try append(pending, to: &file)
+                    pending = []
+                    rotate(file)
+                    try open(&file)
                 }
-                written += count
+                pending += line
             }
-            file.size += written
+            try append(pending, to: &file)
         }
+    }
+
+    private func append(_ lines: [UInt8], to file: inout Present) throws(Failure) {
+        var written = 0
+        while written < lines.count {
+            let count = lines[written...].withUnsafeBytes { write(file.descriptor, $0.baseAddress, $0.count) }
+            if count < 0, errno == EINTR { continue }
+            guard count > 0 else {
+                let failure = Failure("\(path) cannot be written")
+                // A part of a line would spoil the next one.
+                _ = ftruncate(file.descriptor, off_t(file.size))
+                throw failure
+            }
+            written += count
+        }
+        file.size += written
     }
 
     /// Puts what was appended on the disk.
@@ -86,11 +96,55 @@ final class RotatingFile: Sendable {
         }
     }
 
-    private func rename(_ file: inout Present) {
+    private func rotate(_ file: Present) {
         _ = fdatasync(file.descriptor)
-        if count == 1 { unlink(path) }
-        for number in stride(from: count - 1, to: 0, by: -1) {
-            _ = Glibc.rename(number == 1 ? path : "\(path).\(number - 1)", "\(path).\(number)")
+        var names = (0..<count).map { $0 == 0 ? path : "\(path).\($0)" }
+        let oldest = Array(names.suffix(2).reversed())
+        if count == 1 {
+            // Half of the only file is left for new lines.
+            if !merge(oldest, within: maximumBytes / 2) { unlink(path) }
+        } else if access(oldest[0], F_OK) == 0, merge(oldest, within: maximumBytes) {
+            unlink(oldest[1])
+            names.removeLast()
         }
+        for (name, next) in zip(names, names.dropFirst()).reversed() { _ = rename(name, next) }
+    }
+
+    /// Replaces the first of the files by the lines of all that stay. False if that cannot be written, as on a full disk.
+    private func merge(_ names: [String], within room: Int) -> Bool {
+        // The pattern `NAME*` must not match it.
+        let url = URL(fileURLWithPath: path)
+        let temporary = url.deletingLastPathComponent().appendingPathComponent(".\(url.lastPathComponent).new").path
+        let descriptor = Glibc.open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0o600)
+        guard descriptor >= 0, let output = fdopen(descriptor, "w") else { return false }
+        defer {
+            fclose(output)
+            unlink(temporary)
+        }
+        AuditShares.select(from: names.lazy.flatMap { LineReader($0) }, within: room) {
+            fwrite($0, 1, $0.count, output)
+        }
+        return fflush(output) == 0 && ferror(output) == 0 && fdatasync(descriptor) == 0
+            && rename(temporary, names[0]) == 0
+    }
+}
+
+/// The lines of a file, each with its end; none if the file is missing.
+private final class LineReader: Sequence, IteratorProtocol {
+    private let file: UnsafeMutablePointer<FILE>?
+    private var buffer: UnsafeMutablePointer<CChar>?
+    private var capacity: Int = 0
+
+    init(_ path: String) { file = fopen(path, "re") }
+
+    deinit {
+        if let file { fclose(file) }
+        free(buffer)
+    }
+
+    func next() -> [UInt8]? {
+        guard let file, case let count = getline(&buffer, &capacity, file), count > 0 else { return nil }
+        let line = [UInt8](UnsafeRawBufferPointer(start: buffer, count: count))
+        return line.last == 0x0A ? line : line + [0x0A]
     }
 }
