@@ -162,7 +162,7 @@ let modules: [Target] = [
     library(.services, "Pipes", ["Polling"]),
     library(.services, "Sessions", ["Router", "SigV4"]),
     library(.services, "WebhookSources", ["Router", "Webhooks"]),
-    library(.apis, "AWSWire", ["Authorization", "SigV4"]),
+    library(.apis, "AWSWire", ["KeyManagement", "SigV4"]),
     library(.apis, "CloudWatchAPI", ["AWSWire", "Router"]),
     library(.apis, "EventsAPI", ["AWSWire", "Archiving", "HTTPTargets", "Partners"]),
     library(.apis, "FunctionsAPI", ["AWSWire", "Functions", "Mappings", "Sessions"]),

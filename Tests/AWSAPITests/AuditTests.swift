@@ -183,18 +183,4 @@ import Testing
         scene.events("PutTargets", #"{"Targets":\#(list(list(padding))),"Rule":"r"}"#)
         #expect(lines.texts.count == 3 && lines.texts.allSatisfy { $0.utf8.count < 65_536 })
     }
-
-    @Test func everyOperationIsDeclared() {
-        let services: [any APIService] = [
-            EventService(router: scene.router), FunctionService(router: scene.router),
-            QueueService(driver: scene.router.queues, access: scene.router.decider, digest: WeakDigest()),
-            ScheduleService(router: scene.router), IdentityService(router: scene.router, digest: WeakDigest()),
-        ]
-        for model in services.map(\.model) {
-            let missing = model.operations.filter {
-                $1.actions.isEmpty && AuditRule.declared($0, in: model.audit) == nil
-            }
-            #expect(missing.isEmpty, "\(model.name): declare them in AuditRule.swift")
-        }
-    }
 }

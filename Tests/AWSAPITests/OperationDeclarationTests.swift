@@ -14,7 +14,9 @@ import Testing
 
     private func list(_ names: some Sequence<String>) -> String {
         var seen: Set<String> = []
-        return names.filter { seen.insert($0).inserted }.map { $0.contains(" ") ? $0 : "`\($0)`" }.joined(separator: ", ")
+        return names.filter { seen.insert($0).inserted }.map { $0.contains(" ") ? $0 : "`\($0)`" }.joined(
+            separator: ", "
+        )
     }
 
     private func row(_ name: String, _ operation: ServiceOperation) -> String {
@@ -35,7 +37,9 @@ import Testing
             }
         }
         for model in models {
-            lines += ["", "## \(model.name)", "", "| operation | action | resource | condition keys | also checks | audit |"]
+            lines += [
+                "", "## \(model.name)", "", "| operation | action | resource | condition keys | also checks | audit |",
+            ]
             lines.append("|---|---|---|---|---|---|")
             lines += model.operations.sorted { $0.key < $1.key }.map(row)
         }
@@ -75,9 +79,11 @@ import Testing
     }
 
     @Test(arguments: [
-        ("sts:AssumeRoleWithWebIdentity", "token.actions.githubusercontent.com:sub", true), ("sts:AssumeRole", "sts:ExternalId", true),
+        ("sts:AssumeRoleWithWebIdentity", "token.actions.githubusercontent.com:sub", true),
+        ("sts:AssumeRole", "sts:ExternalId", true),
         ("lambda:AddPermission", "lambda:Principal", true), ("kms:Decrypt", "kms:ViaService", true),
-        ("kms:GenerateDataKey", "kms:EncryptionContext:aws:sqs:arn", true), ("kms:DescribeKey", "kms:CallerAccount", true),
+        ("kms:GenerateDataKey", "kms:EncryptionContext:aws:sqs:arn", true),
+        ("kms:DescribeKey", "kms:CallerAccount", true),
         ("events:PutEvents", "events:source", true), ("events:PutRule", "aws:RequestTag/team", true),
         ("busbar:TailEvents", "busbar:Member", true), ("iam:PassRole", "iam:PassedToService", true),
         ("sqs:SendMessage", "aws:SourceVpc", false), ("sqs:SendMessage", "aws:MultiFactorAuthPresent", false),

@@ -63,7 +63,10 @@ import Testing
         let address = try #require(scene.router.keys.allKeys.first { $0.kmsARN == arn })
         var key = try #require(scene.router.keys[address])
         key.policy = Self.denial("'Principal':'*','Action':'*','Resource':'*'", before: time).replacing("'", with: "\"")
-        scene.router.keys.keys.put(address) { [key] _ throws(ResourceError) in key } completion: { _ in }
+        scene.router.keys.keys.put(address) { [key] _ throws(ResourceError) in
+            key
+        } completion: { _ in
+        }
         scene.api.shard.run()
         let root = "arn:aws:iam::\(DenyScene.account):root"
         #expect(try scene.explain("kms:PutKeyPolicy", arn, as: root) == isRepairable)

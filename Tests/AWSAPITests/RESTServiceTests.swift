@@ -1,7 +1,8 @@
-import AWSWire
 import EventModel
 import SansIO
 import Testing
+
+@testable import AWSWire
 
 /// A service that speaks REST-JSON and answers with what it was asked (spec: control §1.4, §5.2).
 private final class Timetable: APIService {

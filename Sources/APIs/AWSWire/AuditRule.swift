@@ -28,12 +28,4 @@ package final class AuditRule: Sendable {
 
     package static let read = AuditRule(.read)
     package static let data = AuditRule(.data)
-    /// For an operation that nobody has declared: it counts as a change, and its members are not shown.
-    static let unknown = AuditRule(.change)
-    private static let readingVerbs = ["Get", "List", "Describe", "Test"]
-
-    /// The rule of an operation in a service's table; nil if it needs an entry there and has none.
-    static func declared(_ operation: String, in rules: [String: AuditRule]) -> AuditRule? {
-        rules[operation] ?? (readingVerbs.contains(where: operation.hasPrefix) ? read : nil)
-    }
 }

@@ -38,10 +38,10 @@ final class OperationPolicies {
 package struct CallAuthorizer {
     let policies: OperationPolicies
     private let subject: AccessRequest.Subject
-    private let context: ConditionValues
+    private let origin: RequestOrigin
 
     init(_ call: APICall, _ policies: OperationPolicies) {
-        (self.policies, subject, context) = (policies, call.caller.subject, call.conditionContext)
+        (self.policies, subject, origin) = (policies, call.caller.subject, call.origin)
     }
 
     /// The question about an action, for callers that need more of the decider than its verdict.
@@ -50,7 +50,7 @@ package struct CallAuthorizer {
         on resource: PolicyResource,
         conditions: ConditionValues = []
     ) -> AccessRequest {
-        AccessRequest(subject: subject, action: action, resource: resource, context: conditions + context)
+        AccessRequest(subject: subject, action: action, resource: resource, origin: origin, keys: conditions)
     }
 
     /// Why the caller may not do an action; nil if it may.
@@ -76,14 +76,15 @@ package struct CallAuthorizer {
             },
             "\(policies.actions[0].name) does not declare \(action) with \(conditions.map(\.key))"
         )
-        let all = conditions + context
-        for var request in AccessRequest.checks(subject: subject, action: action, resource: resource, context: all) {
+        for var request in AccessRequest.checks(
+            subject: subject,
+            action: action,
+            resource: resource,
+            origin: origin,
+            keys: conditions
+        ) {
             if !needsAllow { request.needsAllow = false }
-            // Names that differ only in case share a condition key, and must not hide each other.
             request.contextAliases += aliases
-            request.contextAliases += conditions.filter {
-                $0.key.hasPrefix("aws:RequestTag/") || $0.key.hasPrefix("kms:EncryptionContext:")
-            }
             if case .denied(let text) = policies.decider.decide(request) { return text }
         }
         return nil

@@ -32,7 +32,7 @@ package final class FieldFilter {
         let policyBytes = decider.policyBytes(ifUsing: Self.key, for: plain)
         if policyBytes == nil, decider.decide(plain).isAllowed { return nil }
         budget = (1 << 30) / ((policyBytes ?? 0) + 1_024)
-        requestBytes = plain.context.flatMap(\.values).reduce(64) { $0 + $1.utf8.count }
+        requestBytes = plain.chosenValues.reduce(64) { $0 + $1.utf8.count }
         isVisible = { access.refusal(of: action, on: bus, conditions: [(Self.key, [$0])]) == nil }
     }
 

@@ -2,7 +2,6 @@ import EventModel
 
 /// A request field that is accepted and has no effect. Each one has a row in docs/reference/compatibility.md.
 package struct IgnoredField: Sendable {
-    package let operations: [String]
     /// What happens instead of the effect that the field has at AWS.
     package let consequence: String
     private let steps: [String]
@@ -14,17 +13,14 @@ package struct IgnoredField: Sendable {
     ///
     /// - Parameters:
     ///   - path: field names joined by dots. `*` stands for every key of a map; a list needs no step.
-    ///   - operations: the operations that have the field.
     ///   - consequence: what happens instead.
     ///   - applies: whether a value asks for something that Busbar does not do. Null, false and empty texts and lists never do.
     package init(
         _ path: String,
-        of operations: [String] = [],
         _ consequence: String,
         when applies: @escaping @Sendable (_ value: JSONValue, _ parent: JSONObject) -> Bool = { _, _ in true }
     ) {
         steps = path.split(separator: ".").map(String.init)
-        self.operations = operations
         self.consequence = consequence
         self.applies = applies
     }
@@ -32,10 +28,9 @@ package struct IgnoredField: Sendable {
     /// Parameters beside a target's `Arn` that have an effect only for the targets that `isUsed` selects.
     package static func targetParameters(
         _ path: String,
-        of operations: [String] = [],
         usedBy isUsed: @escaping @Sendable (ARN) -> Bool = { _ in false }
     ) -> IgnoredField {
-        IgnoredField(path, of: operations, "the parameters are for another kind of target") { _, target in
+        IgnoredField(path, "the parameters are for another kind of target") { _, target in
             target["Arn"]?.string.flatMap { ARN($0) }.map(isUsed) != true
         }
     }

@@ -22,10 +22,6 @@ package final class ServedService {
     init(_ service: any APIService, warnings: IgnoredFieldWarnings?) {
         self.service = service
         var model = service.model
-        for (name, operation) in model.operations where operation.actions.isEmpty {
-            model.operations[name]?.ignoredFields = model.ignoredFields.filter { $0.operations.contains(name) }
-            if let rule = AuditRule.declared(name, in: model.audit) { model.operations[name]?.audit = rule }
-        }
         warnings?.watch(&model)
         self.model = model
         paths = PathTree(model.operations)

@@ -26,10 +26,6 @@ public struct ServiceModel {
     package var accessDenied: AWSErrorKind = .accessDenied
     /// The operations by name.
     public var operations: [String: ServiceOperation]
-    /// What the audit log records of each operation, except those that only read.
-    package var audit: [String: AuditRule] = [:]
-    /// The request fields that are accepted and have no effect.
-    package var ignoredFields: [IgnoredField] = []
     /// Requests that the service takes in a protocol of its own.
     package var customRoutes: [CustomRoute] = []
     /// For operations with ``ServiceOperation/readBody``, by name: the same reading without state, for I/O loops.
@@ -53,25 +49,12 @@ public struct ServiceModel {
         self.throttling = throttling
         self.operations = operations
     }
-
-    /// This model with operations, and with what the audit log records of them.
-    package func serving(
-        _ operations: [String: ServiceOperation],
-        audit: [String: AuditRule] = [:],
-        ignoring ignoredFields: [IgnoredField] = []
-    ) -> ServiceModel {
-        var model: ServiceModel = self
-        model.operations = operations
-        model.audit = audit
-        model.ignoredFields = ignoredFields
-        return model
-    }
 }
 
 /// An operation of a service: what runs it, and where its members stand in protocols other than AWS JSON.
 public struct ServiceOperation {
     /// Runs a call.
-    public var run: APIOperation
+    public package(set) var run: APIOperation
     /// The members of requests that the query protocol does not write as plain text under the same name.
     public var input: [WireMember]
     /// The members of answers that the query protocol does not write as plain text under the same name.
@@ -85,7 +68,7 @@ public struct ServiceOperation {
     /// Runs an ``UnsignedCall`` in place of ``run``.
     package var runUnsigned: UnsignedOperation?
     /// What the audit log records.
-    var audit = AuditRule.unknown
+    var audit: AuditRule = .change("")
     /// The actions that the policies are asked about, beginning with the operation's own.
     package internal(set) var actions: [DeclaredAction] = []
     /// Why the pipeline does not ask about the operation's own action; nil if it does.
@@ -95,8 +78,8 @@ public struct ServiceOperation {
     /// What a call does to a resource of another account; nil if calls never leave their cell.
     package internal(set) var foreignAccess: ((APICall) -> ForeignAccess?)?
 
-    /// Creates an operation.
-    public init(
+    /// Only ``AWSOperation`` makes one, so that no handler runs without the pipeline.
+    init(
         input: [WireMember] = [],
         output: [WireMember] = [],
         rest: RESTBinding? = nil,
@@ -106,23 +89,6 @@ public struct ServiceOperation {
         self.input = input
         self.output = output
         self.rest = rest
-    }
-}
-
-extension ServiceOperation {
-    /// Creates an operation whose body either throws, or answers when it is done.
-    package init(
-        rest: RESTBinding? = nil,
-        throwing body: @escaping (APICall, @escaping (APIResult) -> Void) throws(AWSError) -> Void
-    ) {
-        let run: APIOperation = { call, answer in
-            do throws(AWSError) {
-                try body(call, answer)
-            } catch {
-                answer(.failure(error))
-            }
-        }
-        self.init(rest: rest, run: run)
     }
 }
 

@@ -69,7 +69,3 @@ extension EventService {
         }
     }
 }
-
-extension APICall {
-    fileprivate var keyUser: KeyUser { KeyUser(caller.subject, conditionContext) }
-}

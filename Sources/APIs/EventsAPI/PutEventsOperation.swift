@@ -158,18 +158,7 @@ extension PutEventsEntry {
 extension APICall {
     /// Who puts events, for the router.
     fileprivate var putter: EventPutter {
-        // The router keeps this until the events are on disk. The members would need more memory than the events.
-        var call = self
-        call.input = JSONObject()
-        call.cloudAttributes = []
-        let rest = call
-        var putter = EventPutter(
-            account: caller.account,
-            arn: caller.arn,
-            region: region,
-            now: now,
-            context: rest.conditionContext
-        )
+        var putter = EventPutter(account: caller.account, arn: caller.arn, region: region, now: now, from: origin)
         if let session = caller.subject.roleSession {
             (putter.arn, putter.session, putter.subject) = (session.role, session.name, caller.subject)
         }

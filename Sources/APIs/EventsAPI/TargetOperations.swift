@@ -68,7 +68,6 @@ extension EventService {
             try checkBusTarget(
                 target.arn,
                 role: target.definition["RoleArn"]?.string,
-                request.call,
                 bus: bus,
                 rule: name
             )
@@ -95,7 +94,6 @@ extension EventService {
     private func checkBusTarget(
         _ arn: String,
         role: String?,
-        _ call: APICall,
         bus: BusAddress,
         rule: String
     ) throws(AWSError) {
@@ -107,10 +105,8 @@ extension EventService {
                 ?? .principal(arn: root, account: bus.account),
             action: "events:PutEvents",
             resource: resources.bus(destination).resource,
-            context: [
-                ("events:eventBusInvocation", ["true"]), ("aws:SourceArn", [bus.ruleARN(rule)]),
-                ("aws:SourceAccount", [bus.account.description]),
-            ] + call.conditionContext.filter { $0.key != "aws:SourceArn" && $0.key != "aws:SourceAccount" }
+            origin: .service(sourceARN: bus.ruleARN(rule), account: bus.account),
+            keys: [("events:eventBusInvocation", ["true"])]
         )
         // Terraform attaches a role's policies while it puts the targets, so only deliveries check those of an IAM role.
         let isIAMRole = router.decider.isManagedByTenant(request.subject)

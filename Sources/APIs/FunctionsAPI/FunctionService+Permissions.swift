@@ -116,8 +116,13 @@ extension FunctionService {
                 "The provided principal was invalid. Please check the principal and try again."
             )
         }
-        router.addPermission(permission, to: reference, revision: revision) { result in
+        router.addPermission(permission, to: reference, revision: revision) { [router] result in
             let statement = JSONValue.object(permission.statement(on: reference)).text
+            if case .success = result {
+                for warning in router.decider.warnings(aboutPolicy: #"{"Statement":[\#(statement)]}"#) {
+                    router.notice(.doubtfulPolicy(resource: reference.function.arn, warning: warning))
+                }
+            }
             answer(
                 result.map { _ in ["Statement": .string(statement)] }
                     .mapError { AWSError($0, reference, statement: permission.sid) }

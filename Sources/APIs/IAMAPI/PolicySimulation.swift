@@ -124,7 +124,13 @@ struct PolicySimulation {
     private func evaluate(_ action: String, on arn: String) -> JSONValue {
         let account = assumed.resource == nil ? nil : ARN(arn).flatMap { AccountID($0.account) } ?? owner
         let resource = PolicyResource.simulated(arn, of: account ?? request.account)
-        let access = AccessRequest(subject: subject, action: action, resource: resource, context: context)
+        let access = AccessRequest(
+            subject: subject,
+            action: action,
+            resource: resource,
+            origin: .simulation,
+            keys: context
+        )
         let result = request.router.decider.simulate(access, with: assumed, as: standIn)
         let decision: JSONValue =
             switch result.decision {

@@ -59,7 +59,7 @@ public final class IdentityService: APIService, SessionAuthority {
         var webIdentity = Self.assuming(
             "AssumeRoleWithWebIdentity",
             keys: ["sts:RoleAuthorizedByIdp"],
-            because: "the role's trust policy decides"
+            because: "The role's trust policy decides."
         )
         .returning { _ throws(AWSError) in
             throw .invalid("AssumeRoleWithWebIdentity takes a form of at most 64 KB and 64 fields.")
@@ -69,13 +69,13 @@ public final class IdentityService: APIService, SessionAuthority {
             Self.assuming(
                 "AssumeRole",
                 keys: ["sts:ExternalId"],
-                because: "the role's trust policy decides, together with the caller's policies"
+                because: "The role's trust policy decides, together with the caller's policies."
             )
             .run { [unowned self] request, respond throws(AWSError) in try assumeRole(request.call, respond: respond) },
             webIdentity,
             AWSOperation<AccountID, Void>(
                 "GetCallerIdentity",
-                on: .exempt([], because: "no policy can deny it, as on AWS"),
+                on: .exempt([], because: "No policy can deny it, as on AWS."),
                 audit: .read
             ).returning {
                 let caller = $0.call.caller
@@ -136,13 +136,6 @@ public final class IdentityService: APIService, SessionAuthority {
         if let forwarder = router.forwarder, !router.catalog.state.accounts.contains(request.account) {
             return try RemoteAssumeRole(grant: grant).send(request, of: call, by: forwarder, respond: respond)
         }
-        try grant.run(
-            request,
-            action: "sts:AssumeRole",
-            by: .local(subject),
-            context: call.conditionContext,
-            region: call.region,
-            respond: respond
-        )
+        try grant.run(request, action: "sts:AssumeRole", by: .local(subject), in: call, respond: respond)
     }
 }

@@ -53,14 +53,14 @@ struct RemoteAssumeRole {
     private func checkOwnPolicies(_ request: SessionRequest, _ call: APICall, roleContext: ConditionValues)
         throws(AWSError)
     {
-        let context = request.context + call.conditionContext + roleContext
         for action in [Self.action] + request.furtherActions {
-            try router.decider.decideOwnPolicies(
-                of: call.caller.subject,
-                action: action,
-                role: request.roleARN,
-                context: context
-            ).require()
+            let question = TrustRequest(
+                action,
+                on: request.roleARN,
+                origin: call.origin,
+                keys: request.context + roleContext
+            )
+            try router.decider.decideOwnPolicies(of: call.caller.subject, question).require()
         }
     }
 
@@ -102,7 +102,7 @@ struct RemoteAssumeRole {
             return respond(.unavailable("Account \(call.caller.account) is hosted by the role's cell."))
         }
         request.isChained = body["session"] != nil
-        var context = call.conditionContext + Self.context("aws:PrincipalTag", of: body["tags"])
+        var context = Self.context("aws:PrincipalTag", of: body["tags"])
         if let source = body["sourceIdentity"]?.string { context.append(("aws:SourceIdentity", [source])) }
         let tags = router.decider.role(request.roleARN)?.tags ?? []
         let finish = { (result: APIResult) in
@@ -121,14 +121,7 @@ struct RemoteAssumeRole {
         do throws(AWSError) {
             try grant.refuseRootIfStrict(call.caller)
             let caller = TrustCaller.remote(call.caller.subject, id: body["id"]?.string)
-            try grant.run(
-                request,
-                action: Self.action,
-                by: caller,
-                context: context,
-                region: call.region,
-                respond: finish
-            )
+            try grant.run(request, action: Self.action, by: caller, in: call, keys: context, respond: finish)
         } catch {
             finish(.failure(error))
         }

@@ -16,16 +16,17 @@ struct SessionGrant {
         _ request: SessionRequest,
         action: String,
         by caller: TrustCaller,
-        context: ConditionValues,
-        region: String,
+        in call: APICall,
+        keys: ConditionValues = [],
         respond: @escaping (APIResult) -> Void
     ) throws(AWSError) {
-        let (decider, arn, context) = (router.decider, request.roleARN, request.context + context)
+        let (decider, arn, region) = (router.decider, request.roleARN, call.region)
         for action in [action] + request.furtherActions {
-            let verdict = decider.decideTrust(caller, action: action, role: arn, context: context)
+            let question = TrustRequest(action, on: arn, origin: call.origin, keys: request.context + keys)
+            let verdict = decider.decideTrust(caller, question)
             // A caller may learn what its own policies say, but nothing about the role.
             if !verdict.isAllowed, case .local(let subject) = caller {
-                try decider.decideOwnPolicies(of: subject, action: action, role: arn, context: context).require()
+                try decider.decideOwnPolicies(of: subject, question).require()
             }
             try verdict.require()
         }

@@ -54,9 +54,9 @@ struct WebIdentityOperation {
         guard request.account == call.caller.account, roles?.contains(request.roleARN[...]) ?? true else {
             throw .denied("Not authorized to perform \(Self.action)")
         }
-        let context = identity.trustContext + call.conditionContext + [("sts:RoleAuthorizedByIdp", ["\(roles != nil)"])]
+        let context = identity.trustContext + [("sts:RoleAuthorizedByIdp", ["\(roles != nil)"])]
         let caller = TrustCaller.federated(providerARN: identity.providerARN)
-        try grant.run(request, action: Self.action, by: caller, context: context, region: call.region) { result in
+        try grant.run(request, action: Self.action, by: caller, in: call, keys: context) { result in
             guard case .success(var output?) = result else { return respond(result) }
             output["SubjectFromWebIdentityToken"] = .string(identity.subject)
             output["Provider"] = .string(identity.providerARN)

@@ -37,7 +37,7 @@ struct CallerAccess {
 
     /// Throws unless the caller can decrypt with the KMS key of a resource, if it has one.
     func requireKey(of resource: KeyedResource, for scope: KeyScope) throws(AWSError) {
-        let user = KeyUser(call.caller.subject, call.conditionContext)
+        let user = call.keyUser
         guard let key = router.keys.key(of: resource),
             let fault = router.keys.fault(of: key, .receive, for: scope, by: user)
         else { return }

@@ -3,6 +3,7 @@ import AccessPolicy
 import Authorization
 import EventModel
 import KeyManagement
+import Router
 import SansIO
 import ServiceHosting
 import ServiceKit
@@ -58,6 +59,9 @@ extension KeyService {
         }
         do throws(PolicyError) { _ = try PolicyDocument(parsing: text) } catch {
             throw AWSError(.malformedPolicy, error.description)
+        }
+        for warning in router.decider.warnings(aboutPolicy: text) {
+            router.notice(.doubtfulPolicy(resource: address.kmsARN, warning: warning))
         }
         guard !mayLockOut else { return }
         let proposed = catalog.resource(address, as: key)

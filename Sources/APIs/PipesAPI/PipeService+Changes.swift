@@ -125,7 +125,7 @@ extension PipeService {
         do throws(TargetFault) { try pipes.check(pipe, at: key, parameters: parameters) } catch {
             throw .pipeDefinition(error)
         }
-        let (scope, user) = (KeyScope.pipe(key.pipeARN), KeyUser(call.caller.subject, call.conditionContext))
+        let (scope, user) = (KeyScope.pipe(key.pipeARN), call.keyUser)
         let wanted = KeyRequest(request.keyIdentifier, former: pipe.keyIdentifier, for: scope, by: user)
         do throws(KeyFault) {
             pipe.boundKey = try router.keys.choose(

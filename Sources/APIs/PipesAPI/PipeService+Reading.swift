@@ -68,7 +68,7 @@ extension PipeService {
 
     /// The parameters, if the caller may decrypt them; nil once their key is deleted.
     func parameters(of pipe: Pipe, at key: ResourceKey, _ call: APICall) throws(AWSError) -> JSONObject? {
-        let user = KeyUser(call.caller.subject, call.conditionContext)
+        let user = call.keyUser
         if let bound = pipe.boundKey,
             let fault = router.keys.fault(of: bound, .receive, for: .pipe(key.pipeARN), by: user)
         {

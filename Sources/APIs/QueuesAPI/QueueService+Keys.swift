@@ -62,7 +62,3 @@ extension QueueService {
         return AWSError(AWSErrorKind("com.amazonaws.sqs#Kms\(name)", legacyCode: "KMS.\(name)Exception"), fault.detail)
     }
 }
-
-extension APICall {
-    var keyUser: KeyUser { KeyUser(caller.subject, conditionContext) }
-}

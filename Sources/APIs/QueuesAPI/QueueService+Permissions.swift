@@ -31,8 +31,10 @@ extension QueueService {
             guard !policy.contains(permission.label) else {
                 throw QueueInput.invalid(permission.label, "Label", "Already exists.")
             }
+            // A stored policy may have a value that a new one may not.
+            let former = policy.text.flatMap(access.fault(inPolicy:))
             policy.statements.append(.object(permission.statement(on: queue.key)))
-            if let fault = policy.text.flatMap(access.fault(inPolicy:)) {
+            if former == nil, let fault = policy.text.flatMap(access.fault(inPolicy:)) {
                 throw QueueAttributeRules.invalid("Policy", fault)
             }
         }

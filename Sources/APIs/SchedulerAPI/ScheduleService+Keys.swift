@@ -11,7 +11,7 @@ extension ScheduleService {
     func sealed(_ schedule: Schedule, at address: ScheduleAddress, replacing former: Schedule?, _ call: APICall)
         throws(AWSError) -> Schedule
     {
-        let (scope, user) = (KeyScope.schedule(address.arn), KeyUser(call.caller.subject, call.conditionContext))
+        let (scope, user) = (KeyScope.schedule(address.arn), call.keyUser)
         let identifier = schedule.members["KmsKeyArn"]?.string ?? ""
         let request = KeyRequest(identifier, former: former?.members["KmsKeyArn"]?.string, for: scope, by: user)
         let chosen: String?
@@ -40,7 +40,7 @@ extension ScheduleService {
     func describe(_ schedule: Schedule, at address: ScheduleAddress, _ call: APICall) -> APIResult {
         var schedule = schedule
         if let key = schedule.boundKey, let input = schedule.input {
-            let user = KeyUser(call.caller.subject, call.conditionContext)
+            let user = call.keyUser
             if let fault = router.keys.fault(of: key, .receive, for: .schedule(address.arn), by: user), !fault.isFinal {
                 return .failure(Self.error(fault))
             }

@@ -36,7 +36,7 @@ struct RemoteKeyCheck {
             Self.use(access) ?? .send,
             for: .queue(queue.arn),
             region: call.region,
-            by: KeyUser(call.caller.subject, call.conditionContext)
+            by: call.keyUser
         )
         let kind = AWSErrorKind("com.amazonaws.sqs#KmsAccessDenied", legacyCode: "KMS.AccessDeniedException")
         return fault.map { AWSError(kind, $0.detail) }
@@ -53,7 +53,7 @@ extension RemoteKeyCheck {
             subject: call.caller.subject,
             action: access.action,
             resource: Resolved(queue).resource,
-            context: call.conditionContext
+            origin: call.origin
         )
         if case .denied = router.decider.decide(request) { return nil }
         self.init(key: key, aliases: router.keys.aliasNames(ofARN: key))

@@ -1,3 +1,4 @@
+import Authorization
 import Cluster
 import EventModel
 import PeerProtocol

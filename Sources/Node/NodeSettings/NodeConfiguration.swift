@@ -1,3 +1,4 @@
+import AccessPolicy
 import Accounting
 import Archiving
 import Authorization
@@ -168,6 +169,8 @@ package struct NodeConfiguration: Sendable {
     /// Settings of the file that are valid but probably not intended.
     package var warnings: [String] = []
     var declaredPolicies: [DeclaredPolicy] = []
+    /// For a standby, which has no services from which to learn what policies can name.
+    package var vocabulary: PolicyVocabulary = PolicyVocabulary()
     /// What keeps the node from working with others, though it starts.
     package var obstacles: [String] = []
 

@@ -15,7 +15,8 @@ struct ServeCommand: AsyncParsableCommand {
 
     func run() async throws {
         CellRestart.restoreName()
-        let loaded = try LastGoodConfiguration.load(config)
+        var loaded = try LastGoodConfiguration.load(config)
+        if loaded.configuration.cellMembers != nil { loaded.configuration.vocabulary = PolicyCommand.vocabulary() }
         var configuration = loaded.configuration
         // A member gets its identities from the cell. If it cannot use them, it is unfit to lead, but still votes.
         guard configuration.cellMembers == nil else { return try await CellProcess(loaded).run() }

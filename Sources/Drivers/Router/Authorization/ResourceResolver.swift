@@ -15,11 +15,6 @@ public struct ResourceResolver {
     /// The catalog, for services that resolve their own resources in an extension.
     package var catalog: CatalogState { context.catalog.state }
 
-    /// Resolves `*`, the resource of actions that concern a whole account.
-    package func everything(of account: AccountID, in region: String) -> Resolved<AccountID> {
-        Resolved(address: account, resource: .all(of: account, in: region))
-    }
-
     /// Resolves a bus.
     public func bus(_ address: BusAddress) -> Resolved<BusAddress> {
         var resource = PolicyResource(arn: address.arn, account: address.account, region: address.region)

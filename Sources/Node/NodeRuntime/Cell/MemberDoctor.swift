@@ -106,7 +106,8 @@ final class MemberDoctor {
             file: file,
             certificates: certificates,
             integrity: setup.integrity,
-            lastReload: state.lastReport
+            lastReload: state.lastReport,
+            vocabulary: setup.configuration.vocabulary
         )
         SideWork(eventLoop: setup.shard).run { [setup, gate] () -> Report in
             let (findings, written) = node.run(now: .system)

@@ -14,6 +14,7 @@ struct NodeChecks: Sendable {
     let certificates: [CertificateStore]
     let integrity: StoreIntegrity
     let lastReload: ReloadReport?
+    let vocabulary: PolicyVocabulary
 
     /// The most findings about the configuration, of each severity.
     private static let maximumRemarks: Int = 20
@@ -47,8 +48,7 @@ struct NodeChecks: Sendable {
         }
         do {
             let (written, problems) = try ConfigurationFile.check(file)
-            // PLACEHOLDER: pass the vocabulary of the operation declarations.
-            let warnings = written.allWarnings(with: PolicyVocabulary()) + [written.adminWarning].compactMap { $0 }
+            let warnings = written.allWarnings(with: vocabulary) + [written.adminWarning].compactMap { $0 }
             return (findings(.error, problems, in: file) + findings(.warning, warnings, in: file), written)
         } catch {
             let invalid = error as? ConfigurationFile.Invalid

@@ -21,7 +21,8 @@ extension NodeCore {
                 file: file,
                 certificates: admin.certificates,
                 integrity: store.integrity,
-                lastReload: admin.reloads.last
+                lastReload: admin.reloads.last,
+                vocabulary: router.decider.vocabulary
             )
             run.join {
                 reply.send($0.sorted)

@@ -8,10 +8,3 @@ extension Resolved where Address == ResourceKey {
         self.init(address: key, resource: PolicyResource(arn: key.sourceARN, account: key.account, region: key.region))
     }
 }
-
-extension Resolved where Address == AccountID {
-    /// Resolves the list of an account's sources.
-    package init(sourcesOf account: AccountID, in region: String) {
-        self.init(address: account, resource: .all(of: account, in: region))
-    }
-}
