@@ -35,8 +35,12 @@ struct IAMRequest {
         Entity
     > {
         Resolved(
-            address: entity,
-            resource: .entity(arn, of: account, tags: tags ?? [], region: call.region, otherPartitions: otherPartitions)
+            entity: entity,
+            as: arn,
+            of: account,
+            tags: tags ?? [],
+            region: call.region,
+            otherPartitions: otherPartitions
         )
     }
 
@@ -63,7 +67,7 @@ struct IAMRequest {
         }
         guard let name else { return request.found(.success(nil), as: caller.arn) }
         let user = request.identity(.user, named: name)
-        return Resolved(address: user.address.map(Optional.some), resource: user.resource)
+        return request.found(user.address.map(Optional.some), as: user.resource.arn, tags: user.resource.tags)
     }
 
     /// The stored ARN of the request's policy, if it can be attached or be a boundary.

@@ -48,7 +48,7 @@ extension KeyService {
         let address = try affected(ownKey(in: "TargetKeyId", for: action, call), by: action, request.access)
         catalog.aliases.put(name) { [self] current throws(AWSError) in
             if !isNew {
-                _ = try affected(resolve(name), by: action, request.access)
+                _ = try affected(catalog.resolve(name), by: action, request.access)
             } else if current != nil {
                 throw AWSError(.alreadyExists, "An alias with the name \(name.kmsARN) already exists")
             }
@@ -65,7 +65,7 @@ extension KeyService {
     }
 
     private func deleteAlias(_ request: Request<ResourceKey, Void>, _ respond: @escaping Respond) throws(AWSError) {
-        let id = try affected(resolve(request.address), by: "DeleteAlias", request.access).name
+        let id = try affected(catalog.resolve(request.address), by: "DeleteAlias", request.access).name
         catalog.aliases.delete(request.address) { alias in
             alias.keyID == id
         } completion: {
@@ -98,6 +98,6 @@ extension KeyService {
             throw AWSError(.invalidAliasName, rule)
         }
         let name = try name(in: "AliasName", call)
-        return Resolved(address: name, resource: catalog.resource(name))
+        return catalog.resolve(alias: name)
     }
 }

@@ -115,9 +115,9 @@ extension KeyService {
 
     /// The key that a field names, or else the one that made the ciphertext.
     private func sourceKey(in field: String, _ call: APICall) throws(AWSError) -> Resolved<ResourceKey> {
-        if call.input[field]?.isNull == false { return resolve(try name(in: field, call)) }
+        if call.input[field]?.isNull == false { return catalog.resolve(try name(in: field, call)) }
         var input = ConstraintChecker(call.input)
-        return resolve(try Self.ciphertext(&input).address(in: call.region))
+        return catalog.resolve(try Self.ciphertext(&input).address(in: call.region))
     }
 
     private static func dataKeyBytes(_ input: inout ConstraintChecker) throws(AWSError) -> Int {

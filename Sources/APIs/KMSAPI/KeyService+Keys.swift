@@ -57,15 +57,9 @@ extension KeyService {
 
     private var createKey: DeclaredOperation {
         typealias Fields = (description: String, policy: String?, tags: TagList)
-        // The new key's attributes are those of the resource, so the check of its tags sees them too.
-        let newKey = Resolver<Bool>(
-            [],
-            keys: ManagedKey.conditionKeys.map(\.key) + [Self.lockoutKey],
-            name: Self.mayLockOut
-        ) { mayLockOut, call in
-            var resource = call.anyResource
-            resource.attributes = [(Self.lockoutKey, ["\(mayLockOut)"])] + ManagedKey.conditionKeys
-            return Resolved(address: mayLockOut, resource: resource)
+        let keys = ManagedKey.conditionKeys.map(\.key) + [KeyCatalog.lockoutKey]
+        let newKey = Resolver<Bool>([], keys: keys, name: Self.mayLockOut) {
+            KeyCatalog.newKey(of: $1.caller.account, in: $1.region, mayLockOut: $0)
         }
         let audit = AuditRule.change(
             "Description Policy BypassPolicyLockoutSafetyCheck KeySpec KeyUsage Tags KeyMetadata"

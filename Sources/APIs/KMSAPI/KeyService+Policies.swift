@@ -11,12 +11,11 @@ import ServiceKit
 extension KeyService {
     private static let policyName: String = "default"
     private static let maximumPolicyBytes: Int = 32_768
-    static let lockoutKey: String = "kms:BypassPolicyLockoutSafetyCheck"
     /// What ``checkPolicy(of:at:mayLockOut:_:)`` asks about.
     static let lockoutCheck: DeclaredAction = DeclaredAction(
         "kms:PutKeyPolicy",
         on: ["key"],
-        keys: keyAttributes + [lockoutKey]
+        keys: keyAttributes + [KeyCatalog.lockoutKey]
     )
 
     var policyOperations: [DeclaredOperation] {
@@ -32,7 +31,7 @@ extension KeyService {
             managing("PutKeyPolicy", audit: .change("KeyId PolicyName Policy BypassPolicyLockoutSafetyCheck")) {
                 (policy: $0.string("Policy", required: true, length: 1...131_072), mayLockOut: Self.mayLockOut(&$0))
             }
-            .condition(Self.lockoutKey) { "\($0.fields.mayLockOut)" }
+            .condition(KeyCatalog.lockoutKey) { "\($0.fields.mayLockOut)" }
             .run { [self] request, respond throws(AWSError) in
                 try checkPolicyName(request.call)
                 change(request.address, respond) { [self] key throws(AWSError) in
@@ -64,7 +63,7 @@ extension KeyService {
         if let reason = access.refusal(
             of: Self.lockoutCheck.name,
             on: proposed,
-            conditions: [(Self.lockoutKey, ["false"])]
+            conditions: [(KeyCatalog.lockoutKey, ["false"])]
         ) {
             let text = "The new key policy will not allow you to update the key policy in the future."
             var refusal = AWSError(.malformedPolicy, text)

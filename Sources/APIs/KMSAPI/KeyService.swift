@@ -60,7 +60,7 @@ package final class KeyService: APIService {
     /// The key that a field names, also by an alias or in another account.
     func anyKey(in field: String) -> Resolver<ResourceKey> {
         Resolver(["key"], keys: Self.aliasedKeyAttributes) { [self] call throws(AWSError) in
-            resolve(try name(in: field, call))
+            catalog.resolve(try name(in: field, call))
         }
     }
 
@@ -86,14 +86,6 @@ package final class KeyService: APIService {
         return name
     }
 
-    /// The key of a name, whether or not it exists.
-    func resolve(_ name: ResourceKey) -> Resolved<ResourceKey> {
-        let address = catalog.target(of: name) ?? name
-        var resource = catalog.resource(address)
-        if name.isAlias { resource.attributes.append(("kms:RequestAlias", ["alias/\(name.name)"])) }
-        return Resolved(address: address, resource: resource)
-    }
-
     /// Call it only after authorization, so that a denied caller does not learn whether the key exists.
     @discardableResult
     func key(_ address: ResourceKey) throws(AWSError) -> ManagedKey {
@@ -110,7 +102,7 @@ package final class KeyService: APIService {
         guard name.account == call.caller.account else {
             throw AWSError(.accessDenied, "Only account \(name.account) can call \(action) for \(name.kmsARN).")
         }
-        return resolve(name)
+        return catalog.resolve(name)
     }
 
     /// Edits a key as it is after all earlier changes, and responds when that is durable.

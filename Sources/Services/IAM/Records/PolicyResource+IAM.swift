@@ -30,3 +30,20 @@ extension PolicyResource {
         PolicyResource(arn: arn, account: account, region: nil)
     }
 }
+
+extension Resolved {
+    /// An entity of IAM, which policies see under its stored ARN.
+    package init(
+        entity: Address,
+        as stored: String,
+        of account: AccountID,
+        tags: [Tag],
+        region: String,
+        otherPartitions: [String]
+    ) {
+        self.init(
+            address: entity,
+            resource: .entity(stored, of: account, tags: tags, region: region, otherPartitions: otherPartitions)
+        )
+    }
+}
