@@ -56,25 +56,3 @@ struct AccountEndpoints {
         )
     }
 }
-
-package struct AccountsView: AdminView {
-    package var accounts: [String]
-}
-
-package struct AccountView: AdminView {
-    var account: String
-    package var isHosted: Bool
-    package var buses, rules, queues: Int
-}
-
-package struct PurgeInput: AdminBody {
-    package static let usage: String = usage(#"{"account": ACCOUNT}"#)
-    package var account: String
-}
-
-package struct PurgeView: AdminView {
-    package var isPending: Bool
-    /// The number of each kind.
-    package var resources: JSONValue
-    package var obstacle, fault: String?
-}

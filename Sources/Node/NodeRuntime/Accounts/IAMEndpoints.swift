@@ -54,29 +54,3 @@ struct IAMEndpoints {
         }
     }
 }
-
-package struct IdentitiesView: AdminView {
-    package struct Identity: JSONFields {
-        package var arn: String
-        package var isHidden: Bool
-        package var keys: [Key]
-    }
-
-    package struct Key: JSONFields {
-        package var id, status: String
-        package var lastUsed: String?
-    }
-
-    package var identities: [Identity]
-    /// A list of ARNs, or `any`.
-    package var placeholderRoles: JSONValue
-}
-
-package struct KeyInput: AdminBody {
-    package static let usage: String = "the JSON body needs an id and an action: activate, deactivate or delete"
-    package var id, action: String
-}
-
-package struct KeyView: AdminView {
-    package var account: String
-}

@@ -1,7 +1,7 @@
-import Archiving
 import EventModel
 import NodeSettings
 import SansIO
+import StorePorts
 
 /// The routes of the admin API (docs/reference/admin-api.md), each with its request, response, role and audit rule.
 package struct AdminRoutes: Sendable {

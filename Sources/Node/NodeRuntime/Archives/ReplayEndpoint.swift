@@ -92,27 +92,3 @@ struct ReplayEndpoint {
         reply.send(view)
     }
 }
-
-package struct ReplayInput: AdminBody {
-    package static let usage: String = usage(#"{"archive": ARCHIVE, "from": MILLISECONDS, "before": MILLISECONDS}"#)
-    package var archive: String
-    package var from, before: Int64
-    package var dryRun: Bool?
-    package var rules: [String]?
-    package var bus, pattern, name: String?
-    package var rate: Int?
-}
-
-package struct ReplayView: AdminView {
-    /// A row of a dry run. The target of a rule's own row is empty.
-    package struct Match: JSONFields {
-        package var rule, target: String
-        package var events: Int
-    }
-
-    package var name, path, bus, state: String
-    package var isOver: Bool
-    package var percent, events, refused, damaged: Int
-    package var reason, time: String?
-    package var matches: [Match]?
-}

@@ -116,16 +116,22 @@ final class RotatingFile: Sendable {
         let url = URL(fileURLWithPath: path)
         let temporary = url.deletingLastPathComponent().appendingPathComponent(".\(url.lastPathComponent).new").path
         let descriptor = Glibc.open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0o600)
-        guard descriptor >= 0, let output = fdopen(descriptor, "w") else { return false }
+        guard descriptor >= 0 else { return false }
         defer {
-            fclose(output)
+            close(descriptor)
             unlink(temporary)
         }
-        AuditShares.select(from: names.lazy.flatMap { LineReader($0) }, within: room) {
-            fwrite($0, 1, $0.count, output)
+        var (output, pending, isWhole) = (Present(descriptor: descriptor), [UInt8](), true)
+        func flush() {
+            do { try append(pending, to: &output) } catch { isWhole = false }
+            pending = []
         }
-        return fflush(output) == 0 && ferror(output) == 0 && fdatasync(descriptor) == 0
-            && rename(temporary, names[0]) == 0
+        AuditShares.select(from: names.lazy.flatMap { LineReader($0) }, within: room) {
+            pending += $0
+            if pending.count >= 1 << 16 { flush() }
+        }
+        flush()
+        return isWhole && fdatasync(descriptor) == 0 && rename(temporary, names[0]) == 0
     }
 }
 

@@ -138,28 +138,6 @@ final class CellPages {
     }
 }
 
-package struct MembersInput: AdminBody {
-    package struct Member: JSONFields {
-        package var name, address: String
-    }
-
-    package static let usage: String = usage(#"{"add": {"name": NAME, "address": HOST:PORT}} or {"remove": NAME}"#)
-    package static let isClosed: Bool = true
-    package var add: Member?
-    package var remove: String?
-}
-
-package struct HandOverInput: AdminBody {
-    package static let usage: String = usage(#"{"to": NAME} or {}"#)
-    package static let isClosed: Bool = true
-    package var to: String?
-}
-
-package struct ChangeView: AdminView {
-    package var done: Bool
-    package var text: String
-}
-
 extension CellStatus {
     /// Why the member cannot answer requests or pass them on; nil if it can.
     fileprivate var reasonNotReady: String? {

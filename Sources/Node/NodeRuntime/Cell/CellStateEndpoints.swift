@@ -138,12 +138,6 @@ final class CellStateEndpoints {
     }
 }
 
-package struct CellStateView: AdminView {
-    package var node: String
-    @Nullable package var revision: Int?
-    var differences: [String]
-}
-
 /// Receives the leader's response to a relayed request.
 private final class LeaderReply: HTTPReply {
     var onCancel: (() -> Void)?

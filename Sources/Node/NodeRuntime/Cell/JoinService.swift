@@ -199,17 +199,3 @@ final class JoinService {
         }
     }
 }
-
-package struct InviteInput: AdminBody {
-    package static let usage: String = usage(#"{"seconds": 1 to 86400}, optionally with "node": NAME"#)
-    package static let isClosed: Bool = true
-    package var seconds: Int
-    package var node: String?
-}
-
-package struct InviteView: AdminView {
-    package var token, id: String
-    /// The name of an edge.
-    package var name: String?
-    package var expires: String
-}

@@ -107,39 +107,6 @@ final class ClusterEndpoints {
     }
 }
 
-package struct LeaveInput: AdminBody {}
-
-/// One step of a rotation: a new key in hexadecimal digits, or the number of a key.
-package struct RingInput: AdminBody {
-    package var add, use, remove: String?
-}
-
-package struct ChangesInput: AdminInput {
-    let after: Int
-
-    package init(after: Int) { self.after = after }
-
-    package init(_ request: HTTPRequest, rest: String) throws {
-        let query = request.target.split(separator: "?", maxSplits: 1).dropFirst().first ?? "after=0"
-        guard query.hasPrefix("after="), let number = Int(query.dropFirst("after=".count)) else {
-            throw AdminRefusal("the query is after=NUMBER")
-        }
-        after = number
-    }
-
-    package var targetSuffix: String { "?after=\(after)" }
-}
-
-package struct ChangesView: AdminView {
-    package struct Event: JSONFields {
-        var number: Int
-        package var time, kind, text: String
-    }
-
-    package var last: Int
-    package var events: [Event]
-}
-
 extension Cluster.CellStatus {
     fileprivate var view: ClusterView.Link {
         .init(

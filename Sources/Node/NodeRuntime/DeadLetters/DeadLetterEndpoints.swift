@@ -45,25 +45,3 @@ struct DeadLetterEndpoints {
         }
     }
 }
-
-package struct LetterInput: AdminBody {
-    package var account, action, queue, reason, target, rule, after, end, remoteEnd: String?
-    package var before, limit: Int?
-
-    var cursor: MessageKey? { after.flatMap { MessageKey(text: $0) } }
-    var isChange: Bool { action == "redrive" || action == "purge" }
-    var beginsToPeek: Bool { action == "peek" && cursor == nil }
-}
-
-/// The response to a request without an action.
-package struct LetterQueues: JSONFields {
-    package struct Queue: JSONFields {
-        package var queue: String
-        package var messages: Int
-    }
-
-    package var queues: [Queue]
-    package var remoteQueues: [String]
-    package var isCut: Bool
-    package var end: String
-}

@@ -113,16 +113,3 @@ final class NodeEncryption {
         }
     }
 }
-
-package struct ForceInput: AdminBody {
-    package static let usage: String = usage(#"{} or {"force": true}"#)
-    package static let isClosed: Bool = true
-    package var force: Bool?
-}
-
-package struct EncryptionView: AdminView {
-    package var state: String
-    package var convertedRows, completedSteps, totalSteps: Int
-    package var obstacle, rootKey, rootKeySince, rootKeyError: String?
-    package var needsRotation: Bool?
-}

@@ -4,16 +4,6 @@ import SansIO
 import StorePorts
 import TLS
 
-package struct EdgeInput: AdminBody {
-    package static let usage: String =
-        usage(#"{"accounts": [ID], "seconds": 1 to 604800}, optionally with "name", "organization" and "seeds""#)
-    package static let isClosed: Bool = true
-    package var accounts: [String]
-    package var seconds: Int
-    package var seeds: [String]?
-    package var name, organization: String?
-}
-
 extension EnrollmentService {
     func invite(_ body: EdgeInput, members: [AdvertisedMember], _ reply: AdminReply<InviteView>) {
         guard (1...604_800).contains(body.seconds) else { return reply.refuse(EdgeInput.usage) }

@@ -84,20 +84,3 @@ extension FleetNode {
         }
     }
 }
-
-package struct RevokeInput: AdminBody {
-    package static let usage: String = usage(#"{"name": EDGE}"#)
-    package static let isClosed: Bool = true
-    package var name: String
-}
-
-package struct RevokeView: AdminView {
-    var name: String
-    package var wasEnrolled: Bool
-    package var tokens: Int
-    package var warnings: [String]
-}
-
-package struct RevocationsView: AdminView {
-    package var lists: [String]
-}

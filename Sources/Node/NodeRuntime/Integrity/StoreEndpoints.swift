@@ -26,21 +26,3 @@ struct StoreEndpoints {
         return StoreView(corruption: found, run: Self.run, lastScrub: last, scrubError: status.scrubError, scrub: scrub)
     }
 }
-
-package struct ScrubInput: AdminBody {
-    package static let usage: String = usage("{}")
-    package static let isClosed: Bool = true
-}
-
-package struct StoreView: AdminView {
-    package struct Corruption: JSONFields {
-        package var file, detail: String
-    }
-
-    package var corruption: [Corruption]
-    package var run: String
-    package var lastScrub: Int
-    package var scrubError: String?
-    /// The number of the scrub that the request has started.
-    package var scrub: Int?
-}

@@ -91,19 +91,3 @@ final class BackupEndpoint {
         return view
     }
 }
-
-package struct BackupInput: AdminBody {
-    package static let usage: String = usage(#"{"directory": PATH}"#)
-    package var directory: String
-}
-
-package struct BackupView: AdminView {
-    package enum State: String, Decodable, Sendable { case none, running, complete, failed }
-
-    package var id: Int?
-    package var directory, leader: String?
-    package var state: State
-    package var rootKey, time: String?
-    package var files, bytes: Int?
-    package var error: String?
-}

@@ -126,22 +126,3 @@ final class DrainEndpoint {
         "\(count) \(count == 1 ? one : many ?? one + "s")"
     }
 }
-
-package struct DrainInput: AdminBody {
-    package static let usage: String = usage(#"{"drain": true} or {"drain": false}"#)
-    package var drain: Bool
-}
-
-package struct DrainView: AdminView {
-    package enum Scope: String, Decodable, Sendable { case node, cell }
-
-    package var draining, done: Bool
-    package var deliveries: UInt64
-    var targets: [JSONValue] = []
-    var messages: [JSONValue] = []
-    package var lines: [String]
-    /// Nil for a lone node.
-    package var scope: Scope?
-    package var survivesFailover: Bool?
-    package var node: String?
-}

@@ -46,19 +46,3 @@ struct MoveEndpoint {
         )
     }
 }
-
-package struct MoveInput: AdminBody {
-    package static let usage: String = usage(#"{"account": ACCOUNT, "to": CELL}"#)
-    package var account: String
-    /// Nil to undo the move.
-    package var to: String?
-}
-
-package struct MoveView: AdminView {
-    package enum State: String, Decodable, Sendable { case none, moving, moved, stayed }
-
-    package var state: State
-    package var text: String?
-    package var counts: JSONValue?
-    package var advice: [String]?
-}

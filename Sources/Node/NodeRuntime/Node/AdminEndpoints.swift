@@ -206,11 +206,6 @@ final class AdminEndpoints: HTTPRequestHandler {
     }
 }
 
-package struct MapView: AdminView {
-    package var map: JSONValue
-    package var lines: [String]
-}
-
 /// The links of a node that knows no other cell.
 private struct LoneCell: AccountLinks {
     let accounts: Set<AccountID>

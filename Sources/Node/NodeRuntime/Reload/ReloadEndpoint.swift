@@ -24,27 +24,3 @@ final class ReloadEndpoint {
         }
     }
 }
-
-package struct ReloadInput: AdminBody {
-    package static let usage: String = "a reload is a POST with application/json"
-    /// The name of the member whose files replace the state of the cell.
-    package var overwriteFrom: JSONValue?
-
-    package static func object(in request: HTTPRequest) -> JSONObject? {
-        request.header("content-type") == "application/json" ? request.jsonBody ?? [:] : nil
-    }
-}
-
-package struct ReloadView: AdminView {
-    package struct Refusal: JSONFields {
-        var file: String
-        @Nullable var line: Int?
-        @Nullable var entry: String?
-        var reason: String
-    }
-
-    var time: String
-    var applied: [String]
-    package var refused: [Refusal]
-    package var needsRestart, lines, notes: [String]
-}

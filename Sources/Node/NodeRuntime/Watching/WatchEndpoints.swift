@@ -73,25 +73,6 @@ struct WatchEndpoints {
     }
 }
 
-package struct OverviewInput: AdminBody {
-    package static func object(in request: HTTPRequest) -> JSONObject? { request.jsonBody ?? [:] }
-    package var account: String?
-}
-
-/// Begins a tail, or continues the one that it names.
-package struct TailInput: AdminBody {
-    package var bus, pattern, account, region, tail: String?
-    package var wait: Int?
-
-    var id: UInt64? { tail.flatMap { UInt64($0) } }
-}
-
-package struct TailView: AdminView {
-    package var tail, bus: String?
-    package var events: [String]?
-    package var lost: Int?
-}
-
 extension Overview {
     fileprivate func json(_ router: EventRouter) -> JSONObject {
         let now = router.now

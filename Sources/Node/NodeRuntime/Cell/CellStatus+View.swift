@@ -3,39 +3,6 @@ import EventModel
 import Replication
 import SansIO
 
-/// What a member knows of its cell.
-package struct CellView: AdminView {
-    package enum Role: String, Decodable, Sendable { case active, standby }
-
-    package struct Problem: JSONFields {
-        package var cause, problem, remedy: String
-    }
-
-    package struct Member: JSONFields {
-        package var name, address: String
-        package var votes: Bool
-        package var role: Role
-        package var lastIndex, missingEntries: Int?
-        package var preferred: Bool?
-        var format, silentSeconds: Int?
-        package var trouble: String?
-        package var unfit: [Problem]?
-        var clockAheadMilliseconds: Int?
-    }
-
-    package var node: String
-    package var role: Role
-    @Nullable package var active: String?
-    package var members: [Member]
-    var commitIndex, appliedIndex, firstIndex, takeovers, changesOfActive: Int
-    package var summary: String
-    package var term: Int?
-    package var obstacle, logSince, upgrade: String?
-    /// Nil if the member cannot tell.
-    package var spareMembers: Int?
-    package var draining, serving: Bool?
-}
-
 extension CellStatus {
     var view: CellView {
         var view = CellView(
