@@ -3,6 +3,7 @@ import Authorization
 import EventModel
 import Foundation
 import Router
+import SansIO
 import Testing
 
 @testable import AWSWire

@@ -56,11 +56,11 @@ package struct Resolver<Address: Sendable> {
 
 extension Resolver where Address == AccountID {
     /// The resource `*` of the caller's account and region.
-    package static var account: Self { Self([]) { Resolved(address: $0.caller.account, resource: $0.anyResource) } }
+    package static var account: Self { Self([]) { Resolved(allOf: $0.caller.account, in: $0.region) } }
 
     /// For an operation that the pipeline cannot authorize with one question. The manual prints the reason.
     package static func exempt(_ types: [String], keys: [String] = [], because reason: String) -> Self {
-        var resolver = Self(types, keys: keys) { Resolved(address: $0.caller.account, resource: $0.anyResource) }
+        var resolver = Self(types, keys: keys) { Resolved(allOf: $0.caller.account, in: $0.region) }
         resolver.exemption = reason
         return resolver
     }
