@@ -72,7 +72,7 @@ import Testing
         ("kms:Decrpyt", "did you mean kms:Decrypt?"), ("iam:CreateAcessKey", "did you mean iam:CreateAccessKey?"),
         ("sqs:SendMessageBatch", "sqs:SendMessageBatch"), ("busbar:TailEvent", "did you mean busbar:TailEvents?"),
         ("kms:CreateGrant", nil), ("iam:CreateLoginProfile", nil), ("events:InvokeApiDestination", nil),
-        ("sts:TagSession", nil), ("iam:PassRole", nil), ("s3:GetObject", nil),
+        ("sts:TagSession", nil), ("iam:PassRole", nil), ("logs:CreateLogGroup", nil),
     ])
     func policiesAreCheckedAgainstTheDeclaredActions(action: String, warning: String?) {
         let fault = scene.router.decider.vocabulary.fault(inAction: action)

@@ -17,7 +17,12 @@ extension EventService {
                 [self] request, answer in
                 router.endpoints.deleteDestination(request.address) { answer($0.answer { _ in JSONObject() }) }
             },
-            AWSOperation("DescribeApiDestination", on: destination, audit: .read).returning(describeDestination),
+            AWSOperation("DescribeApiDestination", on: destination, audit: .read)
+                .requiring("events:DescribeApiDestination", on: "connection", needsAllow: false) { [self] request in
+                    router.endpoints.destination(request.address).flatMap { resources.connection(arn: $0.connection) }?
+                        .resource.forIdentityPolicies(of: request.address.account)
+                }
+                .returning(describeDestination),
             AWSOperation("ListApiDestinations", on: .account, audit: .read) { input throws(AWSError) in
                 let prefix = input.string("NamePrefix", length: 1...64, pattern: .name)
                 return (
