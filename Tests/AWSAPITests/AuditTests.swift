@@ -162,6 +162,16 @@ import Testing
         #expect(lines.last("PutRule")["sharedEventID"] != nil)
     }
 
+    @Test func whiteSpaceDoesNotHideAPolicy() {
+        let statement = #"{"Effect":"Allow","Principal":"*","Action":"events:PutEvents","Resource":"*"}"#
+        call(
+            "PutPermission",
+            ["Policy": .string(#"{"Statement":[\#(String(repeating: " ", count: 5_000))\#(statement)]}"#)]
+        )
+        let recorded = lines.last("PutPermission")["requestParameters"]?.object?["policy"]?.string
+        #expect(recorded == #"{"Statement":[\#(statement)]}"#)
+    }
+
     @Test func aRepeatedFieldIsRecordedOnceWithTheValueThatTookEffect() {
         call("PutRule", ["Name": "r", "EventPattern": #"{"source":["shop"]}"#])
         let ignored = String(repeating: #""Targets":[{"Id":"ignored"}],"#, count: 20_000)

@@ -5,19 +5,19 @@ import Router
 import SansIO
 import Testing
 
-/// A caller cannot make the stored role of a function or a pipe do what the caller is denied.
+/// A caller cannot make the stored role of a function, a pipe or a target do what the caller is denied.
 @Suite struct StoredRoleTests {
     private let scene = DenyScene()
     private let denied = "explicit deny"
     private var route: String { "'FunctionName':'deployed','EventSourceArn':'\(scene.arn("sqs", "K"))'" }
     private let poll = "'FunctionName':'deployed','Worker':'w','TimeoutSeconds':3"
 
-    /// Leaves alice only the actions of `lambda` and `pipes`, and the role all of them.
+    /// Leaves alice only the actions of `lambda`, `pipes` and `events`, and the role all of them.
     private func restrict(denying action: String? = nil, mayPass: Bool = false) {
         let alice = "'Resource':'*','Condition':{'ArnEquals':{'aws:PrincipalArn':'\(scene.alice)'}}"
         let statements: [String?] = [
             "{'Effect':'Allow','Action':'*',\(alice.replacing("ArnEquals", with: "ArnNotEquals"))}",
-            "{'Effect':'Allow','Action':['lambda:*','pipes:*'\(mayPass ? ",'iam:PassRole'" : "")],'Resource':'*'}",
+            "{'Effect':'Allow','Action':['lambda:*','pipes:*','events:*'\(mayPass ? ",'iam:PassRole'" : "")],'Resource':'*'}",
             action.map { "{'Effect':'Deny','Action':'\($0)',\(alice)}" },
         ]
         scene.permit(statements.compactMap(\.self).joined(separator: ","))
@@ -77,6 +77,48 @@ import Testing
         #expect(scene.error("pipes:StartPipe", "'Name':'p'") == "")
         restrict()
         #expect(scene.error("pipes:StartPipe", "'Name':'p'") == "")
+    }
+
+    @Test func aDenyOfTheKeyOfAQueueHoldsForMappingsWorkersAndPipes() {
+        let key = scene.root("kms:CreateKey", "")["KeyMetadata"]?.object?["Arn"]?.string ?? ""
+        scene.root("sqs:SetQueueAttributes", "'QueueUrl':'K','Attributes':{'KmsMasterKeyId':'\(key)'}")
+        let pipe = "'Source':'\(scene.arn("sqs", "K"))','Target':'\(scene.arn("sqs", "dead"))','DesiredState':'STOPPED'"
+        scene.root("pipes:CreatePipe", "'Name':'p','RoleArn':'\(scene.role)',\(pipe)")
+        restrict(denying: "kms:Decrypt")
+        #expect(scene.error("lambda:CreateEventSourceMapping", route).contains("kms:Decrypt"))
+        _ = map()
+        for (operation, fields) in [("lambda:ReceiveInvocation", poll), ("pipes:StartPipe", "'Name':'p'")] {
+            restrict(denying: "kms:Decrypt")
+            #expect(scene.error(operation, fields).contains("kms:Decrypt"))
+            restrict()
+            #expect(scene.error(operation, fields) == "")
+        }
+    }
+
+    @Test(arguments: ["iam:PassRole", "sqs:SendMessage"])
+    func aDeniedCallerCannotSendOtherEventsThroughTheRoleOfATarget(action: String) {
+        scene.putTarget(scene.arn("sqs", "K"), role: scene.role)
+        let (same, other) = (
+            "'Name':'r',\(DenyScene.pattern)", "'Name':'r',\(DenyScene.pattern.replacing("source", with: "id"))"
+        )
+        restrict(denying: action)
+        #expect(scene.error("events:PutRule", "\(same),'Description':'d'") == "")
+        #expect(scene.error("events:PutRule", other).contains(action))
+        #expect(scene.error("events:DisableRule", "'Name':'r'") == "")
+        #expect(scene.error("events:EnableRule", "'Name':'r'").contains(action))
+        #expect(scene.error("events:PutRule", same).contains(action))
+        restrict()
+        #expect(scene.error("events:PutRule", other) == "")
+    }
+
+    @Test func aReplayIsNoWayAroundADenyOfPutEvents() {
+        let (archive, bus) = (scene.arn("events", "archive/a"), scene.arn("events", "event-bus/b"))
+        let replay =
+            "'ReplayName':'r','EventSourceArn':'\(archive)','Destination':{'Arn':'\(bus)'},'EventStartTime':0,'EventEndTime':9"
+        restrict(denying: "events:PutEvents")
+        #expect(scene.error("events:StartReplay", replay).contains("events:PutEvents"))
+        restrict()
+        #expect(scene.error("events:StartReplay", replay) == "")
     }
 
     @Test func anIAMUserCannotMapAQueueWithAPlaceholderRole() {

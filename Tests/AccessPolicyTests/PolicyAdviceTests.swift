@@ -82,6 +82,10 @@ import Testing
                 #"{"Principal":{"AWS":"arn:aws:iam::222222222222:role/*"}}"#,
                 [.wildcardInPrincipal("arn:aws:iam::222222222222:role/*")]
             ),
+            (
+                #"{"Condition":{"StringEquals":{"aws:SourceIp":"10.0.0.0/8"}}}"#,
+                [.unsuitableOperator("aws:SourceIp", needed: "IpAddress or NotIpAddress")]
+            ),
             (#"{"Condition":{"StringEquals":{"aws:SourceAccount":"2222"}}}"#, [.accountIDLength("2222")]),
             (
                 #"{"Condition":{"NumericEquals":{"aws:EpochTime":["1","x"]}}}"#,

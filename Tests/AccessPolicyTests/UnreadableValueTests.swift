@@ -25,6 +25,8 @@ import Testing
         arguments: [
             ("DateLessThan", "2026-12-30 15:57:05+00:00", "2026-12-30T15:57:04Z", "2026-12-30T15:57:05Z"),
             ("DateLessThan", "2026-12-30T15:57:05.5+00 ", "2026-12-30T15:57:05Z", "2026-12-30T15:57:06Z"),
+            ("DateLessThan", "20270101", "2026-12-31T23:59:59Z", "2027-01-01T00:00:00Z"),
+            ("DateLessThan", "2027", "2026-12-31T23:59:59Z", "2027-01-01T00:00:00Z"),
             ("NumericEquals", "\t5\n", "5", "6"), ("Bool", " TRUE\u{A0}", "true", "false"),
             ("IpAddress", " 10.0.0.0/8 ", "10.1.1.1", "11.1.1.1"), ("BinaryEquals", "-_\n8", "+/8=", "Zm8="),
             ("ArnEquals", " \(arn) ", arn, arn + "2"), ("ArnLike", "arn:aws:sqs:*", arn, "arn:aws:sns:eu:1:q"),

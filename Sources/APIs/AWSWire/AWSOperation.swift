@@ -134,7 +134,7 @@ package struct AWSOperation<Address: Sendable, Fields> {
 
     /// Requires that the caller may pass each role, and that the service may assume it.
     package func passing(_ user: RoleUser<Address>, _ roles: @escaping (Decoded) -> [String?]) -> Self {
-        checking(RoleUser<Address>.action) { request throws(AWSError) in
+        checking(.passRole) { request throws(AWSError) in
             for case let role? in roles(request) { try user.check(role, request) }
         }
     }

@@ -133,7 +133,13 @@ struct AuditRoom {
         case .number(let lexeme):
             left -= lexeme.utf8.count
             return value
-        case .string(let text): return .string(cut(text))
+        case .string(let text):
+            // White space does not count towards the size of a policy, and must not push its statements out of the record.
+            guard (Self.characters...256 << 10).contains(text.utf8.count),
+                let document = try? JSONValue(parsing: Array(text.utf8), maximumDepth: 64),
+                document.object != nil
+            else { return .string(cut(text)) }
+            return .string(cut(document.text, to: .max))
         case .array(let elements): return cut(elements, areDeclared: false) { $1.cut($0) }
         case .object(let object):
             var shown = JSONObject()
@@ -163,9 +169,9 @@ struct AuditRoom {
     }
 
     /// The beginning of a text that is too long.
-    mutating func cut(_ text: String) -> String {
+    mutating func cut(_ text: String, to characters: Int = AuditRoom.characters) -> String {
         var count = 0
-        for scalar in text.unicodeScalars.prefix(Self.characters) {
+        for scalar in text.unicodeScalars.prefix(characters) {
             guard left > 0 else { break }
             // An escape has up to six bytes, or twelve for a surrogate pair.
             let isPlain = (0x20..<0x7F).contains(scalar.value)

@@ -37,8 +37,8 @@ final class OperationPolicies {
 /// Asks the policies for the caller of one call. It does not keep the call's input, so it can outlive the call.
 package struct CallAuthorizer {
     let policies: OperationPolicies
-    private let subject: AccessRequest.Subject
-    private let origin: RequestOrigin
+    let subject: AccessRequest.Subject
+    let origin: RequestOrigin
 
     init(_ call: APICall, _ policies: OperationPolicies) {
         (self.policies, subject, origin) = (policies, call.caller.subject, call.origin)

@@ -1,16 +1,25 @@
 import Authorization
 import EventModel
+import KeyManagement
+import Queues
+import StorePorts
+
+extension DeclaredAction {
+    package static let passRole: DeclaredAction = DeclaredAction(
+        "iam:PassRole",
+        on: ["role"],
+        keys: ["iam:PassedToService", "iam:AssociatedResourceArn", "iam:ResourceTag/"]
+    )
+}
+
+extension ConditionValues {
+    fileprivate static func passing(to service: String, for resource: String) -> ConditionValues {
+        [("iam:PassedToService", [service]), ("iam:AssociatedResourceArn", [resource])]
+    }
+}
 
 /// A service that assumes the roles which callers pass to it (spec: control §8.4).
 package struct RoleUser<Address: Sendable> {
-    static var action: DeclaredAction {
-        DeclaredAction(
-            "iam:PassRole",
-            on: ["role"],
-            keys: ["iam:PassedToService", "iam:AssociatedResourceArn", "iam:ResourceTag/"]
-        )
-    }
-
     private let principal: String
     private let resolve: (_ role: String, _ region: String?) -> Resolved<ARN>?
     private let names: (Address) -> (resource: String, source: String)
@@ -35,8 +44,11 @@ package struct RoleUser<Address: Sendable> {
     func check<Fields>(_ text: String, _ request: Request<Address, Fields>) throws(AWSError) {
         guard let role = resolve(text, request.resource.region) else { throw refusal(text, nil) }
         let (access, (resource, source)) = (request.access, names(request.address))
-        let conditions = [("iam:PassedToService", [principal]), ("iam:AssociatedResourceArn", [resource])]
-        try access.require(Self.action.name, on: role.resource, conditions: conditions)
+        try access.require(
+            DeclaredAction.passRole.name,
+            on: role.resource,
+            conditions: .passing(to: principal, for: resource)
+        )
         let arn = role.address.description
         let verdict = access.policies.decider.assume(
             role: arn,
@@ -45,5 +57,39 @@ package struct RoleUser<Address: Sendable> {
             for: source
         )
         if case .denied(let reason) = verdict { throw refusal(arn, reason) }
+    }
+}
+
+/// For callers who put a stored role to use without passing it. As on AWS, they need no Allow for that, but a Deny holds.
+extension CallAuthorizer {
+    /// Refuses a caller who is denied to pass a role, or denied what the role would do for it.
+    ///
+    /// - Parameters:
+    ///   - role: the stored role; nil if there is none.
+    ///   - service: the service that assumes it.
+    ///   - resource: the ARN of the resource that has it.
+    ///   - checksPassing: whether a Deny of `iam:PassRole` alone refuses the caller.
+    ///   - effects: checks what the role would do. A caller who may pass the role is exempt, because it can already act as the role.
+    package func requireUse(
+        of role: PolicyResource?,
+        by service: String,
+        for resource: String,
+        checksPassing: Bool = true,
+        effects: () throws(AWSError) -> Void
+    ) throws(AWSError) {
+        guard let role else { return try effects() }
+        let (action, conditions) = (DeclaredAction.passRole.name, ConditionValues.passing(to: service, for: resource))
+        guard refusal(of: action, on: role, conditions: conditions) != nil else { return }
+        if checksPassing { try require(action, on: role, conditions: conditions, needsAllow: false) }
+        try effects()
+    }
+
+    /// Refuses a caller who is denied the KMS key of a queue.
+    package func requireKey(of queue: QueueKey, _ use: KeyAccess, in keys: KeyCatalog) throws(AWSError) {
+        var user = KeyUser(subject, from: origin)
+        user.needsAllow = false
+        if case .denied(let text)? = keys.fault(of: queue, use, by: user)?.reason {
+            throw AWSError(policies.denied, text)
+        }
     }
 }

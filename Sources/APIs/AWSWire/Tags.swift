@@ -17,6 +17,7 @@ package struct TagDialect: Sendable {
     package var keysField: String = "TagKeys"
     /// The most keys that the service model lets a call remove. Without such a limit, it is that of the tags of a resource.
     package var maximumKeys: Int?
+    package var removedKeyLength: ClosedRange<Int>? = 1...128
     /// The fields of each tag in a list; nil if the tags are a map.
     package var entry: (key: String, value: String)? = ("Key", "Value")
     /// The error for a fault; nil if the service accepts such tags.
@@ -76,7 +77,7 @@ package struct TagDialect: Sendable {
     /// Reads the fields of the operation that removes tags.
     package func removals(_ input: inout ConstraintChecker) throws(AWSError) -> TagEdit {
         let length = maximumKeys.map { 0...$0 }
-        let keys = input.strings(keysField, required: true, length: length, element: 1...128) ?? []
+        let keys = input.strings(keysField, required: true, length: length, element: removedKeyLength) ?? []
         try input.finish()
         if length == nil, keys.count > TagList.maximumTags, let error = refusal(.tooMany) { throw error }
         return TagEdit(removed: keys)

@@ -27,6 +27,10 @@ extension EventService {
                     let (resource, account) = (resources.bus(bus).resource, request.address.account)
                     return bus.account == account ? resource : resource.forIdentityPolicies(of: account)
                 }
+                .requiring("events:PutEvents", on: "event-bus", needsAllow: false) { [self] request in
+                    BusAddress(arn: request.fields.bus).map(resources.bus)?.resource
+                        .forIdentityPolicies(of: request.address.account)
+                }
                 .run(startReplay),
             AWSOperation("CancelReplay", on: replay, audit: .change("ReplayName")).run(cancelReplay),
             AWSOperation("DescribeReplay", on: replay, audit: .read).returning { [self] request throws(AWSError) in

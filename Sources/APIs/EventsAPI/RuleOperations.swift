@@ -23,13 +23,23 @@ extension EventService {
                 .costlyConditions(Self.patternPaths.map { "events:\($0)" }) { Self.conditions(of: $0.fields.pattern) }
                 .tagging(as: "events:TagResource") { $0.fields.tags }
                 .passing(roleUser) { [$0.fields.role] }
+                .checking(Self.delivering) { [self] request throws(AWSError) in
+                    try checkTargets(of: request, becoming: request.fields.state) {
+                        $0.pattern ?? "" != request.fields.pattern ?? ""
+                            || $0.schedule ?? "" != request.fields.schedule ?? ""
+                    }
+                }
                 .ignoring(ignored).run(putRule),
             AWSOperation("DeleteRule", on: rule(), audit: .change("Name EventBusName Force")) { $0.bool("Force") }
                 .run { [self] request, answer in
                     let ((name, bus), isForced) = (request.address, request.fields ?? false)
                     catalog.deleteRule(name, on: bus, isForced: isForced) { answer($0.emptyAnswer) }
                 },
-            AWSOperation("EnableRule", on: rule(), audit: state).run { self.set(.enabled, of: $0.address, $1) },
+            AWSOperation("EnableRule", on: rule(), audit: state)
+                .checking(.passRole, Self.delivering) { [self] request throws(AWSError) in
+                    try checkTargets(of: request, becoming: .enabled) { _ in false }
+                }
+                .run { self.set(.enabled, of: $0.address, $1) },
             AWSOperation("DisableRule", on: rule(), audit: state).run { self.set(.disabled, of: $0.address, $1) },
             AWSOperation("DescribeRule", on: rule(), audit: .read).returning(describeRule),
             AWSOperation("ListRules", on: anyBus(), audit: .read) { input throws(AWSError) in
@@ -60,6 +70,40 @@ extension EventService {
             ($0.bus.ruleARN($0.name), $0.bus.ruleARN($0.name))
         } refusal: { role, reason in
             .validation(reason ?? "Provided role '\(role)' cannot be assumed by principal 'events.amazonaws.com'.")
+        }
+    }
+
+    private static let delivering: DeclaredAction = DeclaredAction(DeclaredAction.ofTarget, on: [])
+
+    /// Checks a caller who lets the roles of a rule's targets deliver other events than before.
+    private func checkTargets<Fields>(
+        of request: Request<RuleAddress, Fields>,
+        becoming state: Rule.State,
+        selectsOthers: (Rule) -> Bool
+    ) throws(AWSError) {
+        guard state != .disabled, let rule = try? existingRule(request.address),
+            rule.state == .disabled || selectsOthers(rule)
+        else { return }
+        let (access, bus) = (request.access, request.address.bus)
+        // The owner of the bus decides what other accounts may do to its rules.
+        guard request.call.caller.account == bus.account else { return }
+        for target in rule.targets {
+            guard let role = target.definition["RoleArn"]?.string.flatMap({ resources.role($0, in: bus.region) }) else {
+                continue
+            }
+            // Nobody but the root and the configuration's users can pass a placeholder.
+            let isReal = router.decider.role(role.address.description) != nil
+            try access.requireUse(
+                of: role.resource,
+                by: ServicePrincipal.events,
+                for: request.resource.arn,
+                checksPassing: isReal
+            ) {
+                () throws(AWSError) in
+                guard let action = router.targets.kinds.deliveryAction(to: target.arn) else { return }
+                let resource = resources.resource(named: target.arn, caller: bus.account, region: bus.region)
+                try access.require(action, on: resource.forIdentityPolicies(of: bus.account), needsAllow: false)
+            }
         }
     }
 

@@ -2,22 +2,15 @@ import AWSWire
 import Authorization
 import EventModel
 import Functions
+import KeyManagement
 import Mappings
 import Queues
 import Router
 import ServiceKit
 
 /// Checks callers who put the stored role of a function to use without passing it.
-///
-/// As on AWS, they need no Allow for that. But a Deny holds: one of `iam:PassRole`, and one of what the role would do for them. Only a
-/// caller who may pass the role is free of the latter, because it can already act as the role.
 final class FunctionAuthority {
     static let principal: String = "lambda.amazonaws.com"
-    static let passRole: DeclaredAction = DeclaredAction(
-        "iam:PassRole",
-        on: ["role"],
-        keys: ["iam:PassedToService", "iam:AssociatedResourceArn", "iam:ResourceTag/"]
-    )
     static let receive: DeclaredAction = DeclaredAction("sqs:ReceiveMessage", on: ["queue"])
     static let delete: DeclaredAction = DeclaredAction("sqs:DeleteMessage", on: ["queue"])
     static let invoke: DeclaredAction = DeclaredAction("lambda:InvokeFunction", on: ["function"])
@@ -40,13 +33,11 @@ final class FunctionAuthority {
     /// For a caller who creates or changes a mapping.
     func check(_ mapping: Mapping, _ access: CallAuthorizer) throws(AWSError) {
         guard let function = Self.function(of: mapping) else { return }
-        let role = role(of: function)
-        try refuse(passRefusal(role, to: function.function, access, needsAllow: false))
-        guard !mayPass(role, to: function.function, access) else { return }
-        for action in [Self.receive, Self.delete] {
-            try access.require(action.name, on: resource(mapping.queue), needsAllow: false)
+        try requireUse(ofRoleOf: function, access) { () throws(AWSError) in
+            try requireReading(mapping.queue, access)
+            try access.require(Self.delete.name, on: resource(mapping.queue), needsAllow: false)
+            try access.require(Self.invoke.name, on: router.resources.function(function).resource, needsAllow: false)
         }
-        try access.require(Self.invoke.name, on: router.resources.function(function).resource, needsAllow: false)
     }
 
     /// For a caller who changes what runs with the role of a version.
@@ -55,16 +46,25 @@ final class FunctionAuthority {
         // A placeholder role gets no session, so only mappings use it.
         guard let role = role(of: version), router.decider.role(role) != nil || !feeds(of: function).isEmpty
         else { return }
-        try refuse(passRefusal(role, to: function, access, needsAllow: false))
-        if !mayPass(role, to: function, access) { try checkReader(of: function, access) }
+        try requireUse(ofRoleOf: version, access) { () throws(AWSError) in try checkReader(of: function, access) }
     }
 
     /// For a caller who gets to see the events of a function, and so the messages of its queues.
     func checkReader(of function: FunctionAddress, _ access: CallAuthorizer) throws(AWSError) {
         for feed in feeds(of: function) {
-            let refusal = access.refusal(of: Self.receive.name, on: resource(feed.queue), needsAllow: false)
-            if refusal != nil, !mayPass(role(of: feed.function), to: function, access) { try refuse(refusal) }
+            do throws(AWSError) {
+                try requireReading(feed.queue, access)
+            } catch {
+                try requireUse(ofRoleOf: feed.function, access, checksPassing: false) { () throws(AWSError) in
+                    throw error
+                }
+            }
         }
+    }
+
+    private func requireReading(_ queue: QueueKey, _ access: CallAuthorizer) throws(AWSError) {
+        try access.require(Self.receive.name, on: resource(queue), needsAllow: false)
+        try access.requireKey(of: queue, .receive, in: router.keys)
     }
 
     private func feeds(of function: FunctionAddress) -> [Feed] {
@@ -92,20 +92,19 @@ final class FunctionAuthority {
         return router.context.isRemote(queue.account) ? resource.inRemoteCell : resource
     }
 
-    private func mayPass(_ role: String?, to function: FunctionAddress, _ access: CallAuthorizer) -> Bool {
-        role != nil && passRefusal(role, to: function, access, needsAllow: true) == nil
-    }
-
-    private func passRefusal(_ text: String?, to function: FunctionAddress, _ access: CallAuthorizer, needsAllow: Bool)
-        -> String?
-    {
-        guard let text else { return nil }
-        guard let role = router.resources.role(text, in: function.region) else { return "\(text) is not a role." }
-        let conditions = [("iam:PassedToService", [Self.principal]), ("iam:AssociatedResourceArn", [function.arn])]
-        return access.refusal(of: Self.passRole.name, on: role.resource, conditions: conditions, needsAllow: needsAllow)
-    }
-
-    private func refuse(_ text: String?) throws(AWSError) {
-        if let text { throw AWSError(.functionAccessDenied, text) }
+    private func requireUse(
+        ofRoleOf version: FunctionReference,
+        _ access: CallAuthorizer,
+        checksPassing: Bool = true,
+        effects: () throws(AWSError) -> Void
+    ) throws(AWSError) {
+        let role = role(of: version).flatMap { router.resources.role($0, in: version.function.region) }?.resource
+        try access.requireUse(
+            of: role,
+            by: Self.principal,
+            for: version.function.arn,
+            checksPassing: checksPassing,
+            effects: effects
+        )
     }
 }

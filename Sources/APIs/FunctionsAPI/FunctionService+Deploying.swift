@@ -130,7 +130,7 @@ extension FunctionService {
                 input.string("RevisionId")
             )
         }
-        .checking(FunctionAuthority.passRole, FunctionAuthority.receive) { [authority] request throws(AWSError) in
+        .checking(.passRole, FunctionAuthority.receive) { [authority] request throws(AWSError) in
             try authority.checkChange(of: FunctionReference(request.address), request.access)
         }
         .ignoring([Self.architectures])

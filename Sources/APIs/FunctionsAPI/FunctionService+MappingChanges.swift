@@ -19,7 +19,7 @@ extension FunctionService {
             else { throw .parameter("EventSourceArn must be the ARN of an SQS queue in \(call.region).") }
             let uuid = EventID.make(using: &router.context.generator)
             let key = mappings.key(uuid, of: call.caller.account, region: call.region)
-            return Resolved(address: (key, queue, function), resource: call.anyResource)
+            return Resolved(allOf: key.account, in: key.region).map { _ in (key, queue, function) }
         }
     }
 
@@ -132,7 +132,7 @@ extension AWSOperation {
     /// Declares what ``FunctionAuthority`` asks about a mapping.
     fileprivate func consuming() -> Self {
         checking(
-            FunctionAuthority.passRole,
+            .passRole,
             FunctionAuthority.receive,
             FunctionAuthority.delete,
             FunctionAuthority.invoke

@@ -17,7 +17,7 @@ extension FunctionService {
 
     static let tags: TagDialect = {
         var dialect = TagDialect(tooMany: .parameter(tooManyTags))
-        (dialect.entry, dialect.maximumKeys) = (nil, 200)
+        (dialect.entry, dialect.maximumKeys, dialect.removedKeyLength) = (nil, 200, nil)
         return dialect
     }()
 
@@ -57,13 +57,12 @@ extension FunctionService {
                 var input = ConstraintChecker(["FunctionName": .string(text)])
                 let name = Self.name(&input)
                 try input.finish()
-                let found = try whole(Self.reference(name, call), for: operation)
-                return Resolved(address: .function(found.address), resource: found.resource)
+                return try whole(Self.reference(name, call), for: operation).map(Tagged.function)
             case "event-source-mapping":
                 guard let key = arn.flatMap(ResourceKey.init(mappingARN:)), key.account == call.caller.account,
                     key.region == call.region
                 else { throw .parameter("Name a mapping of your account in \(call.region).") }
-                return Resolved(address: .mapping(key), resource: router.mappings.resolve(key).resource)
+                return router.mappings.resolve(key).map(Tagged.mapping)
             default: throw .parameter("The ARN names no resource that can have tags.")
             }
         }

@@ -83,7 +83,7 @@ extension FunctionService {
             input.object("RoutingConfig") { weights = $0.object("AdditionalVersionWeights") ?? JSONObject() }
             return (name, version, description, revision, weights)
         }
-        .checking(FunctionAuthority.passRole, FunctionAuthority.receive)
+        .checking(.passRole, FunctionAuthority.receive)
         .run { [self] request, respond throws(AWSError) in try putAlias(request, isNew: isNew, respond) }
     }
 

@@ -20,7 +20,7 @@ extension FunctionService {
                     input.string("Ready", length: 1...256)
                 )
             }
-            .checking(FunctionAuthority.receive, FunctionAuthority.passRole) { [authority] request throws(AWSError) in
+            .checking(FunctionAuthority.receive, .passRole) { [authority] request throws(AWSError) in
                 try authority.checkReader(of: request.address, request.access)
             }
             .run(receiveInvocation),

@@ -85,8 +85,7 @@ public final class FunctionService: APIService {
         guard named.qualifier == nil || named.qualifier == FunctionVersion.latest else {
             throw .parameter("\(operation) applies to the function as a whole: name no version or alias.")
         }
-        let resource = router.resources.function(FunctionReference(named.function)).resource
-        return Resolved(address: named.function, resource: resource)
+        return router.resources.function(FunctionReference(named.function)).map(\.function)
     }
 
     @discardableResult

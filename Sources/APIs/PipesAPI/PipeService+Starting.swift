@@ -1,18 +1,14 @@
 import AWSWire
 import Authorization
 import EventModel
+import KeyManagement
 import Pipes
+import Queues
 import Router
 import ServiceKit
 
-/// StartPipe puts a stored role to use without passing it. As on AWS, that needs no further Allow. But a Deny holds: one of
-/// `iam:PassRole`, and, for a caller who may not pass the role, one of what the pipe does.
+/// StartPipe puts a stored role to use without passing it.
 extension PipeService {
-    private static let passRole: DeclaredAction = DeclaredAction(
-        "iam:PassRole",
-        on: ["role"],
-        keys: ["iam:PassedToService", "iam:AssociatedResourceArn", "iam:ResourceTag/"]
-    )
     private static let reading: [DeclaredAction] = ["sqs:ReceiveMessage", "sqs:DeleteMessage"].map {
         DeclaredAction($0, on: ["queue"])
     }
@@ -31,7 +27,7 @@ extension PipeService {
     }
 
     var start: DeclaredOperation {
-        let operation = onPipe("StartPipe", "POST", "/start").checking(Self.passRole, step: checkStart)
+        let operation = onPipe("StartPipe", "POST", "/start").checking(.passRole, step: checkStart)
         return (Self.reading + Self.sending.values.sorted { $0.name < $1.name }).reduce(operation) { $0.checking($1) }
             .run { [self] request, respond in
                 modify(request.address, respond) { [router] in
@@ -44,17 +40,18 @@ extension PipeService {
         let (key, access) = (request.address, request.access)
         let pipe = try existing(key)
         let role = router.resources.resource(named: pipe.role, caller: key.account, region: key.region)
-        let passing = [("iam:PassedToService", [ServicePrincipal.pipes]), ("iam:AssociatedResourceArn", [key.pipeARN])]
-        guard access.refusal(of: Self.passRole.name, on: role, conditions: passing) != nil else { return }
-        try access.require(Self.passRole.name, on: role, conditions: passing, needsAllow: false)
         var effects = Self.reading.map { ($0, pipe.source) }
         for case let arn? in [pipe.enrichment, pipe.target] {
             if let action = Self.sending[Destination(arn)] { effects.append((action, arn)) }
         }
-        for (action, arn) in effects {
-            let found = router.resources.resource(named: arn.description, caller: key.account, region: key.region)
-            let resource = router.context.isRemote(found.account) ? found.inRemoteCell : found
-            try access.require(action.name, on: resource, needsAllow: false)
+        try access.requireUse(of: role, by: ServicePrincipal.pipes, for: key.pipeARN) { () throws(AWSError) in
+            for (action, arn) in effects {
+                let found = router.resources.resource(named: arn.description, caller: key.account, region: key.region)
+                let resource = router.context.isRemote(found.account) ? found.inRemoteCell : found
+                try access.require(action.name, on: resource, needsAllow: false)
+                guard let queue = QueueKey(arn) else { continue }
+                try access.requireKey(of: queue, arn == pipe.source ? .receive : .send, in: router.keys)
+            }
         }
     }
 }

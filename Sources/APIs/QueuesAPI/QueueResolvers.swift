@@ -32,9 +32,9 @@ extension Resolver where Address == Queue? {
 
     private static func find(_ key: QueueKey, in driver: QueueDriver) -> Resolved<Queue?> {
         guard let queue = driver.queue(key) else {
-            return Resolved(address: nil, resource: Resolved<QueueKey>(key, in: driver).resource)
+            return Resolved<QueueKey>(key, in: driver).map { _ in nil }
         }
-        return Resolved(address: queue, resource: Resolved<QueueKey>(queue).resource)
+        return Resolved<QueueKey>(queue).map { _ in queue }
     }
 }
 

@@ -82,7 +82,7 @@ extension QueueService {
         if handle.sourceARN != nil, named.flatMap(driver.queue) == nil { throw Self.noSuchResource("SourceArn") }
         guard let task = driver.move(id: handle.id), let source = QueueKey(task.source), named ?? source == source
         else { throw Self.noSuchTask }
-        return Resolved(address: handle.id, resource: Resolved<QueueKey>(source, in: driver).resource)
+        return Resolved<QueueKey>(source, in: driver).map { _ in handle.id }
     }
 
     /// The queue with an ARN in the region of the call.

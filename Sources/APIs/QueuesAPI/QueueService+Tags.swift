@@ -15,6 +15,9 @@ extension QueueService {
         let untag = AWSOperation("UntagQueue", on: byURL, audit: .change("QueueUrl TagKeys"), input: [keys]) {
             input throws(AWSError) -> TagEdit in
             guard let keys = try QueueInput(input).strings("TagKeys") else { throw QueueInput.missing("TagKeys") }
+            guard keys.count <= 1_000 else {
+                throw AWSError(.invalidParameterValue, "A call can remove at most 1000 tag keys.")
+            }
             return TagEdit(removed: keys)
         }
         return [

@@ -49,6 +49,7 @@ struct ConditionKeyAdvisor {
                 meant: nil
             )
         }
+        if let needed = condition.neededOperator { return .unsuitableOperator(condition.key, needed: needed) }
         guard vocabulary.supplies(key), !available.contains(where: { $0.covers(key) }) else { return nil }
         // The keys of other services' actions are unknown.
         let isElsewhere = key.service == "aws" && !services.allSatisfy(vocabulary.serves)
@@ -72,6 +73,16 @@ struct ConditionKeyAdvisor {
 }
 
 extension PolicyStatement.Condition {
+    /// The operators that the key needs, if this one cannot compare its values.
+    fileprivate var neededOperator: String? {
+        switch (ConditionKey(key).known, comparison.comparison) {
+        case (.currentTime, _), (.tokenIssueTime, _): "\(comparison)".contains("Numeric") ? "a Date operator" : nil
+        case (.sourceIP, .stringEquals), (.sourceIP, .stringLike):
+            values.contains { $0.contains("/") } ? "IpAddress or NotIpAddress" : nil
+        default: nil
+        }
+    }
+
     /// Whether the condition holds for a request that lacks the key.
     var holdsWithoutKey: Bool {
         guard comparison.comparison != .null else {

@@ -12,6 +12,8 @@ public struct PolicyAdvice: Sendable, Hashable, CustomStringConvertible {
         case unknownVariable(String)
         /// None of the statement's actions gives that condition key a value.
         case conditionKeyWithoutAction(String)
+        /// The operator cannot compare the values of that key.
+        case unsuitableOperator(String, needed: String)
         /// A text that no ARN can match.
         case impossibleARN(String)
         /// An account id that does not have twelve digits.
@@ -50,6 +52,7 @@ extension PolicyAdvice.Warning: CustomStringConvertible {
         case .unknownVariable(let key):
             "unknown policy variable \(key): Busbar never supplies it, so without a default its text matches nothing"
         case .conditionKeyWithoutAction(let key): "condition key \(key) has no value with any of these actions"
+        case .unsuitableOperator(let key, let needed): "no value of \(key) matches under this operator; use \(needed)"
         case .impossibleARN(let arn): "no ARN can match \"\(arn)\""
         case .accountIDLength(let id): "account id \"\(id)\" has not twelve digits"
         case .wildcardInPrincipal(let name): "the wildcard in principal \"\(name)\" is literal"

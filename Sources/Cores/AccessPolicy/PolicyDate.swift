@@ -6,13 +6,19 @@ enum PolicyDate {
     ///
     /// The accepted forms are `YYYY-MM`, `YYYY-MM-DD`, and the latter with `hh:mm`, `hh:mm:ss` or `hh:mm:ss.f…` after `T` or a
     /// space, also without hyphens and colons. `Z`, `UTC`, `GMT`, `±hh`, `±hh:mm` or `±hhmm` may follow; without one of them the
-    /// time is in UTC. A text of digits alone is a number of seconds.
+    /// time is in UTC. A text of digits alone is a number of seconds, unless it reads as `YYYY` or `YYYYMMDD` from the year 2000 on.
     static func parse(_ text: Span<UInt8>) -> Int128? {
-        if let seconds = FixedDecimal.parse(text) { return seconds }
+        guard let seconds = FixedDecimal.parse(text) else { return date(text) }
+        // As seconds, these would be in 1970, and a Deny before that time would never hold.
+        let isDate = (text.count == 4 || text.count == 8) && text[0] == UInt8(ascii: "2")
+        return (isDate ? date(text) : nil) ?? seconds
+    }
+
+    private static func date(_ text: Span<UInt8>) -> Int128? {
         var cursor = Cursor(position: 0)
         guard let year = cursor.digits(4, text) else { return nil }
         let hasHyphens = cursor.take(UInt8(ascii: "-"), text)
-        guard let month = cursor.digits(2, text), (1...12).contains(month) else { return nil }
+        guard let month = text.count == 4 ? 1 : cursor.digits(2, text), (1...12).contains(month) else { return nil }
         var day = 1
         if cursor.position < text.count {
             guard cursor.take(UInt8(ascii: "-"), text) == hasHyphens, let value = cursor.digits(2, text), value >= 1,

@@ -11,7 +11,7 @@ package struct KeyUser {
     /// See ``AccessRequest/sourceOrganization``.
     package var sourceOrganization: RemoteOrganization = .unstated
     /// False if only a Deny can refuse this user.
-    var needsAllow: Bool = true
+    package var needsAllow: Bool = true
     /// Whether a service uses the key through another one, as EventBridge does for secrets. Other principals always do.
     var isViaService: Bool = false
 

@@ -17,12 +17,11 @@ extension EventRouter {
         }
         keys.isInUse = { [weak context] in context?.isInUse($0) ?? true }
         queues.keyFault = { [keys] queue in keys.key(of: KeyedResource(queue)).flatMap(keys.fault(of:)) }
-        registerPolicies { [keys] in keys.storedPolicies }
     }
 }
 
 extension KeyCatalog {
-    fileprivate var storedPolicies: [StoredPolicy] {
+    var storedPolicies: [StoredPolicy] {
         allKeys.compactMap { address in
             guard let text = self[address]?.policy else { return nil }
             return StoredPolicy(of: address.kmsARN, text: text) { [keys] edit, completion in

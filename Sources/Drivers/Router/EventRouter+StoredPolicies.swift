@@ -7,7 +7,7 @@ import StorePorts
 extension EventRouter {
     /// The resource policies of all accounts, in no order.
     package var storedPolicies: [StoredPolicy] {
-        busPolicies + queuePolicies + context.servicePolicies.flatMap { $0() }
+        busPolicies + queuePolicies + keys.storedPolicies + context.servicePolicies.flatMap { $0() }
     }
 
     /// Adds the policies of a service's resources to ``storedPolicies``.

@@ -40,7 +40,7 @@ package final class TargetRegistry {
     }
 
     /// The same, also for a kind whose action depends on the ARN.
-    func deliveryAction(to arn: String) -> String? {
+    package func deliveryAction(to arn: String) -> String? {
         action(for: arn) ?? ARN(arn).flatMap { entry(for: $0)?.kind.action(on: $0) }
     }
 

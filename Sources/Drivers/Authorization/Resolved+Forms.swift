@@ -6,3 +6,10 @@ extension Resolved where Address == AccountID {
         self.init(address: account, resource: .all(of: account, in: region))
     }
 }
+
+extension Resolved {
+    /// The same resource with the address in another form.
+    package func map<Other>(_ transform: (Address) -> Other) -> Resolved<Other> {
+        Resolved<Other>(address: transform(address), resource: resource)
+    }
+}
