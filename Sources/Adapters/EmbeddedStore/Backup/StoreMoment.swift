@@ -70,6 +70,8 @@ extension RocksDatabase {
     /// written: what is only in memory is also in the log, of which RocksDB keeps a few megabytes.
     fileprivate func checkpoint(to path: String) throws(StoreError) {
         try completeFiles()
+        space.fileSearch.lock()
+        defer { space.fileSearch.unlock() }
         var message: UnsafeMutablePointer<CChar>?
         let checkpoint = rocksdb_checkpoint_object_create(database, &message)
         if let error = Self.takeError(message, "cannot prepare a checkpoint") { throw error }

@@ -12,6 +12,9 @@ struct RocksSpace {
     private let path: String
     /// The families that are not compacted, because a compaction would meet a corrupt table.
     private let suspended: Monitor<Set<RowFamily>> = Monitor([])
+    /// Held during a checkpoint, and during calls that look for obsolete files on the caller's thread. If such a call finds none,
+    /// RocksDB 9.10 does not wake the checkpoint that waits for it (RocksDB's pull request 14069). Its own threads do.
+    let fileSearch: Monitor<Void> = Monitor(())
     /// Whether RocksDB writes each change to a log of its own.
     let hasLog: Bool
 
@@ -170,6 +173,8 @@ struct RocksSpace {
         let tables = files().filter { $0.family == family && $0.level == 0 }
             .prefix { !corrupt.contains($0.number) && $0.byteCount < 64 << 20 }.suffix(16).map(\.number)
         guard tables.count >= 8 else { return }
+        fileSearch.lock()
+        defer { fileSearch.unlock() }
         let message = busbar_rocksdb_merge_tables(database, handles[family.rawValue], tables, tables.count)
         if let error = RocksDatabase.takeError(message, "cannot merge tables of \(family.name)") { throw error }
     }
@@ -204,6 +209,8 @@ struct RocksSpace {
     /// A file may contain marks that hide rows in other files, and these rows would return. So call it only while marks of
     /// level 0 hide every row of the range; see ``Janitor``.
     func deleteFiles(_ family: RowFamily, from first: RowKey, to last: RowKey) throws(StoreError) {
+        fileSearch.lock()
+        defer { fileSearch.unlock() }
         var message: UnsafeMutablePointer<CChar>?
         Self.withBytes(first, last) { start, startCount, end, endCount in
             let handle = handles[family.rawValue]
