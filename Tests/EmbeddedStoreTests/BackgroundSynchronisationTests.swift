@@ -87,8 +87,9 @@ struct BackgroundSynchronisationTests {
         }
     }
 
-    /// The events whose deliveries a start would repeat after a crash now.
+    /// The events whose deliveries a start would repeat after a crash now, if only the journal's notes told what is done.
     private func repeatedEvents(_ test: StoreUnderTest) throws -> [UInt64] {
+        try test.inspect { $0.residents.log.removeRows(before: .max, in: $0.batch) }
         // The journal writes waiting notes with an append.
         _ = try test.append([.sample(0, targets: [9])])
         return try test.crash().recover().records.filter { $0.targets == [1] }.map(\.sequence)

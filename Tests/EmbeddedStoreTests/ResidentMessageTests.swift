@@ -36,6 +36,39 @@ struct ResidentMessageTests {
         #expect(found.map(\.firstReceivedAt) == [.at(5), .at(50)])
     }
 
+    @Test(arguments: [false, true], [false, true])
+    func removedRowsStayRemovedAfterACrash(purges: Bool, isRetried: Bool) throws {
+        let test = try StoreUnderTest(change: Self.patient)
+        let records = (0..<10).map { IntakeRecord.sample($0, targets: [1, 2]) }
+        var send = QueueSend.delivering(records, try test.append(records), target: 1, to: 1)
+        send.isShortLived = false
+        if isRetried {
+            let parked = send.settling.map { ParkedDelivery.sample($0.event, $0.target, due: 1) }
+            try test.park(parked)
+            send = QueueSend(queue: 1, messages: send.messages, finishing: parked.map(\.pointer), durable: false)
+        }
+        try test.send(send)
+        let keys = try test.receive(1, now: 5, limit: 10, hiddenUntil: 50).messages.map(\.key)
+        #expect(try keys.count == 10 && test.residentCount(1) == 0)
+        if purges { try test.purge(1) } else { _ = try test.delete(1, keys) }
+        let crashed = try test.crash().crash()
+        #expect(try crashed.recover().records.map(\.targets) == records.map { _ in [2] })
+        #expect(try crashed.messages(1).isEmpty)
+    }
+
+    @Test func theRecordsOfRowsLeaveTheLog() throws {
+        let test = try StoreUnderTest()
+        let records = [IntakeRecord.sample(1, targets: [1])]
+        var send = QueueSend.delivering(records, try test.append(records), target: 1, to: 1)
+        send.isShortLived = false
+        try test.send(send)
+        try test.waitUntil {
+            try test.configure([ConfigurationChange(key: "probe", value: [1])])
+            return try test.residentLogBytes() == 0
+        }
+        #expect(try test.crash().recover().records.isEmpty)
+    }
+
     @Test func fiveQueuesShareOneBodyAndTheLogShrinks() throws {
         let test = try StoreUnderTest { $0.residentMilliseconds = 3_600_000 }
         try deliver(1, in: test, to: [1, 2, 3, 4, 5])

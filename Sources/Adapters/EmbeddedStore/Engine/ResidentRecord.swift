@@ -9,7 +9,7 @@ enum ResidentRecord {
     /// The content is `head`, followed by the bytes of the journal at `tail`.
     case added(sentAt: Timestamp, tail: EventReference, head: UnsafeRawBufferPointer)
     case received(Receipt)
-    /// The message was deleted, or the same batch wrote its rows.
+    /// The message was deleted, or the same batch wrote its rows. It need not have been resident.
     case removed
 
     struct Receipt {

@@ -60,12 +60,18 @@ extension RocksEngine {
     }
 
     /// Removes parked deliveries. Skips those that do not exist.
-    func finish(_ refs: some Sequence<DeliveryRef>) throws(StoreError) {
+    ///
+    /// - Returns: those that were parked.
+    @discardableResult
+    func finish(_ refs: some Sequence<DeliveryRef>) throws(StoreError) -> [DeliveryRef] {
+        var finished: [DeliveryRef] = []
         for ref in refs {
             guard let row = try parkedRow(ref) else { continue }
             backlogs.subtract(ref.target, BacklogSize(count: 1, bytes: try eventBytes(ref, row)))
             remove(ref, due: row.due)
+            finished.append(ref)
         }
+        return finished
     }
 
     /// The size of a delivery's event. Rows of earlier releases do not contain it, so it is read from the event.

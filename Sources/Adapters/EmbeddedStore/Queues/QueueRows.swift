@@ -147,9 +147,10 @@ extension RocksEngine {
         do throws(StoreError) { try removeDeduplications(of: send.queue, after: messages) } catch {
             try tolerate(error)
         }
-        try finish(send.finishing.lazy.map(\.ref))
+        let retried = try finish(send.finishing.lazy.map(\.ref))
         settleSpilled(send.settling)
         noteWhenSynchronised(send.settling)
+        recordDeliveries(send.settling + retried, to: send.queue)
         return repeated
     }
 
