@@ -37,6 +37,8 @@ public final class EventRouter {
     }
     /// The counters of each bus that had an event.
     public var books: [BusAddress: BusBook] { context.books }
+    /// The counters for the page of metrics.
+    package var busReport: BusReport { BusReport(context.books, context.catalog.state) }
 
     /// Whether everything is refused that EventBridge refuses, even where the router could do more.
     public var isStrict: Bool { context.settings.strictCompatibility }

@@ -176,7 +176,7 @@ public struct CatalogState {
                 use([], insteadOf: rule.targets)
                 schedules.note(nil, insteadOf: rule, on: address)
             }
-            entries[address] = nil
+            if entries.removeValue(forKey: address) != nil { update(BusesInUse.self) { $0.add(-1, to: address) } }
             index.remove(address)
         case .rule(let address, let name, let rule):
             let entry = entry(address)
@@ -187,10 +187,12 @@ public struct CatalogState {
             if let former = revisions[key] {
                 index.remove(revision: key, of: former.bus.account)
                 schedules.remove(former)
+                update(BusesInUse.self) { $0.add(-1, to: former.bus) }
             }
             revisions[key] = revision
             guard let revision else { return }
             schedules.add(revision)
+            update(BusesInUse.self) { $0.add(1, to: revision.bus) }
             let rule = entries[revision.bus]?.rules[revision.rule]
             let isUsed = rule?.targets.contains { $0.key == key } ?? false || pinned.contains(key)
             // Whoever runs schedules forgets their revisions.
@@ -243,6 +245,7 @@ public struct CatalogState {
         let entry = Entry(Bus(created: epoch))
         entries[address] = entry
         index.add(address)
+        update(BusesInUse.self) { $0.add(1, to: address) }
         return entry
     }
 }

@@ -140,10 +140,10 @@ final class AdminEndpoints: HTTPRequestHandler {
                 var calls = MetricsPage()
                 addCalls(to: &calls)
                 calls.add(totals)
-                let (first, books, rest) = (calls, router.books, otherMetrics())
+                let (first, report, rest) = (calls, router.busReport, otherMetrics())
                 reply.send(on: side) {
                     var page = first
-                    page.add(books: books)
+                    page.add(books: report.books)
                     page.add(waitingBytes: waiting, fullest: fullest)
                     page.append(rest)
                     return page.response
