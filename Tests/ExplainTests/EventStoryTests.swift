@@ -1,6 +1,7 @@
 import EventModel
 import MemoryPorts
 import Queues
+import SansIO
 import StorePorts
 import Testing
 
@@ -220,6 +221,31 @@ import Testing
         scene.router.queues.delete([deletion], from: scene.queueKey("q.fifo")) { _ in }
         scene.shard.run()
         #expect(try story(id).cause.kind == .received)
+    }
+
+    @Test func anEventForAMissingBusIsInTheDeadLetterQueueAsForeseen() throws {
+        let config: JSONObject = ["DeadLetterConfig": .object(["Arn": .string(scene.createQueue("dlq"))])]
+        let targets = [(scene.bus("gone").arn, config)]
+        scene.putRule("r", pattern: #"{"source":["shop"]}"#, on: scene.bus(), targets: targets)
+        let text = #"{"source":"shop","detail-type":"order","detail":{}}"#
+        let event = try HypotheticalEvent(
+            Array(text.utf8),
+            from: RouterScene.a,
+            region: "us-east-1",
+            now: scene.shard.now
+        )
+        let walk = scene.router.simulate(
+            event,
+            by: "arn:aws:iam::111122223333:root",
+            of: RouterScene.a,
+            to: scene.bus()
+        )
+        let step = try #require(walk.next.first?.next.first)
+        #expect(step.outcome == .failed && step.next.map(\.outcome) == [.kept])
+        let told = try story(try put("shop"))
+        #expect(told.cause.kind == .targetMissing)
+        #expect(told.cause.text.hasSuffix("The event is in the dead-letter queue dlq."))
+        #expect(!told.arrivals.contains { $0.refusal.contains("discarded") })
     }
 
     @Test func manyChangesOfRulesHideNoFailure() throws {

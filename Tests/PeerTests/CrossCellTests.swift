@@ -75,12 +75,20 @@ import Testing
         }
     }
 
-    @Test func anUnknownBusAcceptsAndDrops() {
-        let scene = twoCells()
-        scene.putRule("out", on: scene.bus(a), of: 0, to: scene.bus(b, "missing").arn)
+    @Test(arguments: [false, true]) func anUnknownBusMakesADeadLetterUnlessTheSenderIsStrict(isStrict: Bool) {
+        let scene = PeerScene()
+        scene.router.strictCompatibility = isStrict
+        scene.addCell([a])
+        scene.router.strictCompatibility = !isStrict
+        scene.addCell([b])
+        let config: JSONObject = ["DeadLetterConfig": .object(["Arn": .string(scene.createQueue("dlq", of: a, on: 0))])]
+        scene.putRule("out", on: scene.bus(a), of: 0, to: scene.bus(b, "missing").arn, config)
         scene.put("1", by: a, on: 0)
         scene.run(.seconds(1))
-        #expect(scene.book(a, on: 0).dropped == 1, "spec: patterns §6.4")
+        #expect(
+            scene.drain(a, on: 0, queue: "dlq").map { $0.attribute("ERROR_CODE") } == (isStrict ? [] : ["NO_RESOURCE"])
+        )
+        #expect(scene.book(a, on: 0).dropped == (isStrict ? 1 : 0), "spec: patterns §6.4")
         #expect(scene.book(a, on: 0).delivered == 0 && scene.book(a, on: 0).waiting == 0)
         #expect(scene.cell(0).router.statistics.unknownBus == 1)
         #expect(scene.cell(1).router.statistics.unknownBus == 1)

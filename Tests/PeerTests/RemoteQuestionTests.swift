@@ -76,6 +76,17 @@ import Testing
         #expect(scene.cell(1).router.statistics.unknownBus == 0)
     }
 
+    @Test(arguments: [false, true]) func aMissingBusRefusesUnlessTheSenderIsStrict(isStrict: Bool) throws {
+        let scene = PeerScene()
+        scene.router.strictCompatibility = isStrict
+        scene.addCell([a])
+        scene.addCell([b])
+        scene.putRule("out", on: scene.bus(a), of: 0, to: scene.bus(b, "none").arn)
+        let step = try target(scene)
+        #expect(step.outcome == (isStrict ? .dropped : .refusedRemotely))
+        #expect(step.next.map(\.place) == (isStrict ? [] : [.deadLetterQueue]))
+    }
+
     @Test func aCellThatDoesNotAnswerLeavesItOpen() throws {
         let scene = openScene()
         scene.machines[1].requestHandler = NothingHere()

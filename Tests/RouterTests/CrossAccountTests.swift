@@ -58,6 +58,26 @@ import Testing
         #expect(scene.store.statistics.unresolvedDeliveries == 0)
     }
 
+    @Test(arguments: [false, true], [false, true])
+    func aDeletedBusMakesDeadLettersUnlessStrict(isOwn: Bool, isStrict: Bool) {
+        var settings = RouterSettings()
+        settings.strictCompatibility = isStrict
+        let scene = RouterScene(settings: settings)
+        let orders = scene.bus("orders", of: isOwn ? RouterScene.a : RouterScene.b)
+        scene.createBus(orders)
+        scene.allow("111122223333", on: orders)
+        let config: JSONObject = ["DeadLetterConfig": .object(["Arn": .string(scene.createQueue("dlq"))])]
+        scene.putRule("out", pattern: all, on: scene.bus(), targets: [(orders.arn, config)])
+        scene.router.catalog.deleteBus(orders) { _ in }
+        scene.shard.run()
+        for _ in 0..<10 { scene.put("shop") }
+        let codes = scene.drain("dlq").map { $0.attribute("ERROR_CODE") }
+        #expect(codes == Array(repeating: "NO_RESOURCE", count: isStrict ? 0 : 10))
+        #expect(scene.book(scene.bus()).dropped == (isStrict ? 10 : 0))
+        #expect(scene.notices.contains { $0.kind == "unknownBus" } == isStrict, "it says that the event is dropped")
+        #expect(scene.router.statistics.unknownBus == 10)
+    }
+
     @Test func aQueueOfAnotherAccountNeedsItsPolicy() throws {
         let scene = RouterScene()
         let queue = scene.createQueue("q", of: RouterScene.b)

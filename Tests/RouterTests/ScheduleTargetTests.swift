@@ -74,6 +74,15 @@ import Testing
         #expect(book.accepted == 1 && book.created == 2 && book.delivered == 2)
     }
 
+    @Test func aMissingBusLeadsToADeadLetter() {
+        let letters: JSONObject = ["Arn": .string(scene.createQueue("dead"))]
+        let parameters: JSONObject = ["DetailType": "Tick", "Source": "clock"]
+        let members: JSONObject = ["EventBridgeParameters": .object(parameters), "DeadLetterConfig": .object(letters)]
+        scene.createSchedule("s", scene.bus("gone").arn, members)
+        scene.shard.advance(by: RouterScene.untilOne)
+        #expect(scene.drain("dead").map { $0.attribute("ERROR_CODE") } == ["ResourceNotFoundException"])
+    }
+
     @Test func aMissingTargetLeadsToADeadLetter() throws {
         let dead = scene.createQueue("dead")
         let missing = "arn:aws:sqs:us-east-1:111122223333:none"

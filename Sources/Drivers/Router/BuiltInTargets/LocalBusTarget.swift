@@ -149,8 +149,7 @@ package final class LocalBusTarget: TargetKind {
     private func outcome(of refusal: IntakeRefusal, _ attempt: DeliveryAttempt) -> DeliveryOutcome {
         let peers = context.settings.peers
         switch refusal {
-        // Acknowledged and discarded, like an event that is put to a bus that does not exist (spec: patterns §6.4).
-        case .unknownBus: return .discarded
+        case .unknownBus: return target.outcome(ofMissingBus: arn, event: "\(attempt.ref.event)", in: context)
         case .notHosted: return .failed(.unknownAccount(arn))
         case .loop(let failure), .denied(let failure): return .failed(failure)
         case .key(let fault): return .failed(DeliveryFailure(fault).waitingForKey())
@@ -196,7 +195,8 @@ package final class LocalBusTarget: TargetKind {
         case .failure(.pending):
             return .waiting([IntakeRefusal.pendingText(arn)])
         case .failure(.later): return .waiting(["Account \(destination.account) is moving."])
-        case .failure(.unknownBus): return .dropped("there is no such bus")
+        case .failure(.unknownBus):
+            return target.discardsForMissingBus(in: context) ? .dropped("there is no such bus") : .failed(.missing(arn))
         case .failure: return .failed(.unknownAccount(arn))
         }
     }

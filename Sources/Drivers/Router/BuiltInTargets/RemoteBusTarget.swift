@@ -175,10 +175,8 @@ final class RemoteBusTarget: TargetKind {
         switch result {
         case .failure(let failure): return .failed(DeliveryFailure(failure))
         case .success(.unknownBus):
-            // Acknowledged and discarded, like an event that is put to a bus that does not exist (spec: patterns §6.4).
             context.statistics.unknownBus += 1
-            context.notice(.unknownBus(bus: arn, caller: entry.rule, eventID: "\(entry.id)"))
-            return .discarded
+            return target.outcome(ofMissingBus: arn, event: "\(entry.id)", in: context)
         case .success(.loop):
             context.statistics.loops += 1
             context.notice(.loop(bus: arn, hops: entry.hops))

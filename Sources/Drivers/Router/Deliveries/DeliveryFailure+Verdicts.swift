@@ -3,6 +3,8 @@ import Delivery
 import PeerProtocol
 
 extension DeliveryFailure {
+    static func missing(_ arn: String) -> DeliveryFailure { .permanent("NO_RESOURCE", "\(arn) does not exist.") }
+
     /// A forward that got no verdict. All of these failures may be temporary.
     init(_ failure: ForwardFailure) {
         let code =
@@ -25,7 +27,8 @@ extension DeliveryFailure {
     init?(_ verdict: PeerVerdict, bus: String) {
         let retried = "CROSS_ACCOUNT_INGESTION_FAILED"
         switch verdict {
-        case .accepted, .duplicate, .unknownBus: return nil
+        case .accepted, .duplicate: return nil
+        case .unknownBus: self = .missing(bus)
         case .loop(let reason): self.init(code: "LOOP_DETECTED", message: reason, isRetryable: false)
         case .denied(let reason): self.init(code: "NO_PERMISSIONS", message: reason, isRetryable: false)
         case .malformed(let reason), .tooLarge(let reason):
@@ -67,7 +70,7 @@ extension DeliveryFailure {
                 "The cell of \(arn) runs a release that takes only events for buses from other cells. Upgrade that cell."
             self.init(code: "CROSS_ACCOUNT_INGESTION_FAILED", message: text, isRetryable: true)
         case .success(let verdict):
-            self = DeliveryFailure(verdict, bus: arn) ?? .permanent("NO_RESOURCE", "\(arn) does not exist.")
+            self = DeliveryFailure(verdict, bus: arn) ?? .missing(arn)
         case .failure(let failure): self.init(failure)
         }
         isOfLink = isRetryable

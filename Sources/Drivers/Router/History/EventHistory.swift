@@ -216,7 +216,7 @@ extension EventHistory {
                     note(attempt, nil, place, began: began, now: now)
                 }
             case .discarded:
-                let reason = "there is no such bus, and its cell discards what comes for it"
+                let reason = "there is no such bus, and strictCompatibility is set"
                 note(.discarded, attempt, place, reason: reason, failure: "", at: now)
             case .failed(let failure):
                 if failures[target] != nil || failures.count < Self.maximumFailures {

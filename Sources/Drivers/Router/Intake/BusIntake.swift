@@ -358,9 +358,10 @@ package final class BusIntake {
         case .pending: context.notice(.busPending(bus: path.bus, caller: path.sender.name))
         case .unknownBus:
             context.statistics.unknownBus += 1
-            let id = event.id ?? event.delivery.map { "\($0.event)" } ?? ""
             context.history?.note(.unknownBus, event, by: path)
-            context.notice(.unknownBus(bus: path.bus, caller: path.sender.name, eventID: id))
+            // Only the sender of a delivery knows whether the event is lost.
+            guard path.isPut else { break }
+            context.notice(.unknownBus(bus: path.bus, caller: path.sender.name, eventID: event.id ?? ""))
         case .loop:
             context.statistics.loops += 1
             context.notice(.loop(bus: path.bus, hops: event.hops + (path.origin.map { [$0.arn] } ?? [])))

@@ -23,7 +23,7 @@ public struct BusBook: Sendable, Equatable {
     public var heldBack: UInt64 = 0
     /// Deliveries moved to a dead-letter queue.
     public var deadLettered: UInt64 = 0
-    /// Failed deliveries that no dead-letter queue took, and deliveries to a bus that does not exist.
+    /// Failed deliveries that no dead-letter queue took, and those to a missing bus that `strictCompatibility` discarded.
     public var dropped: UInt64 = 0
     /// Deliveries that became too old while their target was down.
     public var expired: UInt64 = 0
@@ -59,7 +59,7 @@ public struct RouterStatistics: Sendable, Equatable {
     public var entries: UInt64 = 0
     /// Entries refused one by one, in calls that were accepted.
     public var failedEntries: UInt64 = 0
-    /// Events for a bus that does not exist: answered as accepted, then discarded (spec: patterns §1.9, §6.4).
+    /// Events for a bus that does not exist, from callers (spec: patterns §1.9) and from targets.
     public var unknownBus: UInt64 = 0
     /// Forwards that ended because the event had been on the bus before or had made too many hops.
     public var loops: UInt64 = 0

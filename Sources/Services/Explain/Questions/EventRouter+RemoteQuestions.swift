@@ -86,8 +86,8 @@ extension WalkStep {
         let answer = RemoteAnswer(result)
         switch answer.outcome {
         case .accepted: outcome = .acceptedRemotely
-        case .dropped: outcome = .dropped
-        case .refused, .unfit:
+        case .dropped where question.mayDiscard: outcome = .dropped
+        case .dropped, .refused, .unfit:
             outcome = .refusedRemotely
             next += question.ifRefused
         case .open: break
@@ -119,7 +119,7 @@ struct RemoteAnswer {
             line = "that cell was asked: its policy lets the event in; what its rules do is not told"
         case .success(.unknownBus):
             outcome = .dropped
-            line = "that cell was asked: there is no such bus, and it drops what comes for it"
+            line = "that cell was asked: there is no such bus"
         case .success(.denied(let text)), .success(.loop(let text)):
             outcome = .refused(text)
             line = "that cell was asked: \(text)"

@@ -160,6 +160,7 @@ struct EventWalk {
         case .remote(let bus, let entry):
             var step = WalkStep(.target, bus.arn, .decidedRemotely, reasons: linesOnBus(bus, revision.target.key))
             step.question = WalkStep.Question(entry: entry, account: bus.account, ifRefused: [deadLetter(target)])
+            step.question?.mayDiscard = target.discardsForMissingBus(in: router.context)
             return step
         case .remoteTarget(let owner, let entry):
             let reasons = router.lines(on: arn, of: owner, target: revision.target.key)

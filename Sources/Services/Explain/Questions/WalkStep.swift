@@ -67,6 +67,8 @@ public struct WalkStep: Sendable, Equatable {
         var account: AccountID
         /// The steps in this cell if the remote cell refuses the event.
         var ifRefused: [WalkStep]
+        /// Whether a missing bus discards the event. Otherwise, it counts as a refusal.
+        var mayDiscard: Bool = true
     }
 
     /// Creates a step.

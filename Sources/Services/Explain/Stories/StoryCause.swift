@@ -105,7 +105,7 @@ extension StoryCause {
                 + "--event-source-name \(source), or use activate-event-source if it has that bus. Then put the event again."
             return (3, Cause(kind: .sourcePending, text: text, advice: advice))
         }
-        let text = "There is no \(short(arrival.bus)), so the event was discarded."
+        let text = "There is no \(short(arrival.bus)), so none of its rules saw the event."
         var advice = "put the event to a bus that exists, or create this one."
         if !isForPeer, let address = BusAddress(arn: arrival.bus) {
             let names = router.catalog.state.busNames(of: address.account, region: address.region)

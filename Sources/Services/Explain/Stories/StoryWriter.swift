@@ -27,7 +27,7 @@ final class StoryWriter {
         story.arrivals = facts.refusals.map { refusal in
             var arrival = EventStory.Arrival(bus: refusal.bus, at: refusal.at, sender: refusal.sender)
             switch refusal.reason {
-            case .unknownBus: arrival.refusal = "there is no such bus, so the event was discarded"
+            case .unknownBus: arrival.refusal = "there is no such bus"
             case .sourcePending:
                 arrival.refusal = "the event source was pending, so the event was dropped"
                 arrival.isSourcePending = true
