@@ -213,6 +213,30 @@ import Transport
         #expect(try keys(leader) == [id])
     }
 
+    @Test(arguments: [false, true]) func aRestoredCellTakesTheEditsMadeBeforeItsStart(replaysLog: Bool) throws {
+        let leaked = try leader.addKey(first)
+        try leader.addKey(second)
+        try reload(leader)
+        let restored = try Member(key: key)
+        try DurableFile.write(TextFile.read(leader.identities), to: restored.identities)
+        let later = replaysLog ? [try leader.addKey(first)] : []
+        try reload(leader)
+        var rows: [ConfigurationEntry] = []
+        store.configuration(prefix: "") { rows = (try? $0.get()) ?? [] }
+        shard.run()
+        let path = restored.identities
+        #expect(try IdentityFile.restore(path, from: rows, keeping: path + ".former") == replaysLog)
+
+        try IdentityFile.edit(path) { file in
+            file.accounts.removeAll { $0.id == second }
+            file.accounts[0].keys.removeAll { $0.id == leaked }
+        }
+        members = [2]
+        try reload(restored)
+        #expect(try keys(restored) == Set(later))
+        #expect(try follow(leader).node.accounts.map(\.id.description) == [first])
+    }
+
     @Test func aRestoredCellTakesNoRevokedKeyFromAnOutdatedFile() throws {
         for member in [leader, standby] {
             try member.configure(declared)

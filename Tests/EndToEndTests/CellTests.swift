@@ -60,7 +60,7 @@ extension LightNodeTests {
         }
 
         @Test func aMistakeIsTakenBackWithABackupAndTheLog() async throws {
-            try await runWithCell("cell_history.py", within: 240)
+            try await runWithCell("cell_history.py", accounts: "*", within: 240)
         }
 
         @Test func anEventIsExplainedAfterATakeover() async throws {

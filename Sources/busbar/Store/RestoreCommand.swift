@@ -54,8 +54,11 @@ struct RestoreCommand: AsyncParsableCommand {
             let text = "\(CellDirectory.path(in: directory)) belongs to the former data of a cell: move it away"
             throw BackupCommand.Failure(description: text)
         }
+        let node = config.flatMap { try? TenantFiles($0).configuration }
+        let identities = node?.cellMembers == nil ? nil : node?.identities?.file
+        let time = until.flatMap { Timestamp(rfc3339: $0) }
         let lines = try BackupCommand.attempt { () throws(StoreError) in
-            try Self.restore(backup, to: directory, log: log, until: until.flatMap { Timestamp(rfc3339: $0) })
+            try Self.restore(backup, to: directory, log: log, until: time, identities: identities)
         }
         CellDirectory.noteReplacedStore(in: directory)
         try InviterFile.remove(in: directory)
@@ -63,28 +66,50 @@ struct RestoreCommand: AsyncParsableCommand {
         if let advice = RootKeyCheck.advice(forStoreIn: directory, file: config) { StandardStreams.say(advice) }
     }
 
-    /// Restores a backup, and repeats the changes in a log. Returns what there is to say.
+    /// Restores a backup, and repeats the changes in a log. `identities` is the identity file of a member of a cell.
+    /// Returns what there is to say.
     static func restore(
         _ path: String,
         to directory: String,
         log: String?,
-        until time: Timestamp?
+        until time: Timestamp?,
+        identities: String? = nil
     ) throws(StoreError) -> [String] {
         let backup = try Backup(at: path)
-        let line = "Restored to \(directory): \(backup.summary)"
-        guard let log else {
+        var lines = ["Restored to \(directory): \(backup.summary)"]
+        let copy = backup.manifest.files.map(\.path).first { name in
+            !name.hasPrefix("rocksdb/") && !name.hasPrefix("journal/")
+                && IdentityFile.cellVersion(ofFile: "\(path)/\(name)") != nil
+        }
+        var rows: [ConfigurationEntry] = []
+        if let log {
+            let history = try CellHistory(at: log)
+            let place = try history.place(of: backup.manifest, until: time)
+            var reach: CellHistory.Reach?
+            try backup.restore(to: directory) { store throws(StoreError) in
+                reach = try history.repeatChanges(from: place, until: time, in: store)
+                rows = try store.stateRows()
+            }
+            if let reach {
+                let last = "The last changes from the log are of \(CivilTime(reach.time).iso8601)."
+                lines.append(reach.isEnd ? last + " The log has no later ones." : last)
+            }
+        } else if let identities, let version = try Backup.identityVersion(in: path),
+            version != IdentityFile.cellVersion(ofFile: copy.map { "\(path)/\($0)" } ?? identities)
+        {
+            try backup.restore(to: directory) { store throws(StoreError) in rows = try store.stateRows() }
+        } else {
             try backup.restore(to: directory)
-            return [line]
         }
-        let history = try CellHistory(at: log)
-        let place = try history.place(of: backup.manifest, until: time)
-        var reach: CellHistory.Reach?
-        try backup.restore(to: directory) { store throws(StoreError) in
-            reach = try history.repeatChanges(from: place, until: time, in: store)
+        guard let file = identities ?? copy.map({ "\(directory)/\($0)" }) else { return lines }
+        do {
+            if try IdentityFile.restore(file, from: rows, keeping: file + ".before-restore") {
+                lines.append("\(file) now has the identities of the restored store.")
+            }
+        } catch {
+            lines.append("Warning: the cell will ignore changes of tenants and keys until it has started: \(error)")
         }
-        guard let reach else { return [line] }
-        let last = "The last changes from the log are of \(CivilTime(reach.time).iso8601)."
-        return [line, reach.isEnd ? last + " The log has no later ones." : last]
+        return lines
     }
 
     /// Reads only `data`, because other files that the configuration names may still be missing.

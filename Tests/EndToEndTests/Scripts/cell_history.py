@@ -2,9 +2,11 @@
 
 import math
 import os
+import secrets
 import subprocess
 import threading
 import time
+from pathlib import Path
 
 from by_hand import ACCOUNT
 
@@ -14,6 +16,7 @@ from cell_members import Cell
 from harness import check, equal, part
 
 BACKUP = os.path.join(harness.WORK, "backup")
+MOVED, LATER = "222233334444", "333344445555"
 
 
 def restore(status, *arguments):
@@ -46,8 +49,14 @@ def quiet_second():
 
 
 part("a cell with messages, and a backup")
-cell = Cell().start()
-active = cell.await_active()
+cell = Cell()
+sealing = Path(harness.WORK, "sealing")
+sealing.touch(0o600)
+sealing.write_text(secrets.token_hex(32))
+for member in cell.members:
+    member.extra["identities"] = {"file": f"{member.directory}/data/identities.json", "sealingKeyFile": str(sealing)}
+active = cell.start().await_active()
+active.run("tenant", "add", MOVED, "--config", active._write_configuration())
 active.service("sqs").create_queue(QueueName="kept")
 active.service("events").create_event_bus(Name="first")
 early = quiet_second()
@@ -56,6 +65,7 @@ active.run("backup", BACKUP)
 
 part("more messages and a bus, and then a mistake")
 active.service("events").create_event_bus(Name="second")
+active.run("tenant", "add", LATER, "--config", active._write_configuration())
 bodies += send(active, "after the backup", 30)
 moment = quiet_second()
 active.service("sqs").purge_queue(QueueUrl=url(active))
@@ -80,8 +90,10 @@ check("is before the backup" in restore(1, *arguments, "--until", early))
 text = restore(0, *arguments, "--until", moment)
 check("The last changes from the log are of " in text, text)
 
-part("a new cell begins with everything")
+part("a new cell begins with everything but a tenant that is removed before its start")
+first.run("tenant", "remove", MOVED, "--yes", "--config", first._write_configuration())
 cell.start()
+equal(cell.await_active().get("/accounts")["accounts"], [ACCOUNT, LATER])
 for member in cell.members:
     names = [bus["Name"] for bus in member.service("events").list_event_buses()["EventBuses"]]
     equal(sorted(names), ["default", "first", "second"], f"buses at {member.name}")

@@ -64,8 +64,10 @@ extension StateFiles {
             let version = state.entries[EntryKind.identityVersionKey],
             (try? TextFile.read(versionPath))?.contains(version) != true
         else { return shared }
-        let own = try? IdentityFile.load(path).entries()
-        guard own != shared else { return shared }
+        let found = try? IdentityFile.load(path)
+        let own = try? found?.entries()
+        // After a restore, only the file itself names its version.
+        guard own != shared, found?.cellVersion != version else { return shared }
         let file = try IdentityFile(entries: shared)
         // If this fails, so does the next write, which reports it.
         let isReplaced = (try? IdentityFile.replace(path, with: file, keeping: path + Self.backupSuffix)) != nil

@@ -9,7 +9,7 @@ import StorePorts
 extension CellState {
     fileprivate static let rowPrefixes: [String] = ["identity/", "cell-state/"]
     private static let accountPrefix: String = "identity/account/"
-    private static let versionRow: String = "identity/version"
+    fileprivate static let versionRow: String = "identity/version"
     private static let declaredRow: String = "identity/declared"
     private static let entryPrefix: String = "cell-state/entry/"
     private static let historyRow: String = "cell-state/history"
@@ -61,6 +61,15 @@ extension CellState {
         put(Self.declaredRow, declared.sorted().joined(separator: " "))
         put(Self.historyRow, try CanonicalJSON.encode(next.history))
         return changes
+    }
+}
+
+extension Backup {
+    /// The version of the cell's identities in the backup in a directory; nil if it has none.
+    package static func identityVersion(in directory: String) throws(StoreError) -> String? {
+        try ReadOnlyRows.configuration(CellState.versionRow, in: directory).map {
+            String(decoding: $0.value, as: UTF8.self)
+        }
     }
 }
 
