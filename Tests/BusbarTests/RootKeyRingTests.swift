@@ -85,18 +85,65 @@ import Testing
         }
     }
 
-    @Test func anExpiredVaultTokenIsReplaced() throws {
+    private static let appRole = vault.replacing(
+        "tokenFile: secret",
+        with: "namespace: n, appRole: {roleId: r, secretIdFile: secret}"
+    )
+    private static let invalidSecret = (400, #"{"errors": ["invalid role or secret ID"]}"#)
+
+    @Test func aDestroyedSecretIDShowsWhileEarlierTokensWork() throws {
         let login = { (token: String) in (200, #"{"auth": {"client_token": "\#(token)"}}"#) }
         let decrypted = (200, #"{"data": {"plaintext": "\#(Base64.encode(key.bytes))"}}"#)
-        let server = Server([login("one"), Self.encrypted, (403, ""), login("two"), decrypted])
-        let rootKey = Self.vault.replacing(
-            "tokenFile: secret",
-            with: "namespace: n, appRole: {roleId: r, secretIdFile: secret}"
-        )
-        #expect(try ring(rootKey, server: server).wrap(key).rootKey == "transit/k (v3) at https://v.test")
+        let server = Server([login("one"), Self.encrypted, login("two"), decrypted, Self.invalidSecret])
+        let ring = try ring(Self.appRole, server: server)
+        let wrapped = try ring.wrap(key)
+        #expect(wrapped.rootKey == "transit/k (v3) at https://v.test")
+        let failure = #expect(throws: RootKeyFailure.self) { try ring.unwrap(wrapped) }
+        #expect(failure?.description.contains("the login with status 400") == true)
         let header = { (name: String) in server.requests.map { $0.headers.first { $0.name == name }?.value } }
-        #expect(header("x-vault-token") == [nil, "one", "one", nil, "two"])
+        #expect(header("x-vault-token") == [nil, "one", nil, "two", nil])
         #expect(Set(header("x-vault-namespace")) == ["n"])
+    }
+
+    @Test func aRefusedSecretIDIsNotTriedAgainSoon() throws {
+        let server = Server([(503, ""), Self.invalidSecret, Self.invalidSecret, (403, ""), Self.invalidSecret])
+        let refusals = RefusedLogins()
+        var time = ContinuousClock.now
+        refusals.now = { time }
+        let ring = RootKeyRing(
+            try settings("\(Self.appRole), previousRootKeys: [\(Self.appRole)]"),
+            client: HolderClient { request, _ in server.respond(request) },
+            refusals: refusals
+        )
+        let wrapped = WrappedStoreKey(keyID: key.id, holder: "vault", rootKey: "k", ciphertext: "c", time: "")
+        func logins(during seconds: Int) -> Int {
+            let before = server.requests.count
+            for _ in 0..<seconds / 20 {
+                #expect(throws: RootKeyFailure.self) { try ring.unwrap(wrapped) }
+                time += .seconds(20)
+            }
+            return server.requests.count - before
+        }
+        #expect(logins(during: 3_600) == 2, "an outage is no refusal")
+        #expect(logins(during: 600) == 1, "after an hour")
+        try DurableFile.write("another-secret\n", to: folder + "/secret")
+        #expect(logins(during: 60) == 1, "a new secret is tried at once")
+        #expect(logins(during: 600) == 1, "a locked role is tried after a minute")
+    }
+
+    @Test func aDeletedPreviousKeyFailsTheCheck() async throws {
+        let wrapped = try ring("{file: a.key}, previousRootKeys: [{file: b.key}]").wrap(key)
+        let log = Logger(label: "") { _ in SwiftLogNoOpLogHandler() }
+        let cache = StoreKeyCache(NodeConfiguration(), file: folder + "/main.yaml", log: log)
+        cache.follow(wrapped)
+        await cache.check()
+        try FileManager.default.removeItem(atPath: folder + "/b.key")
+        await cache.check()
+        #expect(cache.status.failure?.description.contains("previousRootKeys") == true)
+        #expect(try await cache.key() == key)
+        _ = try configured()
+        await cache.check()
+        #expect(cache.status.failure == nil)
     }
 
     @Test(arguments: [(403, ""), (200, #"{"data": {"plaintext": "AAAA"}}"#)])

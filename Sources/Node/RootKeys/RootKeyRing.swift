@@ -13,12 +13,12 @@ package final class RootKeyRing {
         self.init(settings, client: .system(proxy: proxy))
     }
 
-    init(_ settings: EncryptionSettings?, client: HolderClient) {
+    init(_ settings: EncryptionSettings?, client: HolderClient, refusals: RefusedLogins = RefusedLogins()) {
         self.settings = settings
         holders = (settings.map { [$0.rootKey] + $0.previousRootKeys } ?? []).map { source in
             switch source {
             case .file(let path): (source.kind, FileHolder(path: path))
-            case .vault(let vault): (source.kind, VaultHolder(vault, client: client))
+            case .vault(let vault): (source.kind, VaultHolder(settings: vault, client: client, refusals: refusals))
             case .awsKms(let kms): (source.kind, KMSHolder(settings: kms, client: client))
             }
         }

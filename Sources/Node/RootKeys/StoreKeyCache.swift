@@ -63,13 +63,17 @@ package final class StoreKeyCache: Sendable {
     /// Unwraps the store key as a restart would, and updates the status.
     package func check() async {
         guard let wrapped = status.wrapped else { return }
-        let result = await call(needsValidFile: false) { ring throws(RootKeyFailure) in try ring.unwrap(wrapped) }
+        let result = await call { ring, fileError throws(RootKeyFailure) in
+            // With errors in the file, the last good settings still get the key, but a restart would fail.
+            (found: try ring.unwrap(wrapped), fileError: fileError)
+        }
         let (before, after) = state.withLock { status -> (RootKeyFailure?, RootKeyFailure?) in
             guard status.wrapped == wrapped else { return (nil, nil) }
             let before = status.failure
             switch result {
-            case .success(let found):
-                (status.cached, status.usesPreviousKey, status.failure) = (found.key, found.isPrevious, nil)
+            case .success(let value):
+                (status.cached, status.usesPreviousKey) = (value.found.key, value.found.isPrevious)
+                status.failure = value.fileError
             case .failure(let failure): status.failure = failure
             }
             status.nextCheck = .now + (status.key == nil ? Self.retryInterval : Self.checkInterval)
@@ -90,36 +94,42 @@ package final class StoreKeyCache: Sendable {
 
     /// Wraps a key with the current root key. The caller stores the result.
     package func wrap(_ key: StoreKey) async throws(RootKeyFailure) -> WrappedStoreKey {
-        try await call(needsValidFile: true) { ring throws(RootKeyFailure) in try ring.wrap(key) }.get()
+        try await call { ring, fileError throws(RootKeyFailure) in
+            if let fileError { throw fileError }
+            return try ring.wrap(key)
+        }.get()
     }
 
     /// Checks that this node could unwrap what the leader is about to store.
     package func verify(_ candidate: WrappedStoreKey) async throws(RootKeyFailure) {
-        _ = try await call(needsValidFile: true) { ring throws(RootKeyFailure) in try ring.unwrap(candidate) }.get()
+        try await call { ring, fileError throws(RootKeyFailure) in
+            if let fileError { throw fileError }
+            _ = try ring.unwrap(candidate)
+        }.get()
     }
 
     /// Uses the root keys that the file names now, because those are what a restart would use. If it has errors, the last good
-    /// settings remain, unless `needsValidFile`.
+    /// settings remain, and `body` gets the error.
     private func call<Value: Sendable>(
-        needsValidFile: Bool,
-        _ body: @escaping @Sendable (RootKeyRing) throws(RootKeyFailure) -> Value
+        _ body: @escaping @Sendable (RootKeyRing, RootKeyFailure?) throws(RootKeyFailure) -> Value
     ) async -> Result<Value, RootKeyFailure> {
         await withCheckedContinuation { continuation in
             queue.async { [self] in
-                do { try reload() } catch {
-                    if needsValidFile { return continuation.resume(returning: .failure(RootKeyFailure("\(error)"))) }
-                }
+                let fileError = reload()
                 state.withLock { $0.calls += 1 }
                 continuation.resume(
-                    returning: ring.withLock { ring in Result { () throws(RootKeyFailure) in try body(ring) } }
+                    returning: ring.withLock { ring in Result { () throws(RootKeyFailure) in try body(ring, fileError) }
+                    }
                 )
             }
         }
     }
 
-    private func reload() throws {
-        guard let file else { return }
-        let settings = try EncryptionSettings.load(from: file)
+    private func reload() -> RootKeyFailure? {
+        guard let file else { return nil }
+        let settings: EncryptionSettings?
+        do { settings = try EncryptionSettings.load(from: file) } catch { return RootKeyFailure("\(error)") }
         ring.withLock { if $0.settings != settings { $0 = RootKeyRing(settings, proxy: proxy) } }
+        return nil
     }
 }

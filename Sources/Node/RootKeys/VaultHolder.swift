@@ -3,14 +3,11 @@ import Foundation
 import NodeSettings
 import SansIO
 
-/// A root key in the transit engine of Vault or OpenBao.
-final class VaultHolder: RootKeyHolder {
-    private let settings: RootKeySource.Vault
-    private let client: HolderClient
-    /// The token of the last login. It is used until it is refused.
-    private var token: String?
-
-    init(_ settings: RootKeySource.Vault, client: HolderClient) { (self.settings, self.client) = (settings, client) }
+/// A root key in the transit engine of Vault or OpenBao. Each call logs in, so it fails whenever a restart would.
+struct VaultHolder: RootKeyHolder {
+    let settings: RootKeySource.Vault
+    let client: HolderClient
+    let refusals: RefusedLogins
 
     func wrap(_ key: [UInt8], context: String) throws(RootKeyFailure) -> (ciphertext: String, rootKey: String) {
         let response = try call("encrypt", ["plaintext": .string(Base64.encode(key))], context)
@@ -30,33 +27,28 @@ final class VaultHolder: RootKeyHolder {
         let path = "\(settings.mount)/\(operation)/\(settings.key)"
         var body = fields
         body["associated_data"] = .string(Base64.encode(Array(context.utf8)))
-        if let token {
-            let response = try post(body, to: path, token: token)
-            // An expired token gets the same response as a missing permission.
-            guard response.status == 403 else { return response }
-        }
         return try post(body, to: path, token: try logIn())
     }
 
     private func logIn() throws(RootKeyFailure) -> String {
-        token = nil
-        let response: HolderClient.Response
         switch settings.login {
         case .token(let file): return try secret(in: file)
         case .appRole(let mount, let role, let file):
-            response = try post(
-                ["role_id": .string(role), "secret_id": .string(try secret(in: file))],
-                to: "auth/\(mount)/login"
-            )
+            let (path, secretID) = ("auth/\(mount)/login", try secret(in: file))
+            let login = RefusedLogins.Login([settings.url, settings.namespace ?? "", path, role, secretID], file: file)
+            if let failure = refusals.failure(of: login) { throw failure }
+            let response = try post(["role_id": .string(role), "secret_id": .string(secretID)], to: path)
+            do { return try token(in: response) } catch {
+                throw error.isTemporary ? error : refusals.note(error, of: login, status: response.status)
+            }
         case .kubernetes(let mount, let role, let file):
-            response = try post(
-                ["role": .string(role), "jwt": .string(try secret(in: file))],
-                to: "auth/\(mount)/login"
-            )
+            let body: JSONObject = ["role": .string(role), "jwt": .string(try secret(in: file))]
+            return try token(in: post(body, to: "auth/\(mount)/login"))
         }
-        let issued = try field("auth", "client_token", of: response, to: "the login")
-        token = issued
-        return issued
+    }
+
+    private func token(in response: HolderClient.Response) throws(RootKeyFailure) -> String {
+        try field("auth", "client_token", of: response, to: "the login")
     }
 
     private func secret(in file: String) throws(RootKeyFailure) -> String {

@@ -61,9 +61,16 @@ shell(re.search(r"```sh\n(vault secrets.*?)```", (ROOT / "docs/operations/encryp
 node = cluster.Node("west", "west-1", [ACCOUNT])
 
 part("AppRole, also after its token has ended")
-use_vault(appRole={"roleId": "busbar", "secretIdFile": str(WORK / "vault.secret")})
+use_vault(appRole={"roleId": shell("vault read -field=role_id auth/approle/role/west-1/role-id"), "secretIdFile": str(WORK / "vault.secret")})
 store_message(node.start())
 shell("vault token revoke -mode=path auth/approle")
+command(node, 0, "transit/busbar (v1)", "encryption", "status")
+
+part("a destroyed secret ID shows at once, and its checks do not lock the role")
+shell("vault write auth/approle/role/west-1/secret-id/destroy secret_id=@vault.secret")
+for _ in range(7):
+    command(node, 1, "invalid role or secret ID", "encryption", "status")
+shell("vault write -f -field=secret_id auth/approle/role/west-1/secret-id > vault.secret")
 command(node, 0, "transit/busbar (v1)", "encryption", "status")
 
 part("a rotation lets Vault retire the earlier version")
