@@ -43,6 +43,8 @@ struct TenantCommand: AsyncParsableCommand {
         @Option(help: "The tenant's region; by default the first one of the configuration.")
         var region: String?
         @OptionGroup var node: TenantNodeOptions
+        @Flag(help: "Add the account although another cell is known to host it.")
+        var force: Bool = false
         @Flag(help: "Print what to hand over as JSON.")
         var json = false
 
@@ -65,6 +67,7 @@ struct TenantCommand: AsyncParsableCommand {
                         "Account \(account) is being purged. `busbar tenant remove \(account) --purge` waits for the end. Nothing was changed."
                 )
             }
+            if !force { try node.checkNoOtherCellHosts(account, files) }
             guard let endpoint = endpoint ?? TenantAccess.endpoint(of: files.configuration) else {
                 throw ValidationError(
                     "The system chooses the port of the API: --endpoint must say which URL the tenant calls."

@@ -44,6 +44,24 @@ struct TenantNodeOptions: ParsableArguments {
         )
     }
 
+    /// A second copy of an account would get its calls and events, but has none of its resources.
+    func checkNoOtherCellHosts(_ account: AccountID, _ files: TenantFiles) throws {
+        // News of a removal takes a moment to arrive.
+        let deadline = ContinuousClock.now + .seconds(2)
+        while let view = try client(files)?.ifAvailable(\.account, account) {
+            guard !view.isHosted, let cell = view.otherCell else { return }
+            guard .now < deadline else {
+                throw AdminClient.Failure(
+                    description: "Cell \(cell) hosts account \(account). Move it with `busbar account move` there, or "
+                        + "give --force if that cell has lost it for good. Nothing was changed."
+                )
+            }
+            usleep(200_000)
+        }
+        guard files.configuration.cluster != nil else { return }
+        TenantCommand.say("The node does not respond, so it is not checked whether another cell hosts the account.")
+    }
+
     /// Whether a standby has the cell's state. In a new cell, it gets it a moment after the election.
     private func followsCell(_ files: TenantFiles) throws -> Bool {
         let deadline = ContinuousClock.now + .seconds(10)

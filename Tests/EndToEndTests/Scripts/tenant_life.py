@@ -209,6 +209,9 @@ until("the former cell says where", lambda: "Cell east" in busbar(west, "map", "
 drawing = busbar(east, "map", "--account", TENANT)
 check(f"from {EDGE}" in drawing and "edge-1 through its uplink" in drawing, drawing)
 
+refused = busbar(west, "tenant", "add", TENANT, status=1)
+check(f"Cell east hosts account {TENANT}" in refused and TENANT not in busbar(west, "tenant", "list"), refused)
+
 part("every event and message is there")
 waiting = f'busbar_deliveries_waiting{{account="{EDGE}",region="us-east-1",bus="default"}}'
 until("nothing waits at the edge", lambda: edge.metrics().get(waiting, 0) == 0, 60)

@@ -7,6 +7,7 @@ import ServiceKit
 /// The accounts that this node hosts, what an account has here, and the purge of that after its removal.
 struct AccountEndpoints {
     let router: EventRouter
+    let otherCell: (AccountID) -> String?
 
     func serve(_ routes: AdminDispatcher) {
         routes.serve(\.accounts) {
@@ -40,7 +41,14 @@ struct AccountEndpoints {
             state.storedBuses(of: id), state.accounts.contains(id), router.queues.count(of: id)
         )
         let rules = buses.reduce(0) { $0 + state.ruleNames(on: $1).count }
-        return AccountView(account: "\(id)", isHosted: isHosted, buses: buses.count, rules: rules, queues: queues)
+        return AccountView(
+            account: "\(id)",
+            isHosted: isHosted,
+            buses: buses.count,
+            rules: rules,
+            queues: queues,
+            otherCell: otherCell(id)
+        )
     }
 
     private func purge(of account: AccountID) throws -> PurgeView {

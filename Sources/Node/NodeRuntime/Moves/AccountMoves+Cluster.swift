@@ -28,6 +28,12 @@ extension AccountMoves {
 }
 
 extension ClusterNode {
+    /// Another cell that hosts an account. One that is down counts, because it still has the data.
+    func otherCell(hosting account: AccountID) -> String? {
+        [cell(hosting: account), gossip?.driver.host(of: account)?.entry.cell].compactMap { $0 }
+            .first { $0 != CellIdentity(of: identity) }?.cell
+    }
+
     /// The node of another cell that accepts connections.
     fileprivate func node(ofCell name: String) -> Result<PeerNode, MoveFault> {
         guard name != identity.cell else { return .failure(MoveFault("\(name) is this cell")) }

@@ -73,7 +73,7 @@ final class AdminEndpoints: HTTPRequestHandler {
         StoreEndpoints(integrity: store.integrity).serve(routes)
         PolicyEndpoints(router: router).serve(routes)
         WatchEndpoints(router: router).serve(routes)
-        AccountEndpoints(router: router).serve(routes)
+        AccountEndpoints(router: router) { [unowned self] in cluster?.otherCell(hosting: $0) }.serve(routes)
         IAMEndpoints(router: router).serve(routes)
         MoveEndpoint(router: router).serve(routes)
         ArchiveEndpoints(router: router).serve(routes)

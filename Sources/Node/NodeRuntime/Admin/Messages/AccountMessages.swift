@@ -8,6 +8,8 @@ package struct AccountView: AdminView {
     var account: String
     package var isHosted: Bool
     package var buses, rules, queues: Int
+    /// Another cell that hosts the account, as far as this node knows.
+    package var otherCell: String?
 }
 
 package struct PurgeInput: AdminBody {
