@@ -21,13 +21,22 @@ import Testing
         }
     }
 
-    private func plan(_ after: [CellLoad]) throws -> BalancePlan {
+    @Test func aMoveThatItsCheckRefusesGivesWayToAnother() throws {
+        let after = loads([[500, 400, 300], [0]])
+        let best = try #require(try plan(after).moves.first)
+        let other = try plan(after) { $0.account == best.account ? "no region" : nil }
+        #expect(!other.moves.isEmpty && !other.moves.contains { $0.account == best.account })
+        let none = try plan(after) { _ in "no region" }
+        #expect(none.moves.isEmpty && none.notes.first?.hasSuffix("no region") == true)
+    }
+
+    private func plan(_ after: [CellLoad], check: (BalancePlan.Move) -> String? = { _ in nil }) throws -> BalancePlan {
         var before = after
         for cell in before.indices {
             (before[cell].uptime, before[cell].epoch) = (0, "e")
             for account in before[cell].accounts.indices { before[cell].accounts[account].operations = 0 }
         }
-        return try BalancePlan(before: before, after: after, limits: .init())
+        return try BalancePlan.checked(before: before, after: after, limits: .init(), check: check)
     }
 
     @Test func equalAccountsAreSpread() throws {

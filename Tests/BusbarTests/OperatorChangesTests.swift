@@ -30,6 +30,7 @@ import Testing
     @Test func eachChangeLeavesOneRecordOfItsInput() throws {
         let questions = [
             "/console/session", "/overview", "/policy/explain", "/policy/simulate", "/archives/export", "/tail",
+            "/moves/check",
         ]
         let drain = #"{"drain":true}"#
         let changes = [

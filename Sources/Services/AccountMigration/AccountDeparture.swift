@@ -1,4 +1,3 @@
-import Accounting
 import Cluster
 import EventModel
 import PeerProtocol
@@ -38,10 +37,15 @@ final class AccountDeparture {
     }
 
     /// Asks the other cell first, while this cell serves the account on.
-    func start() {
-        guard let keeper = moves.keeper else { return end("this node keeps no identities that could move") }
-        keeper.check(account, isLeaving: true) { [self] text in
-            if let text { return end(text) }
+    func start(force: Bool) {
+        moves.ask(cell, about: account, offer: nil) { [self] findings in
+            guard findings.obstacles.isEmpty else { return end(findings.obstacles.joined(separator: "; ")) }
+            let gaps = "cell \(cell) lacks what the account needs: \(findings.gaps.joined(separator: "; "))"
+            guard findings.gaps.isEmpty || force else {
+                return end("\(gaps). Change that cell, or run `busbar account move` with --force")
+            }
+            status.warnings = findings.warnings + (findings.gaps.isEmpty ? [] : [gaps])
+            for text in status.warnings { moves.onNews(account, text) }
             act(.offer)
         }
     }
@@ -111,16 +115,7 @@ final class AccountDeparture {
         source = nil
         pieces = 0
         status.text = "asking cell \(cell)"
-        store { [self] in
-            let usage = context.ledger[account]
-            var offer = MoveOffer(
-                now: context.clock.now,
-                origin: moves.router.context.origin,
-                bytes: UInt64(max(0, usage.storedBytes + usage.archivedBytes))
-            )
-            for service in moves.router.durableServices.all { service.addRequirements(of: account, to: &offer) }
-            send(.offer, .offer(offer))
-        }
+        store { [self] in send(.offer, .offer(moves.offer(for: account))) }
     }
 
     /// Sends the next piece. Before the first one, the account is frozen and comes to rest.

@@ -36,6 +36,8 @@ public final class AccountMoves: MigrationPort {
         public var isMoved = false
         /// What was copied so far.
         public var totals = MoveTotals()
+        /// What could not be checked before the move, and what was overridden.
+        public var warnings: [String] = []
     }
 
     /// Keeps identities; without it, no account can move.
@@ -52,6 +54,9 @@ public final class AccountMoves: MigrationPort {
     public var onNews: (AccountID, String) -> Void = { _, _ in }
     /// Called when an account stays frozen for minutes because its move does not go on.
     public var onFrozen: (FrozenAccount) -> Void = { _ in }
+
+    /// What accounts may need of the settings of a cell.
+    package var requirements: [CellRequirement] = []
 
     /// Deletes the data of removed accounts.
     package private(set) lazy var purges: AccountPurges = AccountPurges(self)
@@ -74,29 +79,43 @@ public final class AccountMoves: MigrationPort {
     }
 
     /// Begins to move an account to another cell, or goes on with it. ``status(of:)`` shows what becomes of it.
-    public func move(_ account: AccountID, to cell: String) throws(MoveFault) {
+    /// `force` accepts a cell that lacks settings which the account needs.
+    public func move(_ account: AccountID, to cell: String, force: Bool = false) throws(MoveFault) {
         if let known = departures[account], !known.status.isOver {
             guard known.cell == cell else {
                 throw MoveFault("account \(account) is moving to cell \(known.cell) already")
             }
             return known.hurry()
         }
-        guard router.isServing, !router.isDraining else {
-            throw MoveFault("the node is starting, stopping or draining")
+        // Whoever repeats the request is told that the move is complete.
+        if let known = departures[account], known.cell == cell, known.status.isMoved,
+            !context.catalog.state.accounts.contains(account)
+        {
+            return
         }
+        if let text = obstacle(toLeaving: account) { throw MoveFault(text) }
+        let departure = AccountDeparture(account, to: cell, MoveDeparture(copy: 0), self)
+        departures[account] = departure
+        departure.start(force: force)
+    }
+
+    func obstacle(toLeaving account: AccountID) -> String? {
+        guard router.isServing, !router.isDraining else { return "the node is starting, stopping or draining" }
         guard context.catalog.state.accounts.contains(account) else {
-            // Whoever repeats the request is told that the move is complete.
-            if let known = departures[account], known.cell == cell, known.status.isMoved { return }
-            throw MoveFault("this node does not host account \(account)")
+            return "this node does not host account \(account)"
         }
         if case .arrival(_, let former)? = context.catalog.state.moves[account] {
             let text = "account \(account) has just come from cell \(former), which has not removed its copy yet"
-            throw MoveFault("\(text); run `busbar account move` there again, and then here")
+            return "\(text); run `busbar account move` there again, and then here"
         }
-        if let text = AccountData(account, self).obstacle { throw MoveFault(text) }
-        let departure = AccountDeparture(account, to: cell, MoveDeparture(copy: 0), self)
-        departures[account] = departure
-        departure.start()
+        return AccountData(account, self).obstacle
+    }
+
+    func obstacle(toReceiving account: AccountID) -> String? {
+        if case .departure? = context.catalog.state.moves[account] {
+            return "account \(account) is moving away from there"
+        }
+        return purges.isPending(account) ? "account \(account) is being purged there" : nil
     }
 
     /// Keeps an account here that is moving away.
@@ -165,6 +184,9 @@ extension AccountMoves {
         guard request.method == "POST", request.fault == nil, let identity = request.connection.clientIdentity,
             let node = NodeIdentity(identity, trustDomain: trustDomain)
         else { return reply.send(HTTPResponse(status: 400)) }
+        if request.body.first == UInt8(ascii: "{") {
+            return answer(question: request.body, from: AccountScope(identity, trustDomain: trustDomain), reply)
+        }
         guard router.isServing, !router.isDraining else {
             return send(MoveAnswer(.busy, "the node takes nothing new"))
         }
@@ -182,12 +204,7 @@ extension AccountMoves {
 
     private func receive(_ frame: MoveFrame, from node: NodeIdentity, completion: @escaping (MoveAnswer) -> Void) {
         let account = frame.account
-        if case .departure? = context.catalog.state.moves[account] {
-            return completion(MoveAnswer(.refused, "account \(account) is moving away from there"))
-        }
-        guard !purges.isPending(account) else {
-            return completion(MoveAnswer(.refused, "account \(account) is being purged there"))
-        }
+        if let text = obstacle(toReceiving: account) { return completion(MoveAnswer(.refused, text)) }
         if let reception = receptions[account] {
             return reception.receive(frame, from: node, completion: completion)
         }

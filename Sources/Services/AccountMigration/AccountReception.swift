@@ -23,8 +23,6 @@ final class AccountReception {
     /// A copy that nobody continues for this time is removed. The sender then begins a new one.
     private static let patience = Duration.seconds(600)
     private static let retryDelay = Duration.seconds(5)
-    /// Disk space beyond the size of the account.
-    private static let spareBytes: UInt64 = 64 << 20
 
     init(_ account: AccountID, from cell: String, _ state: MoveArrival?, _ moves: AccountMoves) {
         self.account = account
@@ -106,28 +104,8 @@ final class AccountReception {
     }
 
     private func begin(_ copy: UInt64, _ offer: MoveOffer, _ end: @escaping (MoveAnswer) -> Void) {
-        let refuse = { (text: String) in end(MoveAnswer(.refused, text)) }
-        guard !context.catalog.declared.contains(account) else {
-            return refuse("the configuration of the cell names account \(account) already")
-        }
-        let remains = services.inventory(of: account).keys.sorted().joined(separator: ", ")
-        guard remains.isEmpty else {
-            return refuse(
-                "the cell still has earlier data of account \(account) (\(remains)). "
-                    + "Delete it there with `busbar tenant remove \(account) --purge`"
-            )
-        }
-        for (name, format) in offer.services.sorted(by: { $0.key < $1.key }) {
-            if case .failure(let fault) = services.service(name, reading: format) { return refuse(fault.text) }
-        }
-        let figures = context.store.statistics
-        let needed = services.all.reduce(2 * offer.bytes + Self.spareBytes) { $0 + $1.reservedBytes(for: offer) }
-        guard !figures.isFull, figures.freeBytes.map({ $0 > needed }) ?? true else {
-            return refuse("the disk of the cell has no space for \(offer.bytes >> 20) MB")
-        }
-        guard let keeper = moves.keeper else { return refuse("the cell keeps no identities") }
-        keeper.check(account, isLeaving: false) { [self] text in
-            if let text { return refuse(text) }
+        moves.refusal(of: offer, for: account) { [self] text in
+            if let text { return end(MoveAnswer(.refused, text)) }
             move = MoveContext(
                 account: account,
                 peer: cell,

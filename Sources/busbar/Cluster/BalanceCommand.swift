@@ -71,7 +71,10 @@ struct BalanceCommand: AsyncParsableCommand {
         (limits.tolerance, limits.minimumRate, limits.maximumMoves, limits.kept) = (
             tolerance, minLoad, maxMoves, Set(keep)
         )
-        let plan = try BalancePlan(before: before, after: clients.map { try $0.call(\.load) }, limits: limits)
+        let after = try clients.map { try $0.call(\.load) }
+        let plan = try BalancePlan.checked(before: before, after: after, limits: limits) { move in
+            try zip(clients, before).first { $0.1.cell == move.from }.flatMap { try Self.objection(to: move, at: $0.0) }
+        }
         for line in json ? [String(decoding: plan.jsonBytes, as: UTF8.self)] : lines(plan) { print(line) }
         guard apply else { return }
         _ = StandardStreams.flush()
@@ -89,6 +92,20 @@ struct BalanceCommand: AsyncParsableCommand {
             guard let url = node.url else { throw ValidationError("admin.port is 0 in \(file): use --admin") }
             return try credentials.client(url, node: node)
         }
+    }
+
+    private static func objection(to move: BalancePlan.Move, at client: AdminClient) throws -> String? {
+        var view: MoveCheckView?
+        do {
+            view = try client.ifAvailable(\.checkMove, .with { ($0.account, $0.to) = (move.account, move.to) })
+        } catch is AdminClient.Denied {
+            // An earlier release does not know the route, and so refuses a viewer.
+        }
+        for text in view?.warnings ?? ["cell \(move.from) could not check the settings of cell \(move.to)"] {
+            StandardStreams.say("\(move.account): Warning: \(text).")
+        }
+        let reasons = (view?.obstacles ?? []) + (view?.gaps ?? [])
+        return reasons.isEmpty ? nil : reasons.joined(separator: "; ")
     }
 
     private static func run(_ move: BalancePlan.Move, at client: AdminClient) async throws {

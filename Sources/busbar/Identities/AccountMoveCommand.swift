@@ -22,19 +22,33 @@ extension AccountCommand {
         var to: String?
         @Flag(help: "Keep the account here. This is possible until the other cell hosts it.")
         var undo = false
+        @Flag(help: "Only check whether the account can move, and whether the cell has the settings that it needs.")
+        var dryRun: Bool = false
+        @Flag(help: "Move although the cell lacks settings that the account needs, such as encryption.")
+        var force: Bool = false
         @OptionGroup var node: AdminOptions
 
         func validate() throws {
             guard AccountID(account) != nil else { throw ValidationError("An account is twelve digits.") }
             guard (to == nil) == undo else { throw ValidationError("Name the cell with --to, or give --undo.") }
+            if undo, dryRun || force { throw ValidationError("--dry-run and --force need --to.") }
         }
 
         /// Begins a move, or undoes it if `to` is nil. Reports its progress, and returns its last status.
-        static func follow(_ account: String, to: String?, at client: AdminClient, report: (String) -> Void)
+        static func follow(
+            _ account: String,
+            to: String?,
+            force: Bool = false,
+            at client: AdminClient,
+            report: (String) -> Void
+        )
             async throws -> MoveView
         {
             guard let id = AccountID(account) else { throw ValidationError("An account is twelve digits.") }
-            var view = try client.call(\.move, .with { ($0.account, $0.to) = (account, to) })
+            var view = try client.call(
+                \.move,
+                .with { ($0.account, $0.to, $0.force) = (account, to, force ? true : nil) }
+            )
             var told = ""
             while view.state == .moving {
                 let line = Self.line(view)
@@ -43,12 +57,26 @@ extension AccountCommand {
                 try await Task.sleep(for: .milliseconds(500))
                 view = try client.call(\.moveStatus, id)
             }
+            let unchecked = "this cell runs an earlier release, so the settings of the other one could not be checked"
+            if view.state == .moved { for text in view.warnings ?? [unchecked] { report("Warning: \(text).") } }
             report(Self.line(view))
             return view
         }
 
+        private func check() throws {
+            let view = try node.client().call(\.checkMove, .with { ($0.account, $0.to) = (account, to) })
+            let cell = to ?? ""
+            for text in view.warnings { print("Warning: \(text).") }
+            for text in view.gaps { print("Cell \(cell) lacks what the account needs: \(text).") }
+            for text in view.obstacles { print("Refused: \(text).") }
+            let canMove = view.obstacles.isEmpty && (force || view.gaps.isEmpty)
+            print("Account \(account) \(canMove ? "can" : "cannot") move to cell \(cell). Nothing was changed.")
+            guard canMove else { throw ExitCode(1) }
+        }
+
         func run() async throws {
-            let view = try await Self.follow(account, to: to, at: node.client()) { print($0) }
+            if dryRun { return try check() }
+            let view = try await Self.follow(account, to: to, force: force, at: node.client()) { print($0) }
             guard view.state == (undo ? .stayed : .moved) else { throw ExitCode(1) }
             guard let to else { return }
             print("Its clients must call cell \(to) from now on, with the same access keys, unless they use a gateway.")

@@ -83,7 +83,8 @@ expected = resources(former)
 for count, (source, destination) in enumerate([(former, current), (current, former), (former, current)], 1):
     part(f"from {source.cell} to {destination.cell}")
     harness.put(clients(source)[0], entry(count))
-    source.run("account", "move", TENANT, "--to", destination.cell)
+    printed = source.run("account", "move", TENANT, "--to", destination.cell)
+    harness.check("could not be checked" in printed, printed)
     equal(resources(destination), expected)
     equal(clients(destination)[0].describe_archive(ArchiveName="a")["EventCount"], count, "archived events")
 queues = clients(current)[1]

@@ -40,6 +40,11 @@ def start(cell, accounts, seeds, encrypted=True):
         (folder / "root.key").touch(0o600)
         (folder / "root.key").write_text(secrets.token_hex(32))
         node.extra["encryption"] = {"rootKey": {"file": str(folder / "root.key")}}
+        node.extra["endpoints"] = {"allowedNetworks": ["127.0.0.0/8", "fd00::/8"]}
+        access = {"id": "K", "secretFile": str(folder / "root.key")}
+        node.extra["services"] = [{"account": A, "services": ["sns"], "endpoint": "http://127.0.0.1:1", "key": access}]
+    else:
+        node.extra["regions"] = ["eu-west-1"]
     for account in accounts:
         command = [node.program, "tenant", "add", account, "--json", "--endpoint", "http://127.0.0.1"]
         made = json.loads(subprocess.check_output([*command, "--config", node._write_configuration()], timeout=60))
@@ -140,9 +145,16 @@ await_gossip()
 expect_pause()
 
 part("only an encrypted cell takes the account")
-move = [west.program, "account", "move", A, "--to", "plain", "--admin", west.admin_url]
-refused = subprocess.run(move, capture_output=True, text=True, timeout=60, check=False)
-check(refused.returncode and "encrypt" in refused.stdout + refused.stderr, refused)
+secret = {"ApiKeyAuthParameters": {"ApiKeyName": "k", "ApiKeyValue": "v"}}
+connection = events.create_connection(Name="c", AuthorizationType="API_KEY", AuthParameters=secret)["ConnectionArn"]
+for name, endpoint in (("address", "http://127.0.0.1:1"), ("name", "http://localhost:1")):
+    events.create_api_destination(Name=name, ConnectionArn=connection, InvocationEndpoint=endpoint, HttpMethod="POST")
+gaps = ["not encrypted", "`regions` lacks us-east-1", "lacks 127.0.0.1/32", "lacks fd00:0:0:0:0:0:0:0/8", f"use sns:*:{A}"]
+for flags, reasons in ((["--dry-run"], gaps), ([], gaps), (["--force"], ["encrypt"])):
+    move = [west.program, "account", "move", A, "--to", "plain", "--admin", west.admin_url, *flags]
+    refused = subprocess.run(move, capture_output=True, text=True, timeout=60, check=False)
+    check(refused.returncode and all(reason in refused.stdout for reason in reasons), refused)
+check("can move to cell east" in west.run("account", "move", A, "--to", "east", "--dry-run"))
 west.run("account", "move", A, "--to", "east")
 kms, events, sqs = clients(east, A)
 expect_pause()

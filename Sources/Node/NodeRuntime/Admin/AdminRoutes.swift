@@ -27,6 +27,7 @@ package struct AdminRoutes: Sendable {
     package let identities: Route<String, IdentitiesView> = .init("GET /iam/ACCOUNT", .viewer, audit: .never)
     package let changeKey: Route<KeyInput, KeyView> = .init("POST /iam/keys", .operator, audit: .change)
     package let move: Route<MoveInput, MoveView> = .init("POST /moves", .operator, audit: .change)
+    package let checkMove: Route<MoveInput, MoveCheckView> = .init("POST /moves/check", .viewer, audit: .never)
     package let moveStatus: Route<AccountID, MoveView> = .init("GET /moves/ACCOUNT", .viewer, audit: .never)
     package let purge: Route<PurgeInput, PurgeView> = .init("POST /purges", .operator, audit: .change)
     /// The command asks for the status first, so a viewer is refused before any file changes.

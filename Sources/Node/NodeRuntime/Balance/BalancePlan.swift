@@ -13,6 +13,8 @@ package struct BalancePlan: JSONRecord, Sendable {
         package var minimumRate: Int = 100
         package var maximumMoves: Int = 10
         package var kept: Set<String> = []
+        /// Why moves are impossible, by account and receiving cell.
+        package var refusals: [String: [String: String]] = [:]
 
         package init() {}
     }
@@ -76,6 +78,23 @@ package struct BalancePlan: JSONRecord, Sendable {
         plan(candidates, after, limits)
     }
 
+    /// Plans only moves to which `check` has no objection. It is asked once about each move that a plan would contain.
+    package static func checked(
+        before: [CellLoad],
+        after: [CellLoad],
+        limits: Limits,
+        check: (Move) throws -> String?
+    ) throws -> BalancePlan {
+        var (limits, asked) = (limits, Set<[String]>())
+        while true {
+            let plan = try BalancePlan(before: before, after: after, limits: limits)
+            guard let move = plan.moves.first(where: { !asked.contains([$0.account, $0.to]) }) else { return plan }
+            asked.insert([move.account, move.to])
+            let objection = try check(move)
+            limits.refusals[move.account, default: [:]][move.to] = objection
+        }
+    }
+
     private mutating func plan(_ all: [Candidate], _ loads: [CellLoad], _ limits: Limits) {
         var candidates = all
         let scopes = loads.map { load in
@@ -85,6 +104,7 @@ package struct BalancePlan: JSONRecord, Sendable {
         }
         func obstacle(_ candidate: Candidate, _ target: Int) -> String? {
             candidate.account.obstacle ?? loads[target].obstacle
+                ?? limits.refusals[candidate.account.id]?[loads[target].cell]
                 ?? Self.uncovered(candidate.account, by: scopes[target], source: scopes[candidate.cell])
         }
         while moves.count < limits.maximumMoves {

@@ -8,8 +8,8 @@ import ServiceKit
 
 extension AccountMoves {
     /// Connects the moves with the cluster, the identity file and the log.
-    func join(_ cluster: ClusterNode?, keeper: MovingIdentities?, log: Logger) {
-        self.keeper = keeper
+    func join(_ cluster: ClusterNode?, keeper: MovingIdentities?, _ requirements: [CellRequirement], log: Logger) {
+        (self.keeper, self.requirements) = (keeper, requirements)
         onNews = { account, text in log.notice("\(text)", metadata: ["account": "\(account)"]) }
         onFrozen = { frozen in
             log.warning(

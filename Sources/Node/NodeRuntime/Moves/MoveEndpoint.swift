@@ -12,11 +12,19 @@ struct MoveEndpoint {
     func serve(_ routes: AdminDispatcher) {
         routes.refuse(below: \.move, "the path must end with twelve digits", status: 400)
         routes.serve(\.moveStatus) { $1.send(view(of: $0)) }
+        routes.serve(\.checkMove) { input, reply in
+            guard let account = AccountID(input.account), let cell = input.to else {
+                return reply.refuse(MoveInput.usage)
+            }
+            router.moves.check(account, to: cell) {
+                reply.send(MoveCheckView(obstacles: $0.obstacles, gaps: $0.gaps, warnings: $0.warnings))
+            }
+        }
         routes.serve(\.move) { input, reply in
             guard let account = AccountID(input.account) else { return reply.refuse(MoveInput.usage) }
             do throws(MoveFault) {
                 if let cell = input.to {
-                    try router.moves.move(account, to: cell)
+                    try router.moves.move(account, to: cell, force: input.force == true)
                 } else {
                     try router.moves.undo(account)
                 }
@@ -42,7 +50,8 @@ struct MoveEndpoint {
             state: state,
             text: status.text,
             counts: .object(counts),
-            advice: router.moves.advice(on: account)
+            advice: router.moves.advice(on: account),
+            warnings: status.warnings
         )
     }
 }

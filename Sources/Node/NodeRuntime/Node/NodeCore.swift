@@ -130,7 +130,7 @@ final class NodeCore {
         movingIdentities = file.map { [admin] in
             MovingIdentities(file: $0, eventLoop: eventLoop, reloads: admin.reloads)
         }
-        router.moves.join(cluster, keeper: movingIdentities, log: log)
+        router.moves.join(cluster, keeper: movingIdentities, CellRequirement.all(configuration, router), log: log)
         front.isPaused = { [router] in router.catalog.state.paused.contains($0) }
         connectEncryption(isInCell: changes != nil)
         connectAdmin()

@@ -127,6 +127,25 @@ public struct ServiceDirectory {
             }
     }
 
+    /// What an account may use, each as `SERVICE:REGION:OWNER`. The region `*` stands for all.
+    package func grants(of account: AccountID) -> [String] {
+        endpoints.filter { $0.users.contains(account) }.flatMap { endpoint -> [String] in
+            let regions: Set<String> = endpoint.regions.isEmpty ? ["*"] : endpoint.regions
+            return endpoint.services.flatMap { service in regions.map { "\(service):\($0):\(endpoint.account)" } }
+        }.filter { has($0, for: account) }
+    }
+
+    /// Whether an account may use what ``grants(of:)`` of another cell names.
+    package func has(_ grant: String, for account: AccountID) -> Bool {
+        let parts = grant.split(separator: ":").map(String.init)
+        guard parts.count == 3 else { return false }
+        let first = endpoints.first { endpoint in
+            endpoint.services.contains(parts[0]) && endpoint.account.description == parts[2]
+                && (endpoint.regions.isEmpty || endpoint.regions.contains(parts[1]))
+        }
+        return first?.users.contains(account) == true
+    }
+
     /// What the configuration lacks for a target of an account's rule; nil if it lacks nothing, or if the target is no service
     /// that is elsewhere.
     func gap(for arn: ARN, usedBy account: AccountID) -> String? {

@@ -55,6 +55,13 @@ package struct MoveInput: AdminBody {
     package var account: String
     /// Nil to undo the move.
     package var to: String?
+    /// Accepts a cell that lacks settings which the account needs.
+    package var force: Bool?
+}
+
+package struct MoveCheckView: AdminView {
+    /// Why the account cannot move; settings that the cell lacks, which `force` overrides; and what could not be checked.
+    package var obstacles, gaps, warnings: [String]
 }
 
 package struct MoveView: AdminView {
@@ -64,4 +71,6 @@ package struct MoveView: AdminView {
     package var text: String?
     package var counts: JSONValue?
     package var advice: [String]?
+    /// What could not be checked, or was overridden. Nil from a release that checks no settings.
+    package var warnings: [String]?
 }

@@ -1,0 +1,170 @@
+import Accounting
+import Cluster
+import EventModel
+import Membership
+import PeerProtocol
+import Router
+import SansIO
+import ServiceKit
+import StorePorts
+
+/// Asks a cell whether it suits an account.
+///
+/// The question is JSON at ``PeerPath/move``: `account`, the `needs` by requirement, and in a dry run the encoded `offer`. Earlier
+/// releases refuse it as a malformed ``MoveFrame``, and change nothing.
+extension AccountMoves {
+    /// Finds what would prevent a move. It changes nothing in either cell.
+    package func check(_ account: AccountID, to cell: String, completion: @escaping (MoveFindings) -> Void) {
+        let refuse = { (text: String) in completion(MoveFindings(obstacles: [text])) }
+        if let known = departures[account], !known.status.isOver {
+            return refuse("account \(account) is moving to cell \(known.cell) already")
+        }
+        if let text = obstacle(toLeaving: account) { return refuse(text) }
+        ask(cell, about: account, offer: offer(for: account), completion: completion)
+    }
+
+    func offer(for account: AccountID) -> MoveOffer {
+        let usage = context.ledger[account]
+        var offer = MoveOffer(
+            now: context.clock.now,
+            origin: context.origin,
+            bytes: UInt64(max(0, usage.storedBytes + usage.archivedBytes))
+        )
+        for service in router.durableServices.all { service.addRequirements(of: account, to: &offer) }
+        return offer
+    }
+
+    /// Checks the identities here, and the requirements there. With an offer, the cell also says whether it would accept that.
+    func ask(_ cell: String, about account: AccountID, offer: MoveOffer?, completion: @escaping (MoveFindings) -> Void)
+    {
+        let refuse = { (text: String) in completion(MoveFindings(obstacles: [text])) }
+        guard let keeper else { return refuse("this node keeps no identities that could move") }
+        keeper.check(account, isLeaving: true) { [self] text in
+            if let text { return refuse(text) }
+            var needs = JSONObject()
+            requirements[...].forEachInTurn { (requirement: CellRequirement, next: @escaping MoveCompletion<Void>) in
+                requirement.needs(account) { result in
+                    if case .success(let found) = result, !found.isEmpty {
+                        needs[requirement.name] = JSONValue(texts: Set(found).sorted())
+                    }
+                    next(result.map { _ in })
+                }
+            } completion: { [self] (result: Result<Void, MoveFault>) in
+                if case .failure(let fault) = result { return refuse(fault.text) }
+                guard offer != nil || !needs.members.isEmpty else { return completion(MoveFindings()) }
+                var question: JSONObject = ["account": .string(account.description), "needs": .object(needs)]
+                if let offer {
+                    let frame = MoveFrame(account: account, copy: 1, request: .offer(offer))
+                    question["offer"] = .string(Hexadecimal.text(frame.encoded))
+                }
+                send(question, about: account, to: cell, completion: completion)
+            }
+        }
+    }
+
+    private func send(
+        _ question: JSONObject,
+        about account: AccountID,
+        to cell: String,
+        completion: @escaping (MoveFindings) -> Void
+    ) {
+        let refuse = { (text: String) in completion(MoveFindings(obstacles: [text])) }
+        guard let links = context.forwarder?.links, let trustDomain = context.settings.peers?.trustDomain else {
+            return refuse("this node knows no other cells")
+        }
+        let node: PeerNode
+        switch findCell(cell) {
+        case .success(let found): node = found
+        case .failure(let missing): return refuse(missing.text)
+        }
+        let body = JSONValue.object(question).bytes
+        links.exchange(body, path: PeerPath.move, with: node.address, timeout: .seconds(20)) { result in
+            switch result {
+            case .failure(let error): refuse("cell \(cell) does not respond: \(error.message)")
+            case .success(let reply):
+                guard AccountScope(reply.identity, trustDomain: trustDomain).covers(account) else {
+                    return refuse("the certificate of cell \(cell) does not cover account \(account)")
+                }
+                if reply.status == 200, let found = (try? JSONValue(parsing: reply.body))?.object {
+                    let texts = { (name: String) in found[name]?.array?.compactMap(\.string) ?? [] }
+                    return completion(
+                        MoveFindings(obstacles: texts("obstacles"), gaps: texts("gaps"), warnings: texts("warnings"))
+                    )
+                }
+                guard reply.status == 404 || (try? MoveAnswer(decoding: reply.body)) != nil else {
+                    return refuse("cell \(cell) responds with status \(reply.status)")
+                }
+                let text = "cell \(cell) runs an earlier release, so its settings could not be checked"
+                completion(MoveFindings(warnings: [text]))
+            }
+        }
+    }
+
+    /// Answers the question of a cell whose certificate has this scope.
+    func answer(question body: [UInt8], from scope: AccountScope, _ reply: any HTTPReply) {
+        guard let question = (try? JSONValue(parsing: body))?.object,
+            let account = question["account"]?.string.flatMap({ AccountID($0) })
+        else { return reply.send(HTTPResponse(status: 400)) }
+        var findings = MoveFindings()
+        let send = { (obstacle: String?) in
+            let object: JSONObject = [
+                "obstacles": JSONValue(texts: findings.obstacles + [obstacle].compactMap { $0 }),
+                "gaps": JSONValue(texts: findings.gaps), "warnings": JSONValue(texts: findings.warnings),
+            ]
+            reply.send(HTTPResponse(status: 200, body: JSONValue.object(object).bytes))
+        }
+        guard scope.covers(account) else {
+            return send("the certificate of the sender does not cover account \(account)")
+        }
+        guard router.isServing else { return send("the cell is starting or stopping") }
+        for member in question["needs"]?.object?.members ?? [] {
+            guard let requirement = requirements.first(where: { $0.name == member.key }) else {
+                findings.warnings.append("the cell runs an earlier release, so \(member.key) could not be checked")
+                continue
+            }
+            let gaps = (member.value.array ?? []).compactMap { $0.string.flatMap { requirement.gap(account, $0) } }
+            let shown = gaps.prefix(8) + (gaps.count > 8 ? ["\(gaps.count - 8) more like that"] : [])
+            if requirement.canBeForced { findings.gaps += shown } else { findings.obstacles += shown }
+        }
+        guard let text = question["offer"]?.string else { return send(nil) }
+        guard let bytes = Hexadecimal.bytes(text), case .offer(let offer)? = (try? MoveFrame(decoding: bytes))?.request
+        else { return send("the cell cannot read the offer. Upgrade it first") }
+        guard !router.isDraining else { return send("the cell is drained") }
+        if let text = obstacle(toReceiving: account) { return send(text) }
+        refusal(of: offer, for: account, completion: send)
+    }
+
+    /// Completes with why this cell does not accept an offer; nil if it does.
+    func refusal(of offer: MoveOffer, for account: AccountID, completion: @escaping (String?) -> Void) {
+        let services = router.durableServices
+        guard !context.catalog.declared.contains(account) else {
+            return completion("the configuration of the cell names account \(account) already")
+        }
+        let remains = services.inventory(of: account).keys.sorted().joined(separator: ", ")
+        guard remains.isEmpty else {
+            return completion(
+                "the cell still has earlier data of account \(account) (\(remains)). "
+                    + "Delete it there with `busbar tenant remove \(account) --purge`"
+            )
+        }
+        for (name, format) in offer.services.sorted(by: { $0.key < $1.key }) {
+            if case .failure(let fault) = services.service(name, reading: format) { return completion(fault.text) }
+        }
+        let figures = context.store.statistics
+        let needed = services.all.reduce(2 * min(offer.bytes, 1 << 60) + Self.spareBytes) {
+            $0 + $1.reservedBytes(for: offer)
+        }
+        guard !figures.isFull, figures.freeBytes.map({ $0 > needed }) ?? true else {
+            return completion("the disk of the cell has no space for \(offer.bytes >> 20) MB")
+        }
+        guard let keeper else { return completion("the cell keeps no identities") }
+        keeper.check(account, isLeaving: false, completion: completion)
+    }
+
+    /// Disk space beyond the size of the account.
+    private static let spareBytes: UInt64 = 64 << 20
+}
+
+extension JSONValue {
+    fileprivate init(texts: [String]) { self = .array(texts.map { .string($0) }) }
+}
