@@ -8,8 +8,8 @@ import ServiceKit
 
 extension AccountMoves {
     /// Connects the moves with the cluster, the identity file and the log.
-    func join(_ cluster: ClusterNode?, keeper: MovingIdentities?, log: Logger) {
-        self.keeper = keeper
+    func join(_ cluster: ClusterNode?, keeper: MovingIdentities?, _ requirements: [CellRequirement], log: Logger) {
+        (self.keeper, self.requirements) = (keeper, requirements)
         onNews = { account, text in log.notice("\(text)", metadata: ["account": "\(account)"]) }
         onFrozen = { frozen in
             log.warning(
@@ -28,6 +28,12 @@ extension AccountMoves {
 }
 
 extension ClusterNode {
+    /// Another cell that hosts an account. One that is down counts, because it still has the data.
+    func otherCell(hosting account: AccountID) -> String? {
+        [cell(hosting: account), gossip?.driver.host(of: account)?.entry.cell].compactMap { $0 }
+            .first { $0 != CellIdentity(of: identity) }?.cell
+    }
+
     /// The node of another cell that accepts connections.
     fileprivate func node(ofCell name: String) -> Result<PeerNode, MoveFault> {
         guard name != identity.cell else { return .failure(MoveFault("\(name) is this cell")) }

@@ -8,6 +8,8 @@ package struct AccountView: AdminView {
     var account: String
     package var isHosted: Bool
     package var buses, rules, queues: Int
+    /// Another cell that hosts the account, as far as this node knows.
+    package var otherCell: String?
 }
 
 package struct PurgeInput: AdminBody {
@@ -53,6 +55,13 @@ package struct MoveInput: AdminBody {
     package var account: String
     /// Nil to undo the move.
     package var to: String?
+    /// Accepts a cell that lacks settings which the account needs.
+    package var force: Bool?
+}
+
+package struct MoveCheckView: AdminView {
+    /// Why the account cannot move; settings that the cell lacks, which `force` overrides; and what could not be checked.
+    package var obstacles, gaps, warnings: [String]
 }
 
 package struct MoveView: AdminView {
@@ -62,4 +71,6 @@ package struct MoveView: AdminView {
     package var text: String?
     package var counts: JSONValue?
     package var advice: [String]?
+    /// What could not be checked, or was overridden. Nil from a release that checks no settings.
+    package var warnings: [String]?
 }
