@@ -51,7 +51,7 @@ import Testing
             #expect(lines.records.last?["eventName"]?.string == route.name)
             #expect(lines.records.last?["requestParameters"] == (try JSONValue(parsing: body)))
         }
-        for path in questions { #expect(post(path, "{}") == 0) }
+        for path in questions { #expect(post(path, path == "/moves/check" ? #"{"account":"1"}"# : "{}") == 0) }
     }
 
     @Test func aRecordHasOnlyTheEffectiveInputAndNoSecret() {
