@@ -94,14 +94,16 @@ import Testing
     @Test func aDestroyedSecretIDShowsWhileEarlierTokensWork() throws {
         let login = { (token: String) in (200, #"{"auth": {"client_token": "\#(token)"}}"#) }
         let decrypted = (200, #"{"data": {"plaintext": "\#(Base64.encode(key.bytes))"}}"#)
-        let server = Server([login("one"), Self.encrypted, login("two"), decrypted, Self.invalidSecret])
+        let server = Server([
+            login("one"), Self.encrypted, (204, ""), login("two"), decrypted, (403, ""), Self.invalidSecret,
+        ])
         let ring = try ring(Self.appRole, server: server)
         let wrapped = try ring.wrap(key)
         #expect(wrapped.rootKey == "transit/k (v3) at https://v.test")
         let failure = #expect(throws: RootKeyFailure.self) { try ring.unwrap(wrapped) }
         #expect(failure?.description.contains("the login with status 400") == true)
         let header = { (name: String) in server.requests.map { $0.headers.first { $0.name == name }?.value } }
-        #expect(header("x-vault-token") == [nil, "one", nil, "two", nil])
+        #expect(header("x-vault-token") == [nil, "one", "one", nil, "two", "two", nil])
         #expect(Set(header("x-vault-namespace")) == ["n"])
     }
 

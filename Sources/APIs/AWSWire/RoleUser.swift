@@ -70,6 +70,7 @@ extension CallAuthorizer {
     ///   - resource: the ARN of the resource that has it.
     ///   - checksPassing: whether a Deny of `iam:PassRole` alone refuses the caller.
     ///   - effects: checks what the role would do. A caller who may pass the role is exempt, because it can already act as the role.
+    /// - Throws: if the caller may not pass the role, or what `effects` throws.
     package func requireUse(
         of role: PolicyResource?,
         by service: String,

@@ -27,7 +27,12 @@ struct VaultHolder: RootKeyHolder {
         let path = "\(settings.mount)/\(operation)/\(settings.key)"
         var body = fields
         body["associated_data"] = .string(Base64.encode(Array(context.utf8)))
-        return try post(body, to: path, token: try logIn())
+        let token = try logIn()
+        let response = try post(body, to: path, token: token)
+        if case .token = settings.login { return response }
+        // Vault stores each token until it expires, by default for a month. One that cannot be revoked still expires.
+        _ = try? post([:], to: "auth/token/revoke-self", token: token)
+        return response
     }
 
     private func logIn() throws(RootKeyFailure) -> String {

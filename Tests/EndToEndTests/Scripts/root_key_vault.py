@@ -65,6 +65,8 @@ use_vault(appRole={"roleId": shell("vault read -field=role_id auth/approle/role/
 store_message(node.start())
 shell("vault token revoke -mode=path auth/approle")
 command(node, 0, "transit/busbar (v1)", "encryption", "status")
+leases = shell("vault list -format=json sys/leases/lookup/auth/approle/login || true")
+assert leases == "{}", f"tokens remain after the check: {leases}"
 
 part("a destroyed secret ID shows at once, and its checks do not lock the role")
 shell("vault write auth/approle/role/west-1/secret-id/destroy secret_id=@vault.secret")

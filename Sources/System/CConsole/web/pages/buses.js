@@ -95,7 +95,7 @@ export async function busPage(view) {
     name !== "default" &&
       destructive(
         "Delete bus",
-        `Events that are sent to ${name} will be discarded.`,
+        `Events that are put to ${name} will be discarded, and forwards to it will fail.`,
         eventsCall("DeleteEventBus", { Name: name }),
         () => location.assign("#/buses"),
       ),
