@@ -32,7 +32,7 @@ enum Layer: String {
     case node = "Node"
 }
 
-/// Tests run the cores for weeks of simulated time, so debug builds optimize them too, but keep their assertions.
+/// Tests run the cores and the in-memory ports for weeks of simulated time, so debug builds optimize them too, but keep their assertions.
 let optimised: [String] = ["-O", "-assert-config", "Debug"] + wholeModule
 /// `BUSBAR_UNOPTIMIZED=1` trades the speed of those tests for incremental builds.
 let fast =
@@ -47,7 +47,7 @@ func library(_ layer: Layer, _ name: String, _ dependencies: [Target.Dependency]
         name: name,
         dependencies: dependencies,
         path: "Sources/\(layer.rawValue)/\(name)",
-        swiftSettings: layer == .cores ? fast : strict
+        swiftSettings: layer == .cores || name == "MemoryPorts" ? fast : strict
     )
 }
 
@@ -99,7 +99,7 @@ let systemTargets: [Target] = [
     system("CZstd", pkgConfig: "libzstd", apt: "libzstd-dev"),
     .target(name: "CAllocator", path: "Sources/System/CAllocator", linkerSettings: [.linkedLibrary("jemalloc")]),
     .target(name: "CChecksum", path: "Sources/System/CChecksum"),
-    .target(name: "CConsole", path: "Sources/System/CConsole", exclude: ["web"]),
+    .target(name: "WebConsole", path: "Sources/Node/WebConsole", exclude: ["web"]),
     .target(name: "CProcess", path: "Sources/System/CProcess"),
     .target(name: "CScan", path: "Sources/System/CScan"),
     .target(
@@ -130,12 +130,15 @@ let modules: [Target] = [
     library(.cores, "StorePorts", ["SansIO"]),
     library(.cores, "Webhooks", ["SigV4"]),
     library(.cores, "XMLReader", ["CExpat"]),
+    library(.drivers, "Arrivals", ["Authorization", "Delivery", "RuleCatalog"]),
     library(.drivers, "Authorization", ["AccessPolicy", "Queues"]),
     library(.drivers, "Cluster", ["Membership", "PeerProtocol", "RetryControl"]),
     library(.drivers, "Consensus", ["CRaft", "Checksums"]),
+    library(.drivers, "Deduplication", ["Arrivals"]),
     library(.drivers, "Delivery", ["Accounting", "StorePorts", collections("HeapModule")]),
     library(.drivers, "Encryption", ["ServiceKit"]),
     library(.drivers, "Gateway", ["Cluster"]),
+    library(.drivers, "History", ["Arrivals", "KeyManagement"]),
     library(.drivers, "KeyManagement", ["Authorization", "Encryption"]),
     library(.drivers, "Polling", ["Router"]),
     library(
@@ -144,11 +147,8 @@ let modules: [Target] = [
         ["Accounting", "Metrics", "StorePorts", collections("DequeModule"), collections("HeapModule")]
     ),
     library(.drivers, "Replication", ["Consensus", "EventModel", "StorePorts"]),
-    library(
-        .drivers,
-        "Router",
-        ["Cluster", "Delivery", "EventPattern", "EventTransform", "KeyManagement", "Scheduler"]
-    ),
+    library(.drivers, "Router", ["Cluster", "Deduplication", "EventTransform", "History"]),
+    library(.drivers, "RuleCatalog", ["Encryption", "EventPattern", "Scheduler"]),
     library(.drivers, "Scheduler", ["Schedules", "StorePorts"]),
     library(.drivers, "ServiceKit", ["PeerProtocol"]),
     library(.services, "AccountMigration", ["Router"]),
@@ -163,25 +163,25 @@ let modules: [Target] = [
     library(.services, "Sessions", ["Router", "SigV4"]),
     library(.services, "WebhookSources", ["Router", "Webhooks"]),
     library(.apis, "AWSWire", ["KeyManagement", "SigV4"]),
+    library(
+        .apis,
+        "Assembly",
+        [
+            "AccountMigration", "CloudWatchAPI", "EventsAPI", "FunctionsAPI", "IAMAPI", "IdentityAPI", "InspectionAPI",
+            "KMSAPI", "PipesAPI", "QueuesAPI", "SchedulerAPI", "SourcesAPI",
+        ]
+    ),
     library(.apis, "CloudWatchAPI", ["AWSWire", "Router"]),
     library(.apis, "EventsAPI", ["AWSWire", "Archiving", "HTTPTargets", "Partners"]),
     library(.apis, "FunctionsAPI", ["AWSWire", "Functions", "Mappings", "Sessions"]),
     library(.apis, "IAMAPI", ["AWSWire", "IAM"]),
     library(.apis, "IdentityAPI", ["ServiceHosting", "Sessions"]),
     library(.apis, "InspectionAPI", ["Archiving", "Explain", "ServiceHosting"]),
-    library(.apis, "KMSAPI", ["Archiving", "HTTPTargets", "ServiceHosting"]),
+    library(.apis, "KMSAPI", ["ServiceHosting"]),
     library(.apis, "PipesAPI", ["Pipes", "ServiceHosting"]),
     library(.apis, "QueuesAPI", ["AWSWire", "Checksums", "KeyManagement"]),
     library(.apis, "SchedulerAPI", ["AWSWire", "Router"]),
     library(.apis, "ServiceHosting", ["AWSWire", "Polling", "Sessions"]),
-    library(
-        .apis,
-        "ServiceRegistry",
-        [
-            "CloudWatchAPI", "EventsAPI", "FunctionsAPI", "IAMAPI", "IdentityAPI", "InspectionAPI", "KMSAPI",
-            "PipesAPI", "QueuesAPI", "SchedulerAPI", "SourcesAPI",
-        ]
-    ),
     library(.apis, "SourcesAPI", ["ServiceHosting", "WebhookSources"]),
     library(.adapters, "Compression", ["CZlib", "CZstd", "SansIO"]),
     library(
@@ -193,17 +193,19 @@ let modules: [Target] = [
     library(.adapters, "TLS", ["COpenSSL", "SansIO", nio("NIOCore"), nio("NIOPosix")]),
     library(.adapters, "Transport", ["HTTP2", "RetryControl", "TLS", nio("NIOHTTP1")]),
     library(.adapters, "ZipFiles", ["CZip"]),
+    library(.simulator, "MemoryNode", ["Assembly", "MemoryPorts"]),
     library(.simulator, "MemoryPorts", ["StorePorts", collections("HeapModule")]),
-    library(.simulator, "Simulation", ["Functions", "Gateway", "MemoryPorts", "Replication"]),
+    library(.simulator, "Simulation", ["Gateway", "MemoryNode", "Replication"]),
+    library(.node, "AdminAPI", ["Enrollment", "Monitoring", "WebConsole"]),
+    library(.node, "CellMember", ["NodeRuntime"]),
     library(.node, "ClientCredentials", ["NodeSettings"]),
+    library(.node, "Enrollment", ["NodeCluster"]),
     library(.node, "FunctionHost", ["CProcess", "ClientCredentials", "ZipFiles"]),
+    library(.node, "NodeCluster", ["Assembly", "Compression", "NodeSupport"]),
     library(
         .node,
         "NodeRuntime",
-        [
-            "AccountMigration", "CConsole", "Compression", "Monitoring", "RootKeys", "ServiceRegistry", "ZipFiles",
-            lifecycle("ServiceLifecycle"), lifecycle("UnixSignals"),
-        ]
+        ["AdminAPI", "ZipFiles", lifecycle("ServiceLifecycle"), lifecycle("UnixSignals")]
     ),
     library(
         .node,
@@ -213,15 +215,16 @@ let modules: [Target] = [
             "Transport", "Yams", logging,
         ]
     ),
+    library(.node, "NodeSupport", ["AWSWire", "RootKeys"]),
     library(.node, "RootKeys", ["ClientCredentials"]),
-    program(["CAllocator", "FunctionHost", "NodeRuntime", "Simulation", argumentParser]),
+    program(["CAllocator", "CellMember", "FunctionHost", "Simulation", argumentParser]),
 ]
 
 let testTargets: [Target] = [
     support("ExampleService", ["ServiceHosting"]),
-    support("RouterTestSupport", ["MemoryPorts", "Router"]),
+    support("RouterTestSupport", ["MemoryNode"]),
     support("TestSupport", []),
-    tests("AWSAPITests", ["MemoryPorts", "ServiceRegistry"]),
+    tests("AWSAPITests", ["MemoryNode"]),
     tests("AccessPolicyTests", ["AccessPolicy"]),
     tests("AccountingTests", ["Accounting", "MemoryPorts"]),
     tests("ArchivingTests", ["Archiving", "RouterTestSupport", "TestSupport"]),
@@ -261,7 +264,7 @@ let testTargets: [Target] = [
     tests("SchedulesTests", ["Schedules"]),
     tests(
         "ServiceRegistryTests",
-        ["AccountMigration", "ExampleService", "MemoryPorts", "NodeSettings", "ServiceRegistry", "TestSupport"]
+        ["ExampleService", "NodeSettings", "Simulation", "TestSupport"]
     ),
     tests("SigV4Tests", ["SigV4"]),
     tests("SimulationTests", ["Simulation", "TestSupport"]),

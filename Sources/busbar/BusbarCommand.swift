@@ -1,6 +1,6 @@
 import ArgumentParser
-import NodeRuntime
 import NodeSettings
+import NodeSupport
 
 @main
 struct BusbarCommand: AsyncParsableCommand {

@@ -110,9 +110,9 @@ import Testing
         request.method = "GET"
         request.headers.removeAll { $0.name == "x-amz-target" || $0.name == "content-type" }
         #expect(scene.call(scene.signed(request, service: "s3")).text.contains("<Message>\(text) s3.</Message>"))
-        let lambda = scene.call(scene.signed(request, service: "lambda"))
-        #expect(lambda.message == "\(text) lambda.")
-        #expect(lambda.headers.contains(HTTPField("x-amzn-errortype", "UnknownOperationException")))
+        let rest = scene.call(scene.signed(request, service: "apigateway"))
+        #expect(rest.message == "\(text) apigateway.")
+        #expect(rest.headers.contains(HTTPField("x-amzn-errortype", "UnknownOperationException")))
         var table = scene.plain("DynamoDB_20120810.ListTables", "{}")
         table.headers[1].value = "application/x-amz-json-1.0"
         let answer = scene.call(scene.signed(table, service: "dynamodb"))

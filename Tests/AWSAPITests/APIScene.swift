@@ -1,63 +1,53 @@
 import AWSWire
-import Archiving
+import Assembly
 import Authorization
-import CloudWatchAPI
 import EventModel
-import EventsAPI
-import Functions
-import HTTPTargets
-import IdentityAPI
+import MemoryNode
 import MemoryPorts
 import Queues
-import QueuesAPI
 import Router
 import SansIO
-import ServiceHosting
-import ServiceRegistry
 import SigV4
 
 /// The API front over a whole router in memory, called as a client would: with signed requests.
 final class APIScene {
     let shard = VirtualShard()
-    let front: APIFront
-    let router: EventRouter
+    let parts: AssembledNode
+    var front: APIFront { parts.front }
+    var router: EventRouter { parts.router }
     let accounts = ["111122223333", "444455556666"].compactMap { AccountID($0) }
     let store: MemoryStore
     /// The region that calls are for.
     var region = "us-east-1"
     static let secret = "swift/Example+Secret/Key0123456789abcdEFG"
 
-    init(isStrict: Bool = false, regions: Set<String>? = nil) {
+    /// Receives the notices of the node.
+    var onNotice: (RouterNotice) -> Void {
+        get { listener.receive }
+        set { listener.receive = newValue }
+    }
+    private let listener = Listener()
+
+    private final class Listener {
+        var receive: (RouterNotice) -> Void = { _ in }
+    }
+
+    init(isStrict: Bool = false, regions: Set<String>? = nil, prepare: (inout MemoryEnvironment) -> Void = { _ in }) {
         store = MemoryStore { [shard] in shard.post($0) }
-        let decider = PolicyDecider(clock: shard)
-        var settings = RouterSettings()
-        settings.strictCompatibility = isStrict
-        settings.regions = regions
-        router = EventRouter(
-            accounts: Set(accounts),
-            store: store,
-            clock: shard,
-            decider: decider,
-            seed: 3,
-            settings: settings
-        )
-        ServiceRegistry.all().install(in: router)
-        var keys = AccessKeys()
+        var settings = AssemblySettings()
+        settings.router.strictCompatibility = isStrict
+        settings.router.regions = regions
+        var environment = MemoryEnvironment(clock: shard, store: store, seed: 3)
+        environment.onNotice = { [listener] in listener.receive($0) }
+        prepare(&environment)
+        parts = AssembledNode(hosting: Set(accounts), settings, in: environment)
         for (account, name) in zip(accounts, ["AKIAAAAAAAAAAAAAAAAA", "AKIABBBBBBBBBBBBBBBB"]) {
-            keys[name] = AccessKeys.Key(
+            front.keys[name] = AccessKeys.Key(
                 credential: SigV4Credential(secret: Self.secret),
                 caller: .root(of: account)
             )
         }
-        front = APIFront(keys: keys, clock: shard, digest: WeakDigest(), seed: 5)
-        front.ledger = router.ledger
-        front.serve(EventService(router: router))
-        let queues = QueueService(driver: router.queues, access: decider, digest: WeakDigest())
-        queues.isStrict = isStrict
-        front.serve(queues)
-        front.serve(IdentityService(router: router, digest: WeakDigest()))
-        front.serve(MetricService(router: router))
-        router.start { _ in }
+        parts.start { _ in }
         shard.run()
     }
 
@@ -171,30 +161,5 @@ final class CapturedReply: HTTPReply {
 
     func send(_ response: HTTPResponse) {
         if self.response == nil { self.response = response }
-    }
-}
-
-/// Not a cryptographic digest: enough to tell texts and keys apart where signatures themselves are not the point.
-struct WeakDigest: SigV4Digest {
-    func sha256(_ message: UnsafeRawBufferPointer, into result: UnsafeMutableRawBufferPointer) {
-        mix(0x9E37_79B9_7F4A_7C15, [message], result)
-    }
-
-    func hmacSHA256(
-        key: UnsafeRawBufferPointer,
-        message: UnsafeRawBufferPointer,
-        into result: UnsafeMutableRawBufferPointer
-    ) {
-        mix(0xBF58_476D_1CE4_E5B9, [key, message], result)
-    }
-
-    private func mix(_ seed: UInt64, _ parts: [UnsafeRawBufferPointer], _ result: UnsafeMutableRawBufferPointer) {
-        var state = seed
-        for part in parts {
-            for byte in part { state = (state ^ UInt64(byte)) &* 0x0000_0100_0000_01B3 }
-            state = (state ^ UInt64(part.count)) &* 0x94D0_49BB_1331_11EB
-        }
-        var generator = SeededGenerator(seed: state)
-        for word in 0..<4 { result.storeBytes(of: generator.next(), toByteOffset: word * 8, as: UInt64.self) }
     }
 }

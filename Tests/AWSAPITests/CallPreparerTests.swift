@@ -1,5 +1,6 @@
 import EventModel
 import EventsAPI
+import MemoryNode
 import SansIO
 import Testing
 

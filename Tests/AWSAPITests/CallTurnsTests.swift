@@ -306,9 +306,9 @@ import Testing
         scene.front.observer = { _, _, status, code in
             if status == 400, code == "ThrottlingException" { refused += 1 }
         }
-        scene.front.isPaused = { _ in true }
-        let answered = log.accounts.count
+        var answered = 500
+        scene.router.catalog.note(.purge, of: scene.accounts[0]) { [log] _ in answered = log.accounts.count }
         scene.shard.run()
-        #expect(log.accounts.count == 500 && refused == 500 - answered)
+        #expect(log.accounts.count == 500 && refused == 500 - answered && refused > 0)
     }
 }

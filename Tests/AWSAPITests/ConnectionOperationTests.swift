@@ -165,11 +165,7 @@ import Testing
     @Test func anEncryptedStoreNeedsNoSealingKey() {
         let router = scene.router
         router.sealer = nil
-        router.credentialSealer.makeSealer = { _ in Sealer() }
-        router.credentialSealer.load(candidate: [1]) { _ in }
-        scene.shard.run()
         #expect(scene.events("CreateConnection", basic).message?.contains("not encrypted") == true)
-        router.encryption.cipher = MemoryCipher(seed: 1)
         router.encryption.unlock(storeKey: Array(repeating: 7, count: 32))
         router.encryption.enable { _ in }
         scene.shard.advance(by: .seconds(5))
@@ -177,6 +173,6 @@ import Testing
         var stored: [[UInt8]]?
         router.encryption.configuration(prefix: "credential-key") { stored = try? $0.get().map(\.value) }
         scene.shard.run()
-        #expect(stored == [[1]])
+        #expect(stored?.map(\.count) == [32])
     }
 }

@@ -1,20 +1,22 @@
 import AWSWire
+import Assembly
 import Authorization
 import Encryption
 import EventModel
 import Explain
 import Functions
 import HTTPTargets
+import MemoryNode
 import MemoryPorts
 import Partners
 import QueuesAPI
 import SansIO
 import ServiceKit
-import ServiceRegistry
 import SigV4
 import Testing
 
 @testable import Router
+@testable import RuleCatalog
 @testable import ServiceHosting
 
 /// An account with one resource of each kind, tagged `env=prod` where possible, and with the user alice and the role
@@ -41,23 +43,26 @@ final class DenyScene {
     private(set) var connection = ""
     private(set) var destination = ""
     var router: EventRouter { api.router }
+    var parts: AssembledNode { api.parts }
     var partition: String { ARN.partition(of: region) }
     var role: String { "arn:\(partition):iam::\(Self.account):role/team/admin" }
 
-    init(_ region: String = "us-east-1", isStrict: Bool = false) {
-        api = APIScene(isStrict: isStrict, regions: Set(Self.regions + ["eu-west-1"]))
-        self.region = region
-        api.region = region
-        client = ScriptedHTTPClient(clock: api.shard) { _ in
-            .response(HTTPResponse(status: 200, body: Array(#"{"access_token":"t"}"#.utf8)))
+    init(
+        _ region: String = "us-east-1",
+        isStrict: Bool = false,
+        prepare: (inout MemoryEnvironment) -> Void = { _ in }
+    ) {
+        var client: ScriptedHTTPClient!
+        api = APIScene(isStrict: isStrict, regions: Set(Self.regions + ["eu-west-1"])) { environment in
+            client = ScriptedHTTPClient(clock: environment.clock) { _ in
+                .response(HTTPResponse(status: 200, body: Array(#"{"access_token":"t"}"#.utf8)))
+            }
+            environment.clients = TargetClients(client)
+            prepare(&environment)
         }
-        router.clients = TargetClients(client)
+        (self.client, self.region, api.region) = (client, region, region)
         router.sealer = Secrets()
-        router.encryption.cipher = MemoryCipher(seed: 1)
-        router.operations = api.front
-        router.partners.registry = PartnerRegistry(["aws.partner/example.com": api.accounts[0]])
-        router.functionCode.inspector = CodeInspector(side: InlineWork(), digest: WeakDigest()) { _ in nil }
-        ServiceRegistry.all().serve(on: api.front, router: router, digest: WeakDigest())
+        parts.partners.registry = PartnerRegistry(["aws.partner/example.com": api.accounts[0]])
         let endpoints = AccountID(Self.external).map {
             [
                 ServiceEndpoint(
@@ -69,7 +74,7 @@ final class DenyScene {
                 )
             ]
         }
-        router.services = HTTPTargets.ServiceDirectory(endpoints ?? [])
+        parts.outbound.services = HTTPTargets.ServiceDirectory(endpoints ?? [])
         api.front.keys["AKIABBBBBBBBBBBBBBBB"]?.caller = .user(alice, name: "alice", of: api.accounts[0])
         deny(nil)
         createResources()
@@ -197,7 +202,7 @@ final class DenyScene {
             resource: resource,
             context: context
         )
-        return try router.explain(question).verdict.isAllowed
+        return try parts.explainer.explain(question).verdict.isAllowed
     }
 
     /// The messages of a queue with their attributes, as text.
@@ -220,7 +225,7 @@ final class DenyScene {
         let text = #"{"source":"s","detail-type":"t","detail":{}}"#
         let event = try HypotheticalEvent(Array(text.utf8), from: account, region: region, now: api.shard.now)
         let bus = BusAddress(region: region, account: account, name: "default")
-        let walk = router.simulate(event, by: Caller.root(of: account).arn, of: account, to: bus)
+        let walk = parts.explainer.simulate(event, by: Caller.root(of: account).arn, of: account, to: bus)
         root("lambda:ReceiveInvocation", Self.worker)
         root("events:PutEvents", "'Entries':[{\(Self.event)}]")
         api.shard.advance(by: .seconds(1))

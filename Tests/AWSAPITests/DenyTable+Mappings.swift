@@ -1,3 +1,4 @@
+import Assembly
 import EventModel
 import Mappings
 import MemoryPorts
@@ -7,7 +8,7 @@ import ServiceKit
 
 extension DenyTable {
     static func mappingRows(_ scene: DenyScene) -> [DenyRow] {
-        let (table, account) = (scene.router.mappings.table, scene.api.accounts[0])
+        let (table, account) = (scene.parts.mappings.table, scene.api.accounts[0])
         let key = table.key("m", of: account, region: scene.region)
         let queue = QueueKey(region: scene.region, account: account, name: "K")
         var mapping = Mapping(queue: queue, function: scene.arn("lambda", "function:f"))

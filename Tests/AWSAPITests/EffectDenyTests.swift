@@ -1,3 +1,4 @@
+import Assembly
 import Authorization
 import EventModel
 import Explain
@@ -175,6 +176,6 @@ extension EffectScene {
             context: context.map { ($0.key, [$0.value]) }
         )
         question.roleARN = base.role
-        return try base.router.explain(question).verdict.isAllowed
+        return try base.parts.explainer.explain(question).verdict.isAllowed
     }
 }

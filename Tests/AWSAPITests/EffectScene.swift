@@ -1,5 +1,6 @@
 import Authorization
 import EventModel
+import MemoryNode
 import MemoryPorts
 import Router
 import SansIO

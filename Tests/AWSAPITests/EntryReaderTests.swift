@@ -1,5 +1,7 @@
 import AWSWire
+import Assembly
 import EventModel
+import HTTPTargets
 import SansIO
 import Testing
 
@@ -36,7 +38,13 @@ import Testing
         print("seed \(seed)")
         var generator = SeededGenerator(seed: seed)
         let scene = APIScene()
-        let service = EventService(router: scene.router)
+        let service = EventService(
+            router: scene.router,
+            archives: scene.parts.archives,
+            replays: scene.parts.replays,
+            endpoints: scene.parts.outbound.endpoints,
+            partners: scene.parts.partners
+        )
         var count = 0
         for _ in 0..<5_000 {
             let body = Self.body(using: &generator)

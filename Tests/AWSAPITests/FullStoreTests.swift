@@ -27,8 +27,6 @@ import Testing
     /// These services name the error in a header.
     @Test func aFullStoreThrottlesSchedulesAndPermissionsOfFunctions() {
         let scene = APIScene()
-        scene.front.serve(ScheduleService(router: scene.router))
-        scene.front.serve(FunctionService(router: scene.router))
         scene.queues("CreateQueue", #"{"QueueName":"q"}"#)
         func post(_ path: String, _ input: String, service: String) -> APIScene.Answer {
             var request = scene.plain("", input)

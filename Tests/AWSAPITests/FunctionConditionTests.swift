@@ -1,5 +1,7 @@
+import Assembly
 import Cluster
 import EventModel
+import MemoryNode
 import Router
 import SansIO
 import Testing
@@ -58,13 +60,15 @@ import Testing
     }
 
     @Test func theCallersCellEnforcesADenyOnAPrincipal() {
-        scene.router.forwarder = PeerForwarder(
-            directory: StaticDirectory(),
-            links: NoLinks(),
-            clock: scene.router.clock,
-            seed: 1,
-            settings: ForwarderSettings(trustDomain: "example.com")
-        )
+        let scene = DenyScene {
+            let settings = ForwarderSettings(trustDomain: "example.com")
+            $0.network = PeerNetwork(
+                links: NoLinks(),
+                directory: StaticDirectory(),
+                settings: settings,
+                compressor: nil
+            )
+        }
         let function = scene.arn("lambda", "function:f", of: "999999999999")
         let error = { (operation: String, principal: String) in
             scene.error("lambda:\(operation)", statement(principal).replacing("'f'", with: "'\(function)'"))

@@ -13,7 +13,6 @@ import Testing
     private let arn = "arn:aws:lambda:us-east-1:111122223333:function:f"
 
     init() {
-        scene.front.serve(FunctionService(router: scene.router))
     }
 
     private func request(

@@ -35,7 +35,7 @@ import Testing
     @Test func aSuccessfulCallWarnsOnceAnHour() {
         let scene = DenyScene()
         var fields: [String] = []
-        scene.router.notice = {
+        scene.api.onNotice = {
             if case .service(let notice) = $0, let field = notice.fields["field"] { fields.append(field) }
         }
         scene.root("events:UpdateEventBus", "'Name':'b','LogConfig':{'Level':'OFF'},'KmsKeyIdentifier':''")

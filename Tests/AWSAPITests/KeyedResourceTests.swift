@@ -1,3 +1,4 @@
+import Assembly
 import EventModel
 import KMSAPI
 import KeyManagement
@@ -258,13 +259,13 @@ import Testing
     @Test func anUnknownKeyAndAnUnencryptedStoreWarn() {
         let plain = KeyScene(isEncrypted: false)
         var warnings = ""
-        plain.base.router.notice = { if case .service(let notice) = $0 { warnings += notice.message } }
+        plain.base.api.onNotice = { if case .service(let notice) = $0 { warnings += notice.message } }
         plain.bindQueue(to: "alias/aws/sqs")
         #expect(warnings.contains("not encrypted") && !warnings.contains("names no key"))
         plain.bindBus(to: "alias/none")
         #expect(warnings.contains("names no key") && plain.put(to: "b") == nil)
         #expect(
-            plain.base.router.resourcesAskingForEncryption(limit: 9) == [
+            plain.base.parts.resourcesAskingForEncryption(limit: 9) == [
                 base.arn("events", "event-bus/b"), plain.key, queue,
             ]
         )

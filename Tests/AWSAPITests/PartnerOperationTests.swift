@@ -1,3 +1,4 @@
+import Assembly
 import EventModel
 import MemoryPorts
 import Partners
@@ -12,7 +13,7 @@ import Testing
     private let name = "aws.partner/example.com/b/orders"
     private let day = Duration.seconds(86_400)
 
-    init() { scene.router.partners.registry = PartnerRegistry(["aws.partner/example.com": scene.accounts[0]]) }
+    init() { scene.parts.partners.registry = PartnerRegistry(["aws.partner/example.com": scene.accounts[0]]) }
 
     @discardableResult
     private func call(_ operation: String, _ fields: String = "", name: String? = nil, as account: Character? = nil)
@@ -38,9 +39,9 @@ import Testing
     private var states: String {
         let customer = call("DescribeEventSource").body["State"]?.string ?? "none"
         let listed = call("ListPartnerEventSourceAccounts").body["PartnerEventSourceAccounts"]?.array?.first
-        let before = scene.router.partners.customers.total
+        let before = scene.parts.partners.customers.total
         let code = put(entry()).first?["ErrorCode"]?.string
-        let after = scene.router.partners.customers.total
+        let after = scene.parts.partners.customers.total
         let outcome =
             code ?? (after.accepted > before.accepted ? "accepted" : after.dropped > before.dropped ? "dropped" : "?")
         return "\(customer) \(listed?.object?["State"]?.string ?? "none") \(outcome)"
@@ -54,7 +55,7 @@ import Testing
     @Test func thePartnerSeesItsCallsInCloudWatch() {
         call("CreatePartnerEventSource")
         _ = put(entry(), entry(), entry(detail: "{"))
-        scene.router.partners.registry = PartnerRegistry()
+        scene.parts.partners.registry = PartnerRegistry()
         _ = put(entry())
         let now = scene.shard.now.seconds
         let sums: [String: Double] = [
@@ -133,7 +134,7 @@ import Testing
         #expect(states == active)
 
         // The next owner of the domain does not inherit the customer's consent.
-        scene.router.partners.registry = PartnerRegistry(["aws.partner/example.com": scene.accounts[1]])
+        scene.parts.partners.registry = PartnerRegistry(["aws.partner/example.com": scene.accounts[1]])
         #expect(call("DescribeEventSource").body["State"] == "DELETED")
         call("CreatePartnerEventSource", as: "b")
         #expect(call("DescribeEventSource").body["State"] == "PENDING")
@@ -173,7 +174,7 @@ import Testing
     }
 
     @Test func aPartnerCannotFillTheAccountOfACustomer() {
-        let sources = scene.router.partners.sources
+        let sources = scene.parts.partners.sources
         for number in 0..<1_000 {
             sources.create(
                 sources.key("\(name)\(number)", of: scene.accounts[0], region: scene.region),

@@ -88,7 +88,7 @@ import Testing
             identityClaims: []
         )
         var warnings: [String] = []
-        scene.router.notice = {
+        scene.api.onNotice = {
             if case .doubtfulPolicy(let arn, let warning) = $0 { warnings.append("\(arn.dropFirst(26)): \(warning)") }
         }
         let own = Self.quoted("{'Statement':{'Effect':'Deny','Action':'kms:Decrpyt','Resource':'*'}}")

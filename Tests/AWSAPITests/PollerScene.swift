@@ -1,3 +1,4 @@
+import Assembly
 import Delivery
 import EventModel
 import MemoryPorts
@@ -26,7 +27,7 @@ final class PollerScene {
     private var sent = 0
 
     var arn: String { base.arn("pipes", "pipe/polled") }
-    var poller: QueuePoller? { base.router.pollers[arn] }
+    var poller: QueuePoller? { base.parts.pollers[arn] }
     var running: [[String]] { handler.running.map { $0.batch.map(\.body) } }
     var stored: UInt64 { base.router.queues.messages[queue.account] ?? 0 }
 
@@ -54,8 +55,8 @@ final class PollerScene {
         change(&definition)
         let service = "events.amazonaws.com"
         let reader = QueueReader(role: base.role, session: "s", account: account, service: service, sourceARN: arn)
-        let hosted = HostedQueue(queue, router: base.router) { reader }
-        base.router.pollers.set(definition, source: source ?? hosted, handler: handler)
+        let hosted = HostedQueue(queue, router: base.router, pollers: base.parts.pollers) { reader }
+        base.parts.pollers.set(definition, source: source ?? hosted, handler: handler)
         wait(0.01)
     }
 

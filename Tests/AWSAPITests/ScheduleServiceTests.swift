@@ -17,8 +17,6 @@ import Testing
     private let schedules = "arn:aws:scheduler:us-east-1:111122223333:schedule"
 
     init() {
-        scene.front.serve(ScheduleService(router: scene.router))
-        scene.router.operations = scene.front
         scene.queues("CreateQueue", #"{"QueueName":"q"}"#)
     }
 
@@ -241,11 +239,10 @@ import Testing
     }
 
     @Test(arguments: [
-        ("sqs:receiveMessage", "only reads"), ("sqs:listen", "createQueue"), ("ec2:stopInstances", "events, lambda"),
+        ("sqs:receiveMessage", "only reads"), ("sqs:listen", "createQueue"), ("ec2:stopInstances", "kms, lambda"),
         ("lambda:leaveFunction", "deleteFunctionConcurrency, invoke, publishVersion"),
     ])
     func otherOperationsAreRefused(operation: String, text: String) {
-        scene.front.serve(FunctionService(router: scene.router))
         let arn = "arn:aws:scheduler:::aws-sdk:\(operation)"
         let target = #"{"Arn":"\#(arn)","RoleArn":"\#(role)","Input":"{}"}"#
         fails(call("POST", "/schedules/s", body("rate(1 day)", target: target)), 400, "ValidationException", text)

@@ -1,3 +1,4 @@
+import Assembly
 import EventModel
 import MemoryPorts
 import SansIO
@@ -72,7 +73,7 @@ import Testing
             )
         }
         let key = ResourceKey(.connection, region: scene.region, account: scene.api.accounts[0], name: "o")
-        let endpoints = scene.router.endpoints
+        let endpoints = scene.parts.outbound.endpoints
         var tokens: [String?] = []
         let ask = { (connection: Connection) in
             endpoints.tokens.token(of: key, connection) { tokens.append(try? $0.get().value) }

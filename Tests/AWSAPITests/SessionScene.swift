@@ -1,6 +1,7 @@
 import AWSWire
 import Authorization
 import EventModel
+import MemoryNode
 import MemoryPorts
 import Router
 import SansIO

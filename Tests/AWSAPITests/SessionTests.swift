@@ -1,6 +1,8 @@
 import AWSWire
+import Assembly
 import Authorization
 import EventModel
+import MemoryNode
 import MemoryPorts
 import Router
 import SansIO
@@ -50,7 +52,7 @@ import Testing
         let scene = SessionScene()
         let policy = #"{\'Statement\':{\'Effect\':\'Allow\',\'Action\':\'s3:GetObject\',\'Resource\':\'*\'}}"#
         let token = try #require(scene.assume(",'Policy':'\(policy)'")["SessionToken"]?.string)
-        let caller = Caller(try #require(scene.api.router.sessions.verify(token, digest: WeakDigest())).session)
+        let caller = Caller(try #require(scene.api.parts.sessions.verify(token, digest: WeakDigest())).session)
         for row in DenyTable(scene.base).rows {
             let input = DenyScene.object(row.fields.replacing("@", with: row.resource.spellings[0]))
             let call = APICall(
@@ -75,7 +77,7 @@ import Testing
         let session = scene.assume()
         #expect(scene.call(session).status == 200)
         scene.api.router.decider.directory = IdentityDirectory()
-        scene.api.router.sessions.declaredRolesChanged()
+        scene.api.parts.sessions.declaredRolesChanged()
         #expect(scene.call(session).code == unknown)
         scene.base.deny(nil)
         #expect(scene.call(scene.assume()).status == 200)
@@ -84,7 +86,7 @@ import Testing
 
     @Test func keysRotateWithoutEndingSessionsAndAreDeletedWhenUnused() throws {
         let scene = SessionScene()
-        let table = scene.api.router.sessions.keys.table
+        let table = scene.api.parts.sessions.keys.table
         _ = scene.assume()
         let key = try #require(table.keys(of: scene.api.accounts[0]).first)
         let first = table[key]?.current
@@ -122,7 +124,7 @@ import Testing
             let inner = Base64.encode(bytes.mutated(using: &random))
             for altered in [inner, String(decoding: Array(text.utf8).mutated(using: &random), as: UTF8.self)]
             where altered != text {
-                #expect(scene.api.router.sessions.verify(altered, digest: WeakDigest()) == nil)
+                #expect(scene.api.parts.sessions.verify(altered, digest: WeakDigest()) == nil)
                 guard let token = SessionToken(parsing: altered) else { continue }
                 parsed += 1
                 #expect(token.claims.bytes == token.body)

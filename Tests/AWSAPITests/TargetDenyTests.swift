@@ -7,6 +7,7 @@ import Testing
 @testable import Functions
 @testable import HTTPTargets
 @testable import Router
+@testable import RuleCatalog
 
 /// A Deny holds for every target kind, however the stored target spells its ARNs.
 @Suite struct TargetDenyTests {

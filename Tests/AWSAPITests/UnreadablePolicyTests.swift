@@ -51,12 +51,6 @@ private final class QueueServiceProbe {
     private(set) var warnings: [String] = []
 
     init(_ scene: APIScene) {
-        let service = QueueService(
-            driver: scene.router.queues,
-            access: scene.router.decider,
-            digest: WeakDigest()
-        )
-        service.onDoubtfulPolicy = { [unowned self] in warnings.append($1) }
-        scene.front.serve(service)
+        scene.onNotice = { [unowned self] in if case .doubtfulPolicy(_, let text) = $0 { warnings.append(text) } }
     }
 }

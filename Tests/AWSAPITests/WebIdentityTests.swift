@@ -1,5 +1,7 @@
+import Assembly
 import Authorization
 import EventModel
+import MemoryNode
 import MemoryPorts
 import Router
 import SansIO
@@ -11,7 +13,7 @@ import Testing
 @Suite struct WebIdentityTests {
     private final class Issuer: WebIdentityPort {
         static let url = "https://issuer.example.com"
-        let scene = DenyScene()
+        lazy var scene = DenyScene { $0.issuers = self }
         var keyIDs = ["a"]
         var status = 200
         var discovery = "{'issuer':'\(url)','jwks_uri':'\(url)/keys'}"
@@ -20,7 +22,6 @@ import Testing
 
         init() {
             scene.root("iam:CreateOpenIDConnectProvider", "'Url':'\(Self.url)','ClientIDList':['sts']")
-            scene.router.webIdentities.port = self
         }
 
         var keySet: [UInt8] {
@@ -45,7 +46,7 @@ import Testing
 
         func begin(_ key: String, from address: String = "a", then: @escaping WebIdentityVerifier.Completion) {
             let token = compact([json("{'alg':'ES256','kid':'\(key)'}"), claims, [1]])
-            scene.router.webIdentities.verify(token, for: scene.api.accounts[0], from: address, completion: then)
+            scene.parts.webIdentities.verify(token, for: scene.api.accounts[0], from: address, completion: then)
         }
 
         func accepts(_ key: String, after seconds: Int = 0) -> Bool {

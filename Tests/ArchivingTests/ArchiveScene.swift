@@ -1,3 +1,4 @@
+import Assembly
 import Delivery
 import EventModel
 import MemoryPorts
@@ -7,6 +8,7 @@ import StorePorts
 
 @testable import Archiving
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 extension RouterScene {
     func archive(_ name: String = "all") -> ArchiveAddress {
@@ -23,13 +25,13 @@ extension RouterScene {
         change.pattern = pattern
         change.retentionDays = retentionDays
         var outcome: Result<Archive, CatalogError>?
-        router.createArchive(archive(name), of: bus(), change) { outcome = $0 }
+        parts.archives.createArchive(archive(name), of: bus(), change) { outcome = $0 }
         shard.run()
         return outcome
     }
 
     func deleteArchive(_ name: String = "all") {
-        router.deleteArchive(archive(name)) { _ in }
+        parts.archives.deleteArchive(archive(name)) { _ in }
         shard.run()
     }
 

@@ -1,4 +1,5 @@
 import Accounting
+import Assembly
 import Delivery
 import EventModel
 import MemoryPorts
@@ -7,8 +8,10 @@ import StorePorts
 import Testing
 
 @testable import Archiving
+@testable import Arrivals
 @testable import Router
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// What archives keep, and for how long (spec: patterns §7.2).
 @Suite struct ArchiveTests {
@@ -62,13 +65,12 @@ import Testing
             "With the field replay-name that an archive adds: Event pattern is not valid. Reason: "
             + "A branch of the pattern has more than 256 fields"
         #expect(scene.createArchive(pattern: pattern) == .failure(.invalid(text)))
-        #expect(scene.router.archives.count == 0)
+        #expect(scene.parts.archives.archives.count == 0)
     }
 
     @Test func manyEventsAreWrittenSooner() {
-        var settings = ArchiveSettings()
-        settings.gatheredEvents = 3
-        let scene = RouterScene { [settings] in $0.installArchiving(archives: settings) }
+        scene.settings.archives.gatheredEvents = 3
+        scene.restart()
         scene.createArchive()
         for _ in 0..<4 { scene.put("shop") }
         #expect(scene.archived().count == 3)
@@ -107,7 +109,7 @@ import Testing
         #expect(scene.archived("ever").count == 2)
         var change = ArchiveChange()
         change.retentionDays = 1
-        scene.router.updateArchive(scene.archive("ever"), change) { _ in }
+        scene.parts.archives.updateArchive(scene.archive("ever"), change) { _ in }
         scene.shard.run()
         #expect(scene.archived("ever").sources == ["new"])
     }
@@ -149,11 +151,11 @@ import Testing
         scene.put("shop")
         scene.gather()
         #expect(scene.archived().count == 1 && scene.bodies("q").count == 2)
-        #expect(scene.router.archives.lostEvents == 1 && scene.router.archives.stoppedSince == since)
+        #expect(scene.parts.archives.archives.lostEvents == 1 && scene.parts.archives.archives.stoppedSince == since)
         scene.store.faults.freeBytes = 1 << 30
         scene.put("shop")
         scene.gather()
-        #expect(scene.archived().count == 2 && scene.router.archives.stoppedSince == nil)
+        #expect(scene.archived().count == 2 && scene.parts.archives.archives.stoppedSince == nil)
         let notices = scene.notices.map(\.kind).filter { $0.hasPrefix("archives") }
         #expect(notices == ["archivesStopped", "archivesResumed"])
     }
@@ -166,7 +168,7 @@ import Testing
         var counts: [Int?] = []
         for free: UInt64 in [100 << 20, 1 << 30] {
             scene.store.faults.freeBytes = free
-            scene.router.importEvents([Array(line.utf8)[...]], firstLine: 1, into: scene.archive()) { result in
+            scene.parts.archives.importEvents([Array(line.utf8)[...]], firstLine: 1, into: scene.archive()) { result in
                 counts.append(try? result.get())
             }
             scene.shard.run()
@@ -174,7 +176,7 @@ import Testing
         #expect(counts == [nil, 1])
         // The sizes of archives are looked up once a minute.
         scene.shard.advance(by: .seconds(61))
-        #expect(scene.router.archives.total.events == 1)
+        #expect(scene.parts.archives.archives.total.events == 1)
     }
 
     /// The store fails when the sizes of archives are looked up, and nothing new comes afterwards.
@@ -184,10 +186,10 @@ import Testing
         scene.gather()
         scene.store.faults.isFailing = true
         scene.shard.advance(by: .seconds(60))
-        #expect(scene.router.archives.total == .zero)
+        #expect(scene.parts.archives.archives.total == .zero)
         scene.store.faults.isFailing = false
         scene.shard.advance(by: .seconds(61))
-        #expect(scene.router.archives.total.events == 1)
+        #expect(scene.parts.archives.archives.total.events == 1)
     }
 
     @Test func aFullArchiveDoesNotKeepABusFromTakingEvents() {
@@ -203,7 +205,7 @@ import Testing
         scene.gather()
         #expect(scene.archived().count == 2 && scene.bodies("q").count == 3)
         let condition = scene.router.catalog.state.archive(scene.archive()).map {
-            scene.router.condition(of: $0, at: scene.archive())
+            scene.parts.archives.condition(of: $0, at: scene.archive())
         }
         #expect(condition?.reason?.contains("archivedMegabytes is 1") == true)
         scene.deleteArchive()
@@ -222,7 +224,7 @@ import Testing
         scene.gather()
         scene.store.faults.isFailing = false
         scene.shard.advance(by: .seconds(2))
-        #expect(scene.archived().count == 1 && scene.router.archives.lostEvents == 0)
+        #expect(scene.archived().count == 1 && scene.parts.archives.archives.lostEvents == 0)
     }
 
     /// The owner may have removed the archive's rule, and made another one of the same name.
@@ -238,7 +240,7 @@ import Testing
         var change = ArchiveChange()
         change.retentionDays = 1
         var isChanged = false
-        scene.router.updateArchive(scene.archive(), change) { result in isChanged = (try? result.get()) != nil }
+        scene.parts.archives.updateArchive(scene.archive(), change) { result in isChanged = (try? result.get()) != nil }
         scene.shard.run()
         scene.put("shop")
         #expect(!isChanged && scene.bodies("q").count == 1)

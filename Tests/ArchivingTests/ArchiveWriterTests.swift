@@ -5,6 +5,7 @@ import StorePorts
 import Testing
 
 @testable import Archiving
+@testable import Arrivals
 @testable import Delivery
 @testable import Router
 @testable import RouterTestSupport

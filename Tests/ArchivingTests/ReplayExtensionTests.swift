@@ -1,3 +1,4 @@
+import Assembly
 import EventModel
 import MemoryPorts
 import Testing
@@ -5,6 +6,7 @@ import Testing
 @testable import Archiving
 @testable import Router
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// What EventBridge refuses: other buses, patterns, rates and dry runs.
 @Suite struct ReplayExtensionTests {
@@ -64,7 +66,7 @@ import Testing
         let replay = try scene.replay("~dry") { $0.isDryRun = true }
         let queue = "arn:aws:sqs:us-east-1:\(RouterScene.a):q"
         #expect(
-            scene.scene.router.matches(of: replay) == [
+            scene.scene.parts.replays.matches(of: replay) == [
                 ReplayMatch(rule: "none", target: nil, events: 2), ReplayMatch(rule: "r", target: nil, events: 2),
                 ReplayMatch(rule: "r", target: queue, events: 2),
             ]

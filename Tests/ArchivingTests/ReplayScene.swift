@@ -1,3 +1,4 @@
+import Assembly
 import EventModel
 import MemoryPorts
 import SansIO
@@ -6,12 +7,13 @@ import Testing
 @testable import Archiving
 @testable import Router
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// A ``RouterScene`` with the archive `orders` of the default bus, and a rule that sends events of the source `shop` to the
 /// queue `q`. The archive is filled directly.
 final class ReplayScene {
     let scene: RouterScene
-    var replays: Replays { scene.router.replays }
+    var replays: Replays { scene.parts.replays }
 
     /// 12:00 on 15 January 2026; the clock begins at 12:34:56.
     static let noon = Timestamp(milliseconds: 1_768_478_400_000)
@@ -21,7 +23,7 @@ final class ReplayScene {
         scene = RouterScene(settings: settings)
         scene.createQueue("q")
         putRule("r", to: "q")
-        scene.router.createArchive(Self.archive, of: scene.bus(), ArchiveChange()) { _ in }
+        scene.parts.archives.createArchive(Self.archive, of: scene.bus(), ArchiveChange()) { _ in }
         scene.shard.run()
     }
 
@@ -48,8 +50,8 @@ final class ReplayScene {
     }
 
     func fill(_ events: [[UInt8]]) {
-        var outcome: Result<Int, EventRouter.ImportFault>?
-        scene.router.importEvents(events.map { $0[...] }, firstLine: 1, into: Self.archive) { outcome = $0 }
+        var outcome: Result<Int, ArchiveCatalog.ImportFault>?
+        scene.parts.archives.importEvents(events.map { $0[...] }, firstLine: 1, into: Self.archive) { outcome = $0 }
         scene.shard.run()
         #expect(outcome == .success(events.count))
     }

@@ -1,3 +1,4 @@
+import Assembly
 import EventModel
 import MemoryPorts
 import SansIO
@@ -6,6 +7,7 @@ import Testing
 @testable import Archiving
 @testable import Router
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// What a replay brings to which rules, and how it ends (spec: patterns §7.6).
 @Suite struct ReplayTests {
@@ -63,7 +65,7 @@ import Testing
         scene.fill(seconds: [1, 2, 3])
         scene.start { $0.rate = 1 }
         scene.scene.shard.run()
-        scene.scene.router.deleteArchive(ReplayScene.archive) { _ in }
+        scene.scene.parts.archives.deleteArchive(ReplayScene.archive) { _ in }
         scene.scene.shard.advance(by: .seconds(10))
         let replay = try #require(scene.replays[scene.address("again")])
         #expect(replay.state == .failed && replay.reason == "Archive resource not found." && replay.ended != nil)
@@ -126,7 +128,7 @@ import Testing
         }
         // The next part waits for a write of live events.
         scene.scene.shard.advance(by: .milliseconds(10))
-        scene.scene.router.deleteArchive(ReplayScene.archive) { _ in }
+        scene.scene.parts.archives.deleteArchive(ReplayScene.archive) { _ in }
         scene.scene.shard.run()
         let written = scene.replays[address]?.counts.events
         scene.scene.shard.advance(by: .seconds(1))

@@ -1,5 +1,5 @@
 import EventModel
-import NodeRuntime
+import NodeSupport
 import Testing
 
 @testable import busbar

@@ -3,7 +3,7 @@ import EventModel
 import Foundation
 import Testing
 
-@testable import NodeRuntime
+@testable import AdminAPI
 @testable import NodeSettings
 
 /// What a reload makes of accounts, users, roles and access keys: removals always count, additions and changes need a valid

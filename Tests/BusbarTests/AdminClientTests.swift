@@ -5,7 +5,8 @@ import TLS
 import Testing
 import Transport
 
-@testable import NodeRuntime
+@testable import AdminAPI
+@testable import NodeSupport
 @testable import busbar
 
 /// Commands against an admin address with TLS.

@@ -9,7 +9,7 @@ import SansIO
 import TestSupport
 import Testing
 
-@testable import NodeRuntime
+@testable import AdminAPI
 @testable import busbar
 
 /// Who may use the admin API (docs/reference/admin-api.md).

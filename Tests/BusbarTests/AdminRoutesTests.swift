@@ -4,7 +4,8 @@ import NodeSettings
 import SansIO
 import Testing
 
-@testable import NodeRuntime
+@testable import AdminAPI
+@testable import NodeSupport
 
 /// The declarations of the admin API, and the JSON of its messages.
 @Suite struct AdminRoutesTests {

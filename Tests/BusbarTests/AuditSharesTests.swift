@@ -9,7 +9,7 @@ import TestSupport
 import Testing
 
 @testable import AWSWire
-@testable import NodeRuntime
+@testable import NodeSupport
 
 /// No caller can push the records of another out of the audit log (docs/operations/audit.md).
 @Suite struct AuditSharesTests {

@@ -1,7 +1,7 @@
 import SansIO
 import Testing
 
-@testable import NodeRuntime
+@testable import AdminAPI
 
 @Suite struct BalancePlanTests {
     /// One second of cells whose accounts have these rates.

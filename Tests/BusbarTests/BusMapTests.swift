@@ -1,11 +1,15 @@
+import Assembly
 import Authorization
 import EventModel
 import Explain
+import MemoryNode
 import MemoryPorts
+import NodeCluster
 import Router
 import Testing
 
-@testable import NodeRuntime
+@testable import AdminAPI
+@testable import NodeSupport
 
 @Suite struct BusMapTests {
     /// Account 4444 is here, 7777 in the cell `partner`, and nobody knows where 9999 is.
@@ -28,20 +32,16 @@ import Testing
     }
 
     private let links = Links()
-    private let router: EventRouter
+    private let parts: AssembledNode
+    private var router: EventRouter { parts.router }
     private let shard = VirtualShard()
 
     init() throws {
         let store = MemoryStore { [shard] in shard.post($0) }
         let accounts = ["111122223333", "444455556666"].compactMap { AccountID($0) }
-        router = EventRouter(
-            accounts: Set(accounts),
-            store: store,
-            clock: shard,
-            decider: PolicyDecider(clock: shard),
-            seed: 1
-        )
-        router.start { _ in }
+        let environment = MemoryEnvironment(clock: shard, store: store, seed: 1)
+        parts = AssembledNode(hosting: Set(accounts), AssemblySettings(), in: environment)
+        parts.start { _ in }
         shard.run()
     }
 
@@ -67,7 +67,7 @@ import Testing
     }
 
     private func map(_ filter: BusMapFilter = BusMapFilter()) -> BusMap {
-        BusMap(router.catalog.state, links: links, filter: filter) { try? router.explain($0) }
+        BusMap(router.catalog.state, links: links, filter: filter) { try? parts.explainer.explain($0) }
     }
 
     private func statement(_ sid: String, _ principal: String, more: String = "") throws -> String {

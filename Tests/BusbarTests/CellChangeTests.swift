@@ -3,6 +3,7 @@ import SansIO
 import Testing
 import Transport
 
+@testable import AdminAPI
 @testable import NodeRuntime
 @testable import NodeSettings
 @testable import Replication

@@ -2,7 +2,7 @@ import MemoryPorts
 import SansIO
 import Testing
 
-@testable import NodeRuntime
+@testable import CellMember
 
 @Suite struct CellFrontTests {
     private let scene = CellRelayScene()

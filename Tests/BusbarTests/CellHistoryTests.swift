@@ -4,8 +4,8 @@ import SansIO
 import StorePorts
 import Testing
 
+@testable import CellMember
 @testable import EmbeddedStore
-@testable import NodeRuntime
 @testable import busbar
 
 /// `busbar restore --log --until`.

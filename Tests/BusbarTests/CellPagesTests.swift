@@ -4,7 +4,9 @@ import MemoryPorts
 import SansIO
 import Testing
 
-@testable import NodeRuntime
+@testable import AdminAPI
+@testable import CellMember
+@testable import NodeSupport
 @testable import Replication
 @testable import busbar
 

@@ -2,7 +2,7 @@ import EventModel
 import SansIO
 import Testing
 
-@testable import NodeRuntime
+@testable import CellMember
 
 @Suite struct CellRelayMessageTests {
     private func text(_ generator: inout SeededGenerator) -> String {

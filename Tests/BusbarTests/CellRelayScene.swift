@@ -2,7 +2,7 @@ import EventModel
 import MemoryPorts
 import SansIO
 
-@testable import NodeRuntime
+@testable import CellMember
 
 /// A standby and two members that may be active, in virtual time.
 final class CellRelayScene {

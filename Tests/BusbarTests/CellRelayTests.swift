@@ -4,7 +4,7 @@ import MemoryPorts
 import SansIO
 import Testing
 
-@testable import NodeRuntime
+@testable import CellMember
 
 @Suite struct CellRelayTests {
     private let scene = CellRelayScene()

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import NodeRuntime
+@testable import NodeSupport
 
 @Suite struct CellRestartTests {
     @Test func aReplacedProgramIsStartedFromItsPath() {

@@ -1,7 +1,7 @@
 import SansIO
 import Testing
 
-@testable import NodeRuntime
+@testable import CellMember
 @testable import TLS
 
 @Suite struct CertificateFitnessTests {

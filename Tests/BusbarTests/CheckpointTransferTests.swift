@@ -5,7 +5,7 @@ import SansIO
 import StorePorts
 import Testing
 
-@testable import NodeRuntime
+@testable import CellMember
 @testable import Replication
 
 @Suite struct CheckpointTransferTests {

@@ -10,7 +10,7 @@ import TestSupport
 import Testing
 import Transport
 
-@testable import NodeRuntime
+@testable import NodeCluster
 @testable import NodeSettings
 
 @Suite struct ClusterConfigurationTests {

@@ -5,7 +5,8 @@ import Testing
 
 @testable import Cluster
 @testable import Membership
-@testable import NodeRuntime
+@testable import NodeCluster
+@testable import NodeSupport
 @testable import busbar
 
 @Suite struct ClusterViewTests {

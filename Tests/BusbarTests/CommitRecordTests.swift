@@ -2,7 +2,7 @@ import Consensus
 import Foundation
 import Testing
 
-@testable import NodeRuntime
+@testable import CellMember
 @testable import Replication
 
 /// How far a member repeats its log without the others.

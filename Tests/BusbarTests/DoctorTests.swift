@@ -3,7 +3,9 @@ import SansIO
 import TLS
 import Testing
 
-@testable import NodeRuntime
+@testable import AdminAPI
+@testable import NodeCluster
+@testable import NodeSupport
 
 @Suite struct DoctorTests {
     private func names(_ findings: [Finding]) -> [String] {

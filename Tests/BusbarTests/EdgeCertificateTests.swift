@@ -4,8 +4,9 @@ import TLS
 import TestSupport
 import Testing
 
-@testable import NodeRuntime
+@testable import Enrollment
 @testable import NodeSettings
+@testable import NodeSupport
 
 @Suite struct EdgeCertificateTests {
     private struct Hub {

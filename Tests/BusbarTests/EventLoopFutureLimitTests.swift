@@ -2,7 +2,7 @@ import NIOCore
 import NIOEmbedded
 import Testing
 
-@testable import NodeRuntime
+@testable import NodeSupport
 
 /// What stopping waits with for a store that may never close.
 @Suite("EventLoopFutureLimitTests")

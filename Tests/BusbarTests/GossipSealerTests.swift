@@ -1,6 +1,6 @@
 import Testing
 
-@testable import NodeRuntime
+@testable import NodeCluster
 @testable import NodeSettings
 
 @Suite struct GossipSealerTests {

@@ -1,5 +1,7 @@
+import Assembly
 import Authorization
 import EventModel
+import MemoryNode
 import MemoryPorts
 import Queues
 import Router
@@ -17,16 +19,12 @@ import Testing
     private func seconds(_ pattern: String, _ detail: (Int) -> String) throws -> Int {
         let shard = VirtualShard()
         let account = try #require(AccountID("111122223333"))
-        let router = EventRouter(
-            accounts: [account],
-            store: MemoryStore { shard.post($0) },
-            clock: shard,
-            decider: PolicyDecider(clock: shard),
-            seed: 1
-        )
+        var environment = MemoryEnvironment(clock: shard, store: MemoryStore { shard.post($0) }, seed: 1)
         let memory = MemoryHistory()
-        router.history = EventHistory(memory, clock: shard)
-        router.start { _ in }
+        environment.history = memory
+        let parts = AssembledNode(hosting: [account], AssemblySettings(), in: environment)
+        let router = parts.router
+        parts.start { _ in }
         shard.run()
         let queue = QueueKey(region: "us-east-1", account: account, name: "orders")
         router.queues.create(queue, attributes: [], tags: []) { _ in }

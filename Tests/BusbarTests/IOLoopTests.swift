@@ -1,6 +1,7 @@
 import Testing
 
 @testable import NodeRuntime
+@testable import NodeSupport
 
 @Suite struct IOLoopTests {
     @Test func theKeyWinsOverTheVariableAndTheCores() throws {

@@ -5,7 +5,7 @@ import StorePorts
 import TestSupport
 import Testing
 
-@testable import NodeRuntime
+@testable import Enrollment
 @testable import NodeSettings
 
 @Suite struct JoinTests {

@@ -1,7 +1,7 @@
 import NodeSettings
 import Testing
 
-@testable import NodeRuntime
+@testable import NodeSupport
 
 /// How a new image of the process learns of the open sockets.
 @Suite("KeptSocketsTests")

@@ -1,5 +1,6 @@
 import EventModel
-import NodeRuntime
+import NodeCluster
+import NodeSupport
 import Testing
 
 @testable import busbar

@@ -5,7 +5,7 @@ import TLS
 import Testing
 import Transport
 
-@testable import NodeRuntime
+@testable import AdminAPI
 
 @Suite struct ListenerCertificatesTests {
     private func configuration(_ certificate: String = "node.pem") -> TLSConfiguration {

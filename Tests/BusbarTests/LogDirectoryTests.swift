@@ -5,7 +5,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import NodeRuntime
+@testable import CellMember
 
 /// The log of a cell in a real directory.
 @Suite("LogDirectoryTests")

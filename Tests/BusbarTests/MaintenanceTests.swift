@@ -1,13 +1,15 @@
+import Assembly
 import Authorization
 import EventModel
 import Foundation
+import MemoryNode
 import MemoryPorts
 import NodeSettings
 import Router
 import TestSupport
 import Testing
 
-@testable import NodeRuntime
+@testable import AdminAPI
 @testable import busbar
 
 /// What `busbar backup`, `busbar restore` and `busbar drain` rest on.
@@ -39,14 +41,10 @@ import Testing
     @Test func aDrainingNodeTellsWhatIsLeft() throws {
         let shard = VirtualShard()
         let account = try #require(AccountID("111122223333"))
-        let router = EventRouter(
-            accounts: [account],
-            store: MemoryStore { shard.post($0) },
-            clock: shard,
-            decider: PolicyDecider(clock: shard),
-            seed: 1
-        )
-        router.start { _ in }
+        let environment = MemoryEnvironment(clock: shard, store: MemoryStore { shard.post($0) }, seed: 1)
+        let parts = AssembledNode(hosting: [account], AssemblySettings(), in: environment)
+        let router = parts.router
+        parts.start { _ in }
         shard.run()
         let lines = { (messages: [AccountID: UInt64]) in DrainEndpoint.view(router, messages).lines }
         #expect(lines([:]) == ["The node is not draining: it takes new events and messages."])

@@ -4,7 +4,7 @@ import SansIO
 import StorePorts
 import Testing
 
-@testable import NodeRuntime
+@testable import AdminAPI
 @testable import Replication
 
 /// What a member of a cell learns from the histories of the others.

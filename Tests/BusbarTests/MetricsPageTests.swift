@@ -2,7 +2,7 @@ import Metrics
 import Monitoring
 import Testing
 
-@testable import NodeRuntime
+@testable import AdminAPI
 
 @Suite struct MetricsPageTests {
     /// One declaration makes a metric for CloudWatch and for Prometheus.

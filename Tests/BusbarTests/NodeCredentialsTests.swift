@@ -6,7 +6,7 @@ import TLS
 import Testing
 import Transport
 
-@testable import NodeRuntime
+@testable import NodeCluster
 
 @Suite struct NodeCredentialsTests {
     private func credentials(

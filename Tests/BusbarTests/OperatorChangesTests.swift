@@ -5,7 +5,7 @@ import NodeSettings
 import SansIO
 import Testing
 
-@testable import NodeRuntime
+@testable import AdminAPI
 
 /// What the audit log records of operators (docs/operations/audit.md).
 @Suite struct OperatorChangesTests {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import NodeRuntime
+@testable import AdminAPI
 
 @Suite struct OperatorSessionsTests {
     private let start = ContinuousClock.now

@@ -6,7 +6,7 @@ import Queues
 import SansIO
 import Testing
 
-@testable import NodeRuntime
+@testable import AdminAPI
 @testable import NodeSettings
 
 /// Quotas in the configuration and in the identity file, and what metrics tell of accounts.

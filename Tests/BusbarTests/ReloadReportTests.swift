@@ -4,7 +4,8 @@ import NodeSettings
 import SansIO
 import Testing
 
-@testable import NodeRuntime
+@testable import AdminAPI
+@testable import NodeSupport
 
 @Suite struct ReloadReportTests {
     private func settings(_ text: String) throws -> FileSettings {

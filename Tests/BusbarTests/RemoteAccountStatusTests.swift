@@ -2,8 +2,9 @@ import EventModel
 import Membership
 import Testing
 
+@testable import AdminAPI
 @testable import Cluster
-@testable import NodeRuntime
+@testable import NodeCluster
 @testable import Replication
 
 /// What a person hears of the way to an account of another cell.

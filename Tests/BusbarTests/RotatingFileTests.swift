@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-@testable import NodeRuntime
+@testable import NodeSupport
 
 @Suite struct RotatingFileTests {
     private let folder = FileManager.default.temporaryDirectory.appendingPathComponent("busbar-\(UUID().uuidString)")

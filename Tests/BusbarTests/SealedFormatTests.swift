@@ -1,6 +1,6 @@
 import Testing
 
-@testable import NodeRuntime
+@testable import NodeCluster
 @testable import NodeSettings
 
 /// Sealed bytes of released versions: identity files and other nodes must keep opening.

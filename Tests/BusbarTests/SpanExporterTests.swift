@@ -4,7 +4,7 @@ import MemoryPorts
 import SansIO
 import Testing
 
-@testable import NodeRuntime
+@testable import NodeSupport
 @testable import Router
 
 @Suite struct SpanExporterTests {
@@ -38,7 +38,7 @@ import Testing
         for _ in 0..<3 { exporter.take(try span()) }
         shard.advance(by: .seconds(2))
         #expect(client.sent.count == 1)
-        #expect(exporter.counters == .init(sent: 3, lost: 0))
+        #expect(exporter.counters.sent == 3 && exporter.counters.lost == 0)
         let body = try JSONValue(parsing: client.sent[0].request.body).object
         let resource = body?["resourceSpans"]?.array?.first?.object
         let spans = resource?["scopeSpans"]?.array?.first?.object?["spans"]?.array
@@ -58,7 +58,7 @@ import Testing
         #expect(client.sent.count < 100, "the node does not try all the time")
         isAway = false
         shard.advance(by: .seconds(120))
-        #expect(exporter.counters == .init(sent: UInt64(SpanExporter.maximumWaiting), lost: 100))
+        #expect(exporter.counters.sent == UInt64(SpanExporter.maximumWaiting) && exporter.counters.lost == 100)
     }
 
     @Test func whatACollectorRejectsIsLost() throws {
@@ -71,7 +71,7 @@ import Testing
         shard.advance(by: .seconds(2))
         for _ in 0..<2 { exporter.take(try span()) }
         shard.advance(by: .seconds(2))
-        #expect(exporter.counters == .init(sent: 1, lost: 2))
+        #expect(exporter.counters.sent == 1 && exporter.counters.lost == 2)
     }
 
     @Test(arguments: [(429, "120", 120), (503, "120", 120), (503, "86400", 600), (429, "-1", 1), (429, "soon", 1)])
@@ -82,6 +82,6 @@ import Testing
         shard.advance(by: .seconds(seconds) + .milliseconds(500))
         #expect(client.sent.count == 1)
         shard.advance(by: .seconds(1))
-        #expect(exporter.counters == .init(sent: 1, lost: 0))
+        #expect(exporter.counters.sent == 1 && exporter.counters.lost == 0)
     }
 }

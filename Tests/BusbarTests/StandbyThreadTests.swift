@@ -8,7 +8,7 @@ import StorePorts
 import TestSupport
 import Testing
 
-@testable import NodeRuntime
+@testable import CellMember
 @testable import Replication
 
 /// What a standby hears of its store. If the store is damaged, the member replaces it; after other failures, it tries again.

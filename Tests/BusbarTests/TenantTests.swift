@@ -1,6 +1,7 @@
+import AdminAPI
 import EventModel
 import Foundation
-import NodeRuntime
+import NodeSupport
 import TestSupport
 import Testing
 

@@ -2,7 +2,7 @@ import EventModel
 import NodeSettings
 import Testing
 
-@testable import NodeRuntime
+@testable import NodeSupport
 @testable import busbar
 
 @Suite struct TerminalTextTests {

@@ -1,5 +1,7 @@
+import Assembly
 import Authorization
 import EventModel
+import MemoryNode
 import MemoryPorts
 import Queues
 import Router
@@ -7,9 +9,9 @@ import SansIO
 import ServiceKit
 import Testing
 
+@testable import AdminAPI
 @testable import IAM
 @testable import KeyManagement
-@testable import NodeRuntime
 
 @Suite struct UnreadableValueCheckTests {
     private static func policy(_ fields: String, value: String = "$NOW") -> String {
@@ -19,15 +21,10 @@ import Testing
     @Test func namesStoredPoliciesOfEveryKind() throws {
         let shard = VirtualShard()
         let account = try #require(AccountID("111122223333"))
-        let router = EventRouter(
-            accounts: [account],
-            store: MemoryStore { shard.post($0) },
-            clock: shard,
-            decider: PolicyDecider(clock: shard),
-            seed: 1
-        )
-        router.installIAM()
-        router.start { _ in }
+        let environment = MemoryEnvironment(clock: shard, store: MemoryStore { shard.post($0) }, seed: 1)
+        let parts = AssembledNode(hosting: [account], AssemblySettings(), in: environment)
+        let router = parts.router
+        parts.start { _ in }
         shard.run()
         let (own, resource) = (Self.policy(#""Resource":"*""#), Self.policy(#""Principal":"*","Resource":"*""#))
         var declaration = AccountDeclaration(account: account)
@@ -35,7 +32,7 @@ import Testing
         declaration.principals[0].permissionsBoundary = own
         declaration.principals[0].policies = Array(repeating: Self.policy(#""Resource":"*""#, value: "1"), count: 40)
         router.decider.directory = IdentityDirectory([declaration])
-        router.iam.change(account) { change throws(IAMError) in
+        parts.iam.change(account) { change throws(IAMError) in
             var role = change.newIdentity(.role, name: "r", path: "/")
             role.inlinePolicies["p"] = own
             role.trust = TrustPolicy(text: Self.policy(#""Principal":"*""#), principalIDs: [:])
@@ -58,7 +55,7 @@ import Testing
         shard.run()
         shard.advance(by: .seconds(1))
         var findings: [Finding] = []
-        UnreadableValueCheck(router, cell: "c").run { findings = $0 }
+        UnreadableValueCheck(parts, cell: "c").run { findings = $0 }
         shard.advance(by: .seconds(1))
         #expect(
             findings.map { "\($0.subject.split(separator: ":").last ?? ""): \($0.problem.prefix { $0 != "," })" } == [

@@ -18,7 +18,15 @@ private final class Scene: CustomerKeyPort {
 
     init(isEnabled: Bool = true) throws {
         base = MemoryStore(schedule: shard.post)
-        store = EncryptedStore(base, clock: shard)
+        store = EncryptedStore(
+            base,
+            clock: shard,
+            cipher: OpenSSLCipher(),
+            compressor: nil,
+            sharesCiphertext: false,
+            onHistoryKey: { _ in },
+            onCorruption: { _ in }
+        )
         ring = KeyRing(
             store,
             sharing: ResourceStorage(
@@ -30,7 +38,6 @@ private final class Scene: CustomerKeyPort {
             )
         )
         ring.customerKeys = self
-        store.cipher = OpenSSLCipher()
         store.resource = { place in
             switch place {
             case .queue(let number), .target(let number):

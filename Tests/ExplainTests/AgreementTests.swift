@@ -1,3 +1,4 @@
+import Assembly
 import Authorization
 import EventModel
 import MemoryPorts
@@ -6,6 +7,7 @@ import Testing
 @testable import Explain
 @testable import Router
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// Explanations agree with what deliveries do.
 @Suite struct AgreementTests {
@@ -27,7 +29,7 @@ import Testing
             resource: queue,
             context: [(key: "aws:SourceArn", values: [scene.bus().ruleARN("r")])]
         )
-        #expect(try scene.router.explain(question).verdict == .allowed)
+        #expect(try scene.parts.explainer.explain(question).verdict == .allowed)
     }
 
     @Test func aWalkForeseesTheKindsStep() throws {
@@ -40,7 +42,7 @@ import Testing
             now: scene.shard.now
         )
         let caller = "arn:aws:iam::\(RouterScene.a):root"
-        let walk = scene.router.simulate(event, by: caller, of: RouterScene.a, to: scene.bus())
+        let walk = scene.parts.explainer.simulate(event, by: caller, of: RouterScene.a, to: scene.bus())
         #expect(walk.next.first?.next.map(\.reasons) == [["recorded"]])
         #expect(recorder.recorded.isEmpty)
     }

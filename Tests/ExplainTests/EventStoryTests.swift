@@ -1,20 +1,25 @@
+import Assembly
 import EventModel
+import MemoryNode
 import MemoryPorts
 import Queues
 import SansIO
 import StorePorts
 import Testing
 
+@testable import Arrivals
 @testable import Explain
+@testable import History
 @testable import Router
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// What `busbar explain` tells of an event. A script of the end-to-end tests has the most frequent causes.
 @Suite struct EventStoryTests {
     private let scene = RouterScene()
     private let memory = MemoryHistory(mostFound: 256) { HistoryKey.visit($0, $1) }
 
-    init() { scene.router.history = EventHistory(memory, clock: scene.router.clock) }
+    init() { scene.use { [memory] in $0.history = memory } }
 
     private func put(_ source: String, detail: String = "{}", bus: String? = nil) throws -> String {
         let results = try #require(try scene.put(source, detail: detail, bus: bus)?.get())
@@ -26,7 +31,7 @@ import Testing
 
     private func story(_ id: String) throws -> EventStory {
         var story: EventStory?
-        scene.router.story(of: id) { story = $0 }
+        scene.parts.explainer.story(of: id) { story = $0 }
         scene.shard.run()
         return try #require(story)
     }
@@ -234,7 +239,7 @@ import Testing
             region: "us-east-1",
             now: scene.shard.now
         )
-        let walk = scene.router.simulate(
+        let walk = scene.parts.explainer.simulate(
             event,
             by: "arn:aws:iam::111122223333:root",
             of: RouterScene.a,

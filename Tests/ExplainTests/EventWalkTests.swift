@@ -1,3 +1,4 @@
+import Assembly
 import Authorization
 import EventModel
 import MemoryPorts
@@ -7,6 +8,7 @@ import Testing
 @testable import Explain
 @testable import Router
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// Hypothetical events and explained decisions.
 @Suite struct EventWalkTests {
@@ -20,7 +22,7 @@ import Testing
     ) throws -> WalkStep {
         let text = #"{"source":"\#(source)","detail-type":"order","detail":{"n":1}}"#
         let event = try HypotheticalEvent(Array(text.utf8), from: account, region: "us-east-1", now: scene.shard.now)
-        return scene.router.simulate(event, by: "arn:aws:iam::\(account):root", of: account, to: bus)
+        return scene.parts.explainer.simulate(event, by: "arn:aws:iam::\(account):root", of: account, to: bus)
     }
 
     @Test func theTreeCrossesAccountsAndDeliversNothing() throws {
@@ -91,7 +93,7 @@ import Testing
             region: "us-east-1",
             now: scene.shard.now
         )
-        var walk = EventWalk(router: scene.router, maximumSteps: 3)
+        var walk = EventWalk(explainer: scene.parts.explainer, maximumSteps: 3)
         let step = walk.put(event, by: "arn:aws:iam::111122223333:root", of: RouterScene.a, to: scene.bus())
         #expect(step.next.map(\.outcome) == [.matched, .matched, .matched, .cutOff])
     }
@@ -114,7 +116,7 @@ import Testing
         scene.putPolicy(policy, on: orders)
         var question = AccessQuestion(principal: "111122223333", action: "events:PutEvents", resource: orders.arn)
         question.context = [("events:source", ["shop"])]
-        let refused = try scene.router.explain(question)
+        let refused = try scene.parts.explainer.explain(question)
         #expect(
             refused.lines == [
                 "refused: no resource-based policy allows it",
@@ -125,15 +127,17 @@ import Testing
         #expect(refused.statement?.policy == "resource")
         #expect(refused.statement?.sid == "shop")
         question.context = [("events:source", ["web"])]
-        #expect(try scene.router.explain(question).verdict == .allowed)
+        #expect(try scene.parts.explainer.explain(question).verdict == .allowed)
         let service = AccessQuestion(principal: "events.amazonaws.com", action: "sqs:SendMessage", resource: "*")
-        #expect(throws: AccessQuestion.Fault.self) { try scene.router.explain(service) }
+        #expect(throws: AccessQuestion.Fault.self) { try scene.parts.explainer.explain(service) }
         let role = AccessQuestion(
             principal: "arn:aws:sts::111122223333:assumed-role/r/s",
             action: "events:PutEvents",
             resource: scene.bus().arn
         )
-        #expect(try scene.router.explain(role).lines == ["allowed: the caller's side is not limited by policies"])
+        #expect(
+            try scene.parts.explainer.explain(role).lines == ["allowed: the caller's side is not limited by policies"]
+        )
     }
 }
 

@@ -1,9 +1,13 @@
+import Assembly
 import EventModel
+import MemoryNode
 import MemoryPorts
 import StorePorts
 import Testing
 
+@testable import Arrivals
 @testable import Explain
+@testable import History
 @testable import Router
 @testable import RouterTestSupport
 
@@ -13,7 +17,7 @@ import Testing
     private let memory = MemoryHistory(mostFound: 256) { HistoryKey.visit($0, $1) }
     private let function = "arn:aws:lambda:us-east-1:\(RouterScene.a):function:f"
 
-    init() { scene.router.history = EventHistory(memory, clock: scene.router.clock) }
+    init() { scene.use { [memory] in $0.history = memory } }
 
     private func put(to arn: String) throws -> String {
         let policy: JSONObject = ["RetryPolicy": .object(["MaximumRetryAttempts": .integer(0)])]
@@ -25,7 +29,7 @@ import Testing
     private func expectWaiting(_ id: String, _ kind: EventStory.Cause.Kind = .nodeProblem, because text: String) {
         scene.shard.advance(by: .seconds(300))
         var cause: EventStory.Cause?
-        scene.router.story(of: id) { cause = $0.cause }
+        scene.parts.explainer.story(of: id) { cause = $0.cause }
         scene.shard.run()
         #expect(cause?.kind == kind && cause?.text.contains(text) == true, "\(cause?.text ?? "")")
         #expect(scene.book(scene.bus()).waiting == 1 && scene.book(scene.bus()).failedAttempts == 0)
@@ -40,11 +44,12 @@ import Testing
     }
 
     @Test(arguments: [false, true]) func onlyAFitLeaderRefusesForGood(isCorrected: Bool) throws {
-        scene.router.context.unfitCause = { "settings" }
+        var cause: String? = "settings"
+        scene.use { $0.fitness = { cause } }
         let id = try put(to: "arn:aws:sqs:us-east-1:\(RouterScene.a):q")
         expectWaiting(id, because: "unfit (settings)")
         if isCorrected { scene.createQueue("q") }
-        scene.router.context.unfitCause = { nil }
+        cause = nil
         scene.shard.advance(by: .seconds(30))
         #expect(scene.book(scene.bus()).waiting == 0 && scene.book(scene.bus()).delivered == (isCorrected ? 1 : 0))
     }

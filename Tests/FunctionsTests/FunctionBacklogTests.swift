@@ -1,7 +1,9 @@
+import Assembly
 import EventModel
 import MemoryPorts
 import Testing
 
+@testable import Explain
 @testable import Functions
 @testable import Router
 @testable import RouterTestSupport
@@ -26,7 +28,7 @@ import Testing
         for _ in 0..<2 { scene.put("shop") }
         scene.shard.advance(by: .seconds(5))
         var overview: Overview?
-        scene.router.overview { overview = $0 }
+        scene.parts.explainer.overview { overview = $0 }
         scene.shard.run()
         let found = try #require(overview)
         #expect(!found.targets.contains { $0.account == RouterScene.b })

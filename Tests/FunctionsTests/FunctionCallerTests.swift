@@ -1,3 +1,4 @@
+import Assembly
 import Delivery
 import EventModel
 import MemoryPorts
@@ -21,7 +22,7 @@ import Testing
     ) -> ScriptedHTTPClient {
         let client = ScriptedHTTPClient(clock: scene.shard, script: script)
         scene.putRule("r", pattern: #"{"source":["shop"]}"#, on: scene.bus(), targets: [(function.arn, [:])])
-        let caller = FunctionCaller(router: scene.router, client: client)
+        let caller = FunctionCaller(functions: scene.parts.functions, client: client)
         let url = "http://f.test:9000/run"
         caller.start([FunctionURL(function, url: url, timeout: timeout, concurrency: concurrency)])
         scene.shard.run()
@@ -42,7 +43,7 @@ import Testing
         #expect(client.sent.count == 3)
         #expect(client.sent.allSatisfy { $0.request.target == "/run" && $0.request.method == "POST" })
         #expect(scene.book(scene.bus()).delivered == 3)
-        #expect(scene.router.function(function) != nil)
+        #expect(scene.parts.functions.function(function) != nil)
     }
 
     @Test(arguments: [
@@ -72,10 +73,12 @@ import Testing
         let account = try #require(AccountID("777788889999"))
         let foreign = FunctionAddress(region: "us-east-1", account: account, name: "f")
         let client = ScriptedHTTPClient(clock: scene.shard, script: { _ in answer(200, "") })
-        FunctionCaller(router: scene.router, client: client).start([FunctionURL(foreign, url: "http://f.test:9000/run")]
+        FunctionCaller(functions: scene.parts.functions, client: client).start([
+            FunctionURL(foreign, url: "http://f.test:9000/run")
+        ]
         )
         scene.shard.advance(by: .seconds(30))
-        #expect(scene.router.function(foreign) == nil)
+        #expect(scene.parts.functions.function(foreign) == nil)
     }
 
     /// A host that is off refuses nothing: the attempt to connect takes too long.
@@ -223,14 +226,14 @@ import Testing
     @Test func aFunctionIsNotServedUntilItsURLAnswersAgain() {
         var isDown = true
         _ = begin { _ in answer(isDown ? 503 : 200, "") }
-        #expect(scene.router.functions.isServed(function))
+        #expect(scene.parts.functions.workers.isServed(function))
         scene.put("shop")
-        #expect(!scene.router.functions.isServed(function))
-        let reason = scene.router.functions.whyUnserved(FunctionReference(function))
+        #expect(!scene.parts.functions.workers.isServed(function))
+        let reason = scene.parts.functions.workers.whyUnserved(FunctionReference(function))
         #expect(reason == "The URL of the function fails: f.test:9000 responded with status 503")
         isDown = false
         scene.shard.advance(by: .seconds(30))
-        #expect(scene.router.functions.isServed(function))
+        #expect(scene.parts.functions.workers.isServed(function))
     }
 
     @Test func aServiceThatRefusesEachRequestGetsFewCalls() {

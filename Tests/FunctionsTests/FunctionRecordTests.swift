@@ -5,6 +5,7 @@ import Testing
 
 @testable import Router
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// The stored format of functions.
 @Suite struct FunctionRecordTests {

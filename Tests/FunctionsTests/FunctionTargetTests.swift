@@ -1,3 +1,4 @@
+import Assembly
 import Delivery
 import EventModel
 import Explain
@@ -9,6 +10,7 @@ import Testing
 @testable import Functions
 @testable import Router
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// Functions as targets of rules, and invocations that callers leave to the cell.
 @Suite struct FunctionTargetTests {
@@ -26,7 +28,7 @@ import Testing
         var found: Invocation?
         let wait = Duration.seconds(3)
         let request = WorkerRequest(function ?? self.function, worker: "w", timeout: .seconds(5), wait: wait)
-        _ = scene.router.functions.next(request) { found = $0 }
+        _ = scene.parts.functions.workers.next(request) { found = $0 }
         scene.shard.advance(by: .seconds(4))
         return found
     }
@@ -34,7 +36,7 @@ import Testing
     private func report(_ scene: RouterScene, _ invocation: Invocation?, error: String? = nil) {
         let outcome = error.map { InvocationOutcome.failed(Array($0.utf8)) } ?? .succeeded([])
         let id = invocation?.requestID ?? ""
-        #expect(scene.router.functions.report(outcome, of: id, by: "w", function: function))
+        #expect(scene.parts.functions.workers.report(outcome, of: id, by: "w", function: function))
         scene.shard.run()
     }
 
@@ -86,7 +88,7 @@ import Testing
         }
         var found: Invocation?
         let request = WorkerRequest(function, worker: "w", timeout: .seconds(5), wait: .seconds(20))
-        _ = scene.router.functions.next(request) { found = $0 }
+        _ = scene.parts.functions.workers.next(request) { found = $0 }
         scene.put("shop", detail: #"{"n":"good"}"#)
         let payload = try #require(found).payload
         #expect(String(decoding: payload, as: UTF8.self).contains("good"))
@@ -157,7 +159,7 @@ import Testing
         )
         permission.sourceARN = scene.bus().ruleARN("other")
         let reference = FunctionReference(function)
-        scene.router.addPermission(permission, to: reference, revision: nil) { _ in }
+        scene.parts.functions.addPermission(permission, to: reference, revision: nil) { _ in }
         scene.shard.run()
         scene.put("shop")
         #expect(scene.book(scene.bus()).dropped == 1)
@@ -169,7 +171,7 @@ import Testing
         scene.restart()
         permission.sid = "t"
         permission.sourceARN = scene.bus().ruleARN("*")
-        scene.router.addPermission(permission, to: reference, revision: nil) { _ in }
+        scene.parts.functions.addPermission(permission, to: reference, revision: nil) { _ in }
         scene.shard.run()
         _ = next(scene)
         scene.put("shop")
@@ -186,7 +188,7 @@ import Testing
             action: "lambda:InvokeFunction",
             principal: "events.amazonaws.com"
         )
-        scene.router.addPermission(permission, to: FunctionReference(foreign), revision: nil) { _ in }
+        scene.parts.functions.addPermission(permission, to: FunctionReference(foreign), revision: nil) { _ in }
         scene.shard.run()
         _ = next(scene, of: foreign)
         scene.put("shop")
@@ -197,12 +199,16 @@ import Testing
         let scene = RouterScene()
         var isAccepted = false
         let reference = FunctionReference(function, qualifier: "PROD")
-        scene.router.accept(Array("7".utf8), for: reference) { result in isAccepted = (try? result.get()) != nil }
+        scene.parts.functions.accept(Array("7".utf8), for: reference) { result in
+            isAccepted = (try? result.get()) != nil
+        }
         scene.shard.run()
         #expect(!isAccepted)
-        scene.router.ensureFunction(function) { _ in }
+        scene.parts.functions.ensureFunction(function) { _ in }
         scene.shard.run()
-        scene.router.accept(Array("7".utf8), for: reference) { result in isAccepted = (try? result.get()) != nil }
+        scene.parts.functions.accept(Array("7".utf8), for: reference) { result in
+            isAccepted = (try? result.get()) != nil
+        }
         scene.shard.run()
         #expect(isAccepted)
         scene.restart()
@@ -212,11 +218,11 @@ import Testing
         report(scene, invocation)
         #expect(scene.book(scene.bus()).waiting == 0)
         // The target revision stays for further invocations, and goes with the function.
-        let key = try #require(scene.router.function(function)?.invocations)
+        let key = try #require(scene.parts.functions.function(function)?.invocations)
         #expect(scene.router.catalog.state.revision(key) != nil)
-        scene.router.deleteFunction(function) { _ in }
+        scene.parts.functions.deleteFunction(function) { _ in }
         scene.shard.run()
-        #expect(scene.router.function(function) == nil)
+        #expect(scene.parts.functions.function(function) == nil)
         #expect(scene.router.catalog.state.revision(key) == nil)
     }
 
@@ -230,7 +236,7 @@ import Testing
         )
         let caller = "arn:aws:iam::\(RouterScene.a):root"
         let outcome = {
-            let walk = scene.router.simulate(event, by: caller, of: RouterScene.a, to: scene.bus())
+            let walk = scene.parts.explainer.simulate(event, by: caller, of: RouterScene.a, to: scene.bus())
             return walk.next.first?.next.first?.outcome
         }
         #expect(outcome() == .waiting)

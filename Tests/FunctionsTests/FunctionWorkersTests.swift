@@ -1,5 +1,6 @@
 import EventModel
 import MemoryPorts
+import Router
 import SansIO
 import Testing
 
@@ -29,7 +30,12 @@ import Testing
         settings.accountBytes = 16 << 10
         settings.totalBytes = 32 << 10
         settings.workersPerAccount = 3
-        workers = FunctionWorkers(clock: shard, settings: settings) { [log] in log.paused.contains($0) }
+        workers = FunctionWorkers(
+            clock: shard,
+            settings: settings,
+            catalog: RouterScene().router.catalog,
+            roleID: { _ in nil }
+        ) { [log] in log.paused.contains($0) }
     }
 
     private func invoke(_ id: String, _ function: FunctionAddress? = nil, bytes: Int = 1) -> InvocationRefusal? {

@@ -1,3 +1,4 @@
+import Assembly
 import EventModel
 import MemoryPorts
 import Testing
@@ -18,11 +19,11 @@ import Testing
         for outcome in [InvocationOutcome.failed(Array("{}".utf8)), .succeeded([])] {
             var found: Invocation?
             let request = WorkerRequest(function, worker: "w", timeout: .seconds(5), wait: .seconds(20))
-            _ = scene.router.functions.next(request) { found = $0 }
+            _ = scene.parts.functions.workers.next(request) { found = $0 }
             scene.shard.advance(by: .seconds(4))
             let invocation = try #require(found)
             payloads.append(String(decoding: invocation.payload, as: UTF8.self))
-            _ = scene.router.functions.report(outcome, of: invocation.requestID, by: "w", function: function)
+            _ = scene.parts.functions.workers.report(outcome, of: invocation.requestID, by: "w", function: function)
             scene.shard.run()
         }
         #expect(payloads == ["1", "2"])

@@ -1,4 +1,6 @@
+import Assembly
 import EventModel
+import MemoryNode
 import MemoryPorts
 import Queues
 import SansIO
@@ -23,7 +25,7 @@ final class EndpointScene {
 
     let scene: RouterScene
     let client: ScriptedHTTPClient
-    var endpoints: Endpoints { scene.router.endpoints }
+    var endpoints: Endpoints { scene.parts.outbound.endpoints }
     var requests: [HTTPClientRequest] { client.sent.map(\.request) }
 
     static let basic = #"{"BasicAuthParameters":{"Username":"ann","Password":"s3cret word"}}"#
@@ -36,7 +38,7 @@ final class EndpointScene {
     ) {
         scene = RouterScene(settings: settings)
         client = ScriptedHTTPClient(clock: scene.shard, script: script)
-        scene.router.clients = TargetClients(client)
+        scene.use { [client] in $0.clients = TargetClients(client) }
         scene.router.sealer = Sealer()
         scene.createQueue("dead")
     }

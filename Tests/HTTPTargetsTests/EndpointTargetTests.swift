@@ -3,6 +3,7 @@ import MemoryPorts
 import SansIO
 import Testing
 
+@testable import Arrivals
 @testable import HTTPTargets
 @testable import Router
 @testable import RouterTestSupport

@@ -12,6 +12,7 @@ import Testing
         var answers = [HTTPResponse(status: 500), HTTPResponse(status: 200)]
         let bench = EndpointScene { _ in .response(answers.removeFirst()) }
         let spans = bench.scene.trace()
+        bench.scene.router.sealer = EndpointScene.Sealer()
         bench.connect()
         bench.putRule()
         bench.scene.put(traceparent: RouterScene.traceparent)

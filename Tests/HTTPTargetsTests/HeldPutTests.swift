@@ -5,9 +5,11 @@ import SansIO
 import StorePorts
 import Testing
 
+@testable import Arrivals
 @testable import HTTPTargets
 @testable import Router
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// Callers wait for a moment while an endpoint of their account gets events faster than it takes them (architecture §11).
 @Suite struct HeldPutTests {

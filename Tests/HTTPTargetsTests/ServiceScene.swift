@@ -1,8 +1,11 @@
+import Assembly
 import EventModel
+import MemoryNode
 import MemoryPorts
 import Queues
 import SansIO
 
+@testable import Arrivals
 @testable import HTTPTargets
 @testable import Router
 @testable import RouterTestSupport
@@ -29,14 +32,14 @@ final class ServiceScene {
 
     init(script: @escaping (HTTPClientRequest) -> ScriptedHTTPClient.Reply = { _ in ok }) {
         client = ScriptedHTTPClient(clock: scene.shard, script: script)
-        scene.router.clients = TargetClients(client)
+        scene.use { [client] in $0.clients = TargetClients(client) }
         use(ServiceDirectory.names)
         scene.createQueue("dead")
     }
 
     /// Uses one endpoint for these services.
     func use(_ services: [String], regions: Set<String> = [], users: Set<AccountID> = [RouterScene.a]) {
-        scene.router.services = ServiceDirectory([
+        scene.parts.outbound.services = ServiceDirectory([
             ServiceEndpoint(
                 account: RouterScene.a,
                 services: Set(services),

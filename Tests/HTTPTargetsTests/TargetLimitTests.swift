@@ -8,6 +8,7 @@ import Testing
 @testable import HTTPTargets
 @testable import Router
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// Targets that multiply the size of an event. The scenes store targets unchecked, as an earlier release may have.
 @Suite struct TargetLimitTests {

@@ -1,6 +1,8 @@
 import AccountMigration
+import Assembly
 import Cluster
 import EventModel
+import MemoryNode
 import PeerProtocol
 import Queues
 import Router
@@ -61,17 +63,17 @@ final class AccountMoveScene {
     init(seed: UInt64 = 1) {
         peers = PeerScene(seed: seed)
         keepers = (0..<3).map { Keeper(self, $0) }
-        peers.onBoot = { [unowned self] index, cell in
-            let moves = cell.router.moves
-            moves.keeper = keepers[index]
-            moves.findCell = { [unowned self] name in
-                let found = (0..<3).first { name == "c\($0)" }
-                guard let found, let identity = NodeIdentity(uri: PeerScene.uri(found)) else {
-                    return .failure(MoveFault("no cell \(name) is known"))
+        peers.use { [unowned self] index, environment in
+            environment.identities = keepers[index]
+            environment.cells = { [unowned self] name in
+                guard let found = (0..<3).first(where: { name == "c\($0)" }) else { return nil }
+                return NodeIdentity(uri: PeerScene.uri(found)).map {
+                    PeerNode(identity: $0, endpoint: peers.machines[found].endpoint)
                 }
-                return .success(PeerNode(identity: identity, endpoint: peers.machines[found].endpoint))
             }
-            moves.onHostingChange = { [unowned self, unowned cell] in
+        }
+        peers.onBoot = { [unowned self] index, cell in
+            cell.parts.moves.onHostingChange = { [unowned self, unowned cell] in
                 peers.claim(cell.router.catalog.state.accounts, by: index)
             }
         }
@@ -94,7 +96,7 @@ final class AccountMoveScene {
         }
     }
 
-    func begin() throws { try peers.cell(0).router.moves.move(a, to: "c1") }
+    func begin() throws { try peers.cell(0).parts.moves.move(a, to: "c1") }
 
     /// Begins the move, and runs until nobody serves the account.
     func freeze() throws {
@@ -102,7 +104,7 @@ final class AccountMoveScene {
         for _ in 0..<100 where !hosts.isEmpty { peers.run(.milliseconds(10)) }
     }
 
-    var status: AccountMoves.Status? { peers.cell(0).router.moves.status(of: a) }
+    var status: AccountMoves.Status? { peers.cell(0).parts.moves.status(of: a) }
 
     /// The cells that serve the account.
     var hosts: [Int] {

@@ -1,8 +1,10 @@
 import AccountMigration
+import Assembly
 import Cluster
 import EventModel
 import Functions
 import HTTPTargets
+import MemoryNode
 import MemoryPorts
 import PeerProtocol
 import Queues
@@ -86,27 +88,27 @@ import Testing
         var change = Endpoints.ConnectionChange()
         change.authorization = .basic
         change.parameters = try JSONValue(parsing: #"{"BasicAuthParameters":{"Username":"u","Password":"p"}}"#).object
-        scene.peers.cell(0).router.endpoints.createConnection(key, change) { _ in }
+        scene.peers.cell(0).parts.outbound.endpoints.createConnection(key, change) { _ in }
         scene.peers.run(.seconds(1))
-        let before = try #require(scene.peers.cell(0).router.endpoints.connection(key))
+        let before = try #require(scene.peers.cell(0).parts.outbound.endpoints.connection(key))
         try scene.begin()
         scene.peers.run(.seconds(60))
         #expect(scene.status?.isMoved == true, "\(scene.status?.text ?? "")")
-        let after = scene.peers.cell(1).router.endpoints.connection(key)
+        let after = scene.peers.cell(1).parts.outbound.endpoints.connection(key)
         #expect(after?.uuid == before.uuid && after?.state == .authorized)
         #expect(sealers[0].secrets.count == 1 && sealers[0].secrets == sealers[1].secrets)
-        #expect(scene.peers.cell(0).router.endpoints.connection(key) == nil)
+        #expect(scene.peers.cell(0).parts.outbound.endpoints.connection(key) == nil)
     }
 
     /// Nothing can be noted about a connection while its account moves.
     @Test func aConnectionThatWaitsForItsFirstTokenGetsItInTheNewCell() throws {
         let scene = AccountMoveScene()
-        for index in 0..<2 { scene.peers.cell(index).router.sealer = Sealer("c\(index)") }
         // Only the new cell reaches the authorization server.
         let client = ScriptedHTTPClient(clock: scene.peers.machines[1]) { _ in
             .response(HTTPResponse(status: 200, body: Array(#"{"access_token":"t"}"#.utf8)))
         }
-        scene.peers.cell(1).router.clients = TargetClients(client)
+        scene.peers.use { if $0 == 1 { $1.clients = TargetClients(client) } }
+        for index in 0..<2 { scene.peers.cell(index).router.sealer = Sealer("c\(index)") }
         let key = ResourceKey(.connection, region: "us-east-1", account: scene.a, name: "c")
         var change = Endpoints.ConnectionChange()
         change.authorization = .oauth
@@ -115,13 +117,13 @@ import Testing
                 "AuthorizationEndpoint": "https://auth.example.com/token"}}
             """#
         change.parameters = try JSONValue(parsing: parameters).object
-        scene.peers.cell(0).router.endpoints.createConnection(key, change) { _ in }
+        scene.peers.cell(0).parts.outbound.endpoints.createConnection(key, change) { _ in }
         scene.peers.run(.seconds(1))
-        #expect(scene.peers.cell(0).router.endpoints.connection(key)?.state == .authorizing)
+        #expect(scene.peers.cell(0).parts.outbound.endpoints.connection(key)?.state == .authorizing)
         try scene.begin()
         scene.peers.run(.seconds(60))
         #expect(scene.status?.isMoved == true, "\(scene.status?.text ?? "")")
-        #expect(scene.peers.cell(1).router.endpoints.connection(key)?.state == .authorized)
+        #expect(scene.peers.cell(1).parts.outbound.endpoints.connection(key)?.state == .authorized)
     }
 
     /// Handlers tell by the id what they have done already.
@@ -131,7 +133,7 @@ import Testing
         var ids: [String] = []
         func next(on index: Int) {
             let request = WorkerRequest(function, worker: "w", timeout: .seconds(900), wait: .seconds(20))
-            _ = scene.peers.cell(index).router.functions.next(request) { invocation in
+            _ = scene.peers.cell(index).parts.functions.workers.next(request) { invocation in
                 if let invocation { ids.append(invocation.requestID) }
             }
             scene.peers.run(.seconds(10))
@@ -171,7 +173,7 @@ import Testing
         scene.send(20)
         try scene.begin()
         scene.peers.run(.milliseconds(300))
-        try scene.peers.cell(0).router.moves.undo(scene.a)
+        try scene.peers.cell(0).parts.moves.undo(scene.a)
         scene.send(20)
         scene.peers.run(.seconds(120))
         #expect(scene.status?.isOver == true && scene.status?.isMoved == false)
@@ -179,7 +181,7 @@ import Testing
         #expect(scene.peers.cell(1).router.queues.count(of: scene.a) == 0)
         let found = scene.differences(on: 0)
         #expect(found.missing.isEmpty && found.repeated.isEmpty)
-        #expect(throws: MoveFault.self) { try scene.peers.cell(0).router.moves.undo(scene.a) }
+        #expect(throws: MoveFault.self) { try scene.peers.cell(0).parts.moves.undo(scene.a) }
     }
 
     /// Otherwise a key that is deactivated while messages are copied would be active again in the new cell.
@@ -280,7 +282,7 @@ import Testing
         scene.peers.cell(1).router.isDraining = true
         scene.peers.run(.seconds(10))
         #expect(scene.hosts == [])
-        try scene.peers.cell(0).router.moves.undo(scene.a)
+        try scene.peers.cell(0).parts.moves.undo(scene.a)
         scene.peers.run(.seconds(10))
         #expect(scene.hosts == [0])
         #expect(scene.status?.isOver == true && scene.status?.isMoved == false)

@@ -1,5 +1,6 @@
 import AccountMigration
 import Archiving
+import Assembly
 import EventModel
 import MemoryPorts
 import PeerProtocol
@@ -20,7 +21,7 @@ import Testing
         let scene = AccountMoveScene(seed: seed)
         var change = ArchiveChange()
         change.retentionDays = 5
-        scene.peers.cell(0).router.createArchive(Self.address, of: scene.peers.bus(scene.a), change) { _ in }
+        scene.peers.cell(0).parts.archives.createArchive(Self.address, of: scene.peers.bus(scene.a), change) { _ in }
         scene.peers.run(.milliseconds(50))
         return scene
     }
@@ -97,7 +98,7 @@ import Testing
         scene.peers.put("new", by: scene.a, on: 1)
         scene.peers.run(.seconds(15))
         let router = scene.peers.cell(1).router
-        #expect(router.condition(of: own, at: Self.address).isEnabled)
+        #expect(scene.peers.cell(1).parts.archives.condition(of: own, at: Self.address).isEnabled)
         let found = try numbers(scene, on: 1)
         #expect(found.count == 203 && Set(found).isSuperset(of: (0..<200).map(String.init)))
         #expect(Set(found).isSuperset(of: ["live", "gathered", "new"]))
@@ -138,13 +139,13 @@ import Testing
         )
         request.rate = 10
         let replay = ReplayAddress(region: "us-east-1", account: scene.a, name: "again")
-        scene.peers.cell(0).router.replays.start(request, at: replay) { _ in }
+        scene.peers.cell(0).parts.replays.start(request, at: replay) { _ in }
         scene.peers.run(.seconds(8))
         try scene.begin()
         scene.peers.run(.seconds(120))
         #expect(scene.status?.isMoved == true, "\(scene.status?.text ?? "")")
-        #expect(scene.peers.cell(0).router.replays[replay] == nil)
-        #expect(scene.peers.cell(1).router.replays[replay]?.state == .completed)
+        #expect(scene.peers.cell(0).parts.replays[replay] == nil)
+        #expect(scene.peers.cell(1).parts.replays[replay]?.state == .completed)
         var ids: [String: Set<String>] = [:]
         for message in scene.peers.drain(scene.a, on: 1) {
             let event = try #require(try JSONValue(parsing: message.content.body).object)
@@ -163,7 +164,7 @@ import Testing
         let request = ReplayRequest(archive: Self.address, from: .zero, before: .distantFuture, bus: bus)
         let replay = ReplayAddress(region: "us-east-1", account: scene.a, name: "late")
         var outcome: Result<Replay, CatalogError>?
-        scene.peers.cell(0).router.replays.start(request, at: replay) { outcome = $0 }
+        scene.peers.cell(0).parts.replays.start(request, at: replay) { outcome = $0 }
         #expect(outcome == .failure(.invalid("Account \(scene.a) is moving.")))
     }
 

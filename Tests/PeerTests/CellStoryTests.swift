@@ -1,5 +1,7 @@
+import Assembly
 import EventModel
 import Explain
+import MemoryNode
 import MemoryPorts
 import Router
 import SansIO
@@ -19,10 +21,7 @@ import Testing
         scene.addCell([a])
         scene.addCell([b])
         let other = MemoryHistory { HistoryKey.visit($0, $1) }
-        for (index, history) in [memory, other].enumerated() {
-            let router = scene.cell(index).router
-            router.history = EventHistory(history, clock: router.clock)
-        }
+        scene.use { [memory] in $1.history = [memory, other][$0] }
         let actions = #"["events:PutEvents","events:DescribeRule"]"#
         let statement =
             #"{"Effect":"Allow","Principal":{"AWS":"\#(a)"},"Action":\#(actions),"Resource":"\#(scene.bus(b).arn)"}"#
@@ -45,7 +44,7 @@ import Testing
         }
         scene.run(.seconds(2))
         var found: EventStory?
-        scene.cell(0).router.story(of: id) { found = $0 }
+        scene.cell(0).parts.explainer.story(of: id) { found = $0 }
         scene.run(.seconds(4))
         return try #require(found)
     }
@@ -112,10 +111,9 @@ import Testing
         scene.forward(a, on: 0, to: b)
         scene.collect(b, on: 1)
         let spans = Spans()
-        for index in 0...1 {
-            let router = scene.cell(index).router
-            let time = { [unowned router] in router.now.milliseconds * 1_000_000 }
-            router.tracer = Tracer(seed: UInt64(index), time: time) { spans.all[index].append($0) }
+        scene.use { index, environment in
+            let time = { [clock = environment.clock] in clock.now.milliseconds * 1_000_000 }
+            environment.tracer = Tracer(seed: UInt64(index), time: time) { spans.all[index].append($0) }
         }
         let header = "Root=1-5759e988-bd862e3fe1be46a994272793;Parent=53995c3f42cd8ad8;Sampled=1"
         let entry = PutEventsEntry(source: "test", detailType: "T", detail: Array("{}".utf8), traceHeader: header)

@@ -172,7 +172,7 @@ import Testing
         let store = scene.machines[1].store
         var largest = (record: 0, append: 0)
         store.onDurable = { records, _ in
-            let sizes = records.map(\.event.count)
+            let sizes = records.map(\.event.plaintextCount)
             largest = (max(largest.record, sizes.max() ?? 0), max(largest.append, sizes.reduce(0, +)))
         }
         let frames = try (0..<28).map { frame in

@@ -14,7 +14,8 @@ final class EarlierRelease: HTTPRequestHandler {
 
     func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
         guard request.target == PeerPath.move, request.body[2] > version else { return node.handle(request, reply) }
-        unread += 1
+        // The check before a move is JSON. It is refused too, but only frames count.
+        if request.body[0] != UInt8(ascii: "{") { unread += 1 }
         var answer = MoveAnswer(.refused, "version \(request.body[2]) of moves, not up to \(version)")
         answer.version = version
         reply.send(HTTPResponse(status: 200, body: answer.encoded))

@@ -1,7 +1,9 @@
+import Assembly
 import Authorization
 import Delivery
 import EventModel
 import Explain
+import MemoryNode
 import PeerProtocol
 import Queues
 import SansIO
@@ -9,6 +11,7 @@ import Simulation
 import Testing
 
 @testable import Router
+@testable import RuleCatalog
 
 /// What a node tells about buses of remote cells.
 @Suite struct ExplainRemoteTests {
@@ -17,10 +20,10 @@ import Testing
 
     private func openScene() -> PeerScene {
         let scene = PeerScene()
+        scene.use { if $0 == 0 { $1.cellDescription = { ["account \($0) is hosted by cell c1"] } } }
         scene.addCell([a])
         scene.addCell([b])
         scene.forward(a, on: 0, to: b)
-        scene.cell(0).router.describeCell = { ["account \($0) is hosted by cell c1"] }
         return scene
     }
 
@@ -28,7 +31,7 @@ import Testing
         let text = #"{"source":"test","detail-type":"T","detail":{}}"#
         let router = scene.cell(0).router
         let event = try HypotheticalEvent(Array(text.utf8), from: a, region: "us-east-1", now: router.now)
-        return router.simulate(event, by: "arn:aws:iam::\(a):root", of: a, to: bus)
+        return scene.cell(0).parts.explainer.simulate(event, by: "arn:aws:iam::\(a):root", of: a, to: bus)
     }
 
     @Test func aWalkSaysWhoDecidesWhatWaitsAndWhatWasSaidLast() throws {
@@ -90,7 +93,7 @@ import Testing
             action: "events:PutEvents",
             resource: scene.bus(b).arn
         )
-        let explanation = try scene.cell(0).router.explain(question)
+        let explanation = try scene.cell(0).parts.explainer.explain(question)
         #expect(
             explanation.lines == [
                 "the caller's side allows it; the policy of the bus is not known here",

@@ -6,6 +6,7 @@ import Testing
 
 @testable import Delivery
 @testable import Router
+@testable import RuleCatalog
 @testable import Simulation
 
 /// architecture §12: the real drivers under storms of faults. A checker that shares no code with them checks the promises of §2.

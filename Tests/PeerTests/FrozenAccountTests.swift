@@ -1,4 +1,5 @@
 import AccountMigration
+import Assembly
 import EventModel
 import Simulation
 import Testing
@@ -11,13 +12,13 @@ import Testing
 
     private func watch(_ scene: AccountMoveScene) -> Findings {
         let findings = Findings()
-        scene.peers.cell(0).router.moves.onFrozen = { findings.all.append($0) }
+        scene.peers.cell(0).parts.moves.onFrozen = { findings.all.append($0) }
         return findings
     }
 
     @Test func anAccountWhoseMoveWasInterruptedIsToldOfUntilItIsServed() throws {
         let scene = AccountMoveScene()
-        let moves = scene.peers.cell(0).router.moves
+        let moves = scene.peers.cell(0).parts.moves
         let findings = watch(scene)
         #expect(moves.frozen == [])
         try scene.freeze()
@@ -47,11 +48,11 @@ import Testing
         scene.peers.restart(0)
         let findings = watch(scene)
         scene.peers.run(.seconds(300))
-        #expect(scene.peers.cell(0).router.moves.frozen == [scene.a])
+        #expect(scene.peers.cell(0).parts.moves.frozen == [scene.a])
         #expect(findings.all.map(\.account) == [scene.a])
         scene.peers.restart(1)
         scene.peers.run(.seconds(400))
-        #expect(scene.peers.cell(0).router.moves.frozen == [] && scene.hosts == [1])
+        #expect(scene.peers.cell(0).parts.moves.frozen == [] && scene.hosts == [1])
     }
 
     @Test func aMoveThatGoesOnIsNotToldOf() throws {

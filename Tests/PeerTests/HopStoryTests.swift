@@ -1,5 +1,7 @@
+import Assembly
 import Cluster
 import EventModel
+import MemoryNode
 import MemoryPorts
 import PeerProtocol
 import Queues
@@ -18,9 +20,7 @@ import Testing
     private let scene = PeerScene()
 
     init() {
-        scene.onBoot = { _, cell in
-            cell.router.history = EventHistory(MemoryHistory { HistoryKey.visit($0, $1) }, clock: cell.router.clock)
-        }
+        scene.use { $1.history = MemoryHistory { HistoryKey.visit($0, $1) } }
     }
 
     private func cell(_ account: AccountID) -> Int { scene.hosted.firstIndex { $0.contains(account) } ?? 0 }
@@ -57,7 +57,7 @@ import Testing
 
     private func story(_ id: String, at account: AccountID = PeerScene.a) throws -> EventStory {
         var found: EventStory?
-        scene.cell(cell(account)).router.story(of: id) { found = $0 }
+        scene.cell(cell(account)).parts.explainer.story(of: id) { found = $0 }
         scene.run(.seconds(10))
         return try #require(found)
     }
@@ -199,7 +199,14 @@ import Testing
         scene.addCell([a])
         var limits = StorySearch.Limits()
         if isMemberDown { limits.missing = ["n2"] }
-        let cause = StoryCause(router: scene.cell(0).router, arrivals: [], limits: limits, id: "d-1", isForPeer: true)
+        let cause = StoryCause(
+            router: scene.cell(0).router,
+            pollers: scene.cell(0).parts.pollers,
+            arrivals: [],
+            limits: limits,
+            id: "d-1",
+            isForPeer: true
+        )
         #expect(!cause.find().cause.text.contains("d-1"))
     }
 
@@ -207,7 +214,7 @@ import Testing
         chain(readers: [a, b])
         let sender = try #require(Asker(principal: "arn:aws:iam::\(b):root"))
         let question = HopQuestion(id: put(), place: scene.bus(c).arn, sender: sender)
-        let responder = HopResponder(scene.cell(2).router)
+        let responder = HopResponder(scene.cell(2).parts.explainer)
         var statuses: [EventStory.Hop.Status] = []
         for _ in 0..<20 { responder.report(question) { statuses.append($0.status) } }
         scene.run(.seconds(2))

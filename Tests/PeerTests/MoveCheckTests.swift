@@ -1,18 +1,24 @@
-import AccountMigration
+import Assembly
 import Cluster
 import EventModel
 import Router
 import Simulation
 import Testing
 
+@testable import AccountMigration
+
 /// The receiver of a move must have the settings that the account needs.
 @Suite struct MoveCheckTests {
     private let scene = AccountMoveScene()
 
-    private func moves(_ index: Int) -> AccountMoves { scene.peers.cell(index).router.moves }
+    private func moves(_ index: Int) -> AccountMoves { scene.peers.cell(index).parts.moves }
 
     private func accept(_ regions: [String], on index: Int) {
-        moves(index).requirements = [.regions(regions, scene.peers.cell(index).router)]
+        scene.peers.adjust = { [former = scene.peers.adjust] cell, plan in
+            former(cell, &plan)
+            if cell == index { plan.regions = regions }
+        }
+        scene.peers.restartAll()
     }
 
     private func check() throws -> MoveFindings {
@@ -42,9 +48,12 @@ import Testing
     }
 
     @Test func aRequirementThatTheReceiverDoesNotKnowIsAWarning() throws {
-        accept(["us-east-1"], on: 0)
-        try scene.begin()
+        let future = CellRequirement("future", needs: { _ in ["on"] }) { _, _ in nil }
+        let router = scene.peers.cell(0).router
+        let later = AccountMoves(router, keeper: scene.keepers[0], requirements: [future], findCell: moves(0).findCell)
+        try later.move(scene.a, to: "c1")
         scene.peers.run(.seconds(30))
-        #expect(scene.hosts == [1] && scene.status?.warnings.joined().contains("could not be checked") == true)
+        #expect(scene.hosts == [1])
+        #expect(later.status(of: scene.a)?.warnings.joined().contains("could not be checked") == true)
     }
 }

@@ -4,6 +4,7 @@ import Simulation
 import Testing
 
 @testable import Router
+@testable import RuleCatalog
 
 /// An account that came to a cell before its buses, policies and rules.
 @Suite struct NewAccountTests {

@@ -1,3 +1,4 @@
+import Assembly
 import Authorization
 import EventModel
 import Explain
@@ -8,6 +9,7 @@ import Simulation
 import Testing
 
 @testable import Router
+@testable import RuleCatalog
 
 /// A policy that lets in an organization, for accounts of other cells (architecture §6).
 @Suite struct OrganizationTests {
@@ -128,22 +130,22 @@ import Testing
             action: "events:PutEvents",
             resource: scene.bus(b).arn
         )
-        let early = try scene.cell(1).router.explain(question)
+        let early = try scene.cell(1).parts.explainer.explain(question)
         #expect(!early.verdict.isAllowed)
         #expect(early.lines.last?.contains("is not known here yet") == true, "\(early.lines)")
         var asked: AccessExplanation?
-        try scene.cell(0).router.explain(question) { asked = $0 }
+        try scene.cell(0).parts.explainer.explain(question) { asked = $0 }
         scene.run(.seconds(4))
         #expect(asked?.verdict == .allowed, "the question carries the organization: \(asked?.lines ?? [])")
-        let late = try scene.cell(1).router.explain(question)
+        let late = try scene.cell(1).parts.explainer.explain(question)
         #expect(late.verdict == .allowed)
         #expect(late.lines.last?.contains("its cell states this, and the cell's certificate covers it") == true)
         let text = #"{"source":"test","detail-type":"T","detail":{}}"#
         let router = scene.cell(1).router
         let event = try HypotheticalEvent(Array(text.utf8), from: a, region: "us-east-1", now: router.now)
-        let step = router.simulate(event, by: "arn:aws:iam::\(a):root", of: a, to: scene.bus(b))
+        let step = scene.cell(1).parts.explainer.simulate(event, by: "arn:aws:iam::\(a):root", of: a, to: scene.bus(b))
         #expect(step.outcome == .accepted && step.reasons.contains { $0.contains("in organization o-1") })
-        let own = try router.explain(
+        let own = try scene.cell(1).parts.explainer.explain(
             AccessQuestion(principal: b.description, action: "events:PutEvents", resource: scene.bus(b).arn)
         )
         #expect(own.lines.last?.contains("Account \(b) is in no organization") == true, "\(own.lines)")

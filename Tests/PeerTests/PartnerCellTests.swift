@@ -1,3 +1,4 @@
+import Assembly
 import Cluster
 import EventModel
 import PeerProtocol
@@ -26,8 +27,7 @@ import Testing
         let scene = PeerScene(seed: seed)
         scene.peers.accountRate = eventsPerSecond
         scene.onBoot = { _, cell in
-            cell.router.installPartners()
-            cell.router.partners.registry = PartnerRegistry(["aws.partner/p": PeerScene.a])
+            cell.parts.partners.registry = PartnerRegistry(["aws.partner/p": PeerScene.a])
         }
         for account in [a, b, c] { scene.addCell([account]) }
         return scene
@@ -40,7 +40,7 @@ import Testing
         return try #require(value)
     }
 
-    private func service(_ scene: PeerScene, _ index: Int) -> PartnerService { scene.cell(index).router.partners }
+    private func service(_ scene: PeerScene, _ index: Int) -> PartnerService { scene.cell(index).parts.partners }
 
     private func state(_ scene: PeerScene, _ index: Int = 1) -> String? {
         service(scene, index).customers.describe(key.bus(of: [a, b, c][index]))?.state.name

@@ -6,6 +6,7 @@ import Explain
 import Functions
 import HTTPTargets
 import Membership
+import MemoryNode
 import PeerProtocol
 import Polling
 import Queues
@@ -38,6 +39,7 @@ final class PeerScene {
     var tellsAccounts = false
     /// Changes the plan of each cell before it starts.
     var adjust: (Int, inout ForwardingNode.Plan) -> Void = { _, _ in }
+    private var changes: [(Int, inout MemoryEnvironment) -> Void] = []
     private(set) var hosted: [Set<AccountID>] = []
     /// Called with each cell and its number before it starts.
     var onBoot: (Int, ForwardingNode) -> Void = { _, _ in }
@@ -75,20 +77,32 @@ final class PeerScene {
             plan.uplinks = uplinks
             plan.tellsAccounts = tellsAccounts
             plan.compressor = compressor
+            plan.prepare = { [unowned self] environment in
+                environment.onNotice = { [unowned self] in notices[index].append($0) }
+                for change in changes { change(index, &environment) }
+            }
             adjust(index, &plan)
             let cell = ForwardingNode(machine, plan, directory: directory)
-            cell.router.installHTTPTargets()
-            cell.router.installFunctions()
-            cell.router.installArchiving()
-            cell.router.installPolling()
-            cell.router.installExplain()
-            cell.router.notice = { [unowned self] in notices[index].append($0) }
             onBoot(index, cell)
             return cell
         }
         machine.start()
         run(.seconds(1))
         return index
+    }
+
+    /// Replaces ports of each cell, which restarts those that run.
+    func use(_ change: @escaping (Int, inout MemoryEnvironment) -> Void) {
+        changes.append(change)
+        restartAll()
+    }
+
+    func restartAll() {
+        for machine in machines {
+            machine.stop()
+            machine.start()
+        }
+        if !machines.isEmpty { run(.seconds(1)) }
     }
 
     static func uri(_ index: Int) -> String { "spiffe://\(trustDomain)/cell/c\(index)/node/n" }

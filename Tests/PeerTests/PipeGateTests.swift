@@ -4,6 +4,7 @@ import Simulation
 import Testing
 
 @testable import Router
+@testable import RuleCatalog
 
 @Suite struct PipeGateTests {
     @Test func staysClosedWhileTheAccountOfALocalBusMoves() throws {

@@ -8,7 +8,9 @@ import Simulation
 import StorePorts
 import Testing
 
+@testable import Arrivals
 @testable import Router
+@testable import RuleCatalog
 
 @Suite struct RecoveredDeliveryMoveTests {
     /// After a crash, the journal can lack the notes of deliveries whose messages were written.

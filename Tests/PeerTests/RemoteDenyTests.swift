@@ -1,3 +1,4 @@
+import Assembly
 import Authorization
 import EventModel
 import Explain
@@ -72,7 +73,7 @@ import Testing
         #expect("\(scene.notices[0])".contains("explicit deny"))
         let text = #"{"source":"s","detail-type":"t","detail":{}}"#
         let event = try HypotheticalEvent(Array(text.utf8), from: a, region: bus.region, now: router.now)
-        #expect(router.simulate(event, by: user.arn(in: a), of: a, to: bus).outcome == .refused)
+        #expect(scene.cell(0).parts.explainer.simulate(event, by: user.arn(in: a), of: a, to: bus).outcome == .refused)
     }
 
     /// No entry carries the region, so this holds for senders of every release.

@@ -1,3 +1,4 @@
+import Assembly
 import Authorization
 import EventModel
 import Explain
@@ -7,6 +8,7 @@ import Simulation
 import Testing
 
 @testable import Router
+@testable import RuleCatalog
 
 /// A simulation asks the remote cell, which checks the question like a real event, certificate included.
 @Suite struct RemoteQuestionTests {
@@ -41,7 +43,7 @@ import Testing
         let router = scene.cell(0).router
         let event = try HypotheticalEvent(Array(text.utf8), from: a, region: "us-east-1", now: router.now)
         var found: WalkStep?
-        router.simulate(event, by: "arn:aws:iam::\(a):root", of: a, to: bus) { found = $0 }
+        scene.cell(0).parts.explainer.simulate(event, by: "arn:aws:iam::\(a):root", of: a, to: bus) { found = $0 }
         scene.run(.seconds(4))
         return try #require(found)
     }
@@ -156,7 +158,7 @@ import Testing
     ) throws -> AccessExplanation {
         let question = AccessQuestion(principal: principal, action: action, resource: bus.arn, context: context)
         var found: AccessExplanation?
-        try scene.cell(0).router.explain(question) { found = $0 }
+        try scene.cell(0).parts.explainer.explain(question) { found = $0 }
         scene.run(.seconds(4))
         return try #require(found)
     }

@@ -1,4 +1,5 @@
 import Archiving
+import Assembly
 import Delivery
 import EventModel
 import Queues
@@ -21,7 +22,7 @@ import Testing
         scene.addCell([b])
         scene.collect(b, on: 1)
         let archive = ArchiveAddress(region: "us-east-1", account: a, name: "all")
-        scene.cell(0).router.createArchive(archive, of: scene.bus(a), ArchiveChange()) { _ in }
+        scene.cell(0).parts.archives.createArchive(archive, of: scene.bus(a), ArchiveChange()) { _ in }
         scene.run(.milliseconds(50))
         for number in 1...20 { scene.put("\(number)", by: a, on: 0) }
         scene.run(.seconds(1))
@@ -33,7 +34,7 @@ import Testing
         let bus = bus ?? scene.bus(b)
         var request = ReplayRequest(archive: archive, from: .zero, before: .distantFuture, bus: bus)
         request.rate = rate
-        scene.cell(0).router.replays.start(request, at: replay) { _ in }
+        scene.cell(0).parts.replays.start(request, at: replay) { _ in }
     }
 
     private func received(_ scene: PeerScene) -> Set<String> {
@@ -46,7 +47,7 @@ import Testing
         let scene = openScene()
         start(scene)
         scene.run(.seconds(10))
-        let refused = scene.cell(0).router.replays[replay]
+        let refused = scene.cell(0).parts.replays[replay]
         #expect(refused?.state == .failed && refused?.counts.refused == 20)
         #expect(received(scene).isEmpty)
     }
@@ -63,7 +64,7 @@ import Testing
         router.host([a])
         router.isDraining = false
         scene.run(.seconds(60))
-        #expect(router.replays[replay]?.state == .completed)
+        #expect(scene.cell(0).parts.replays[replay]?.state == .completed)
         #expect(received(scene) == Set((1...20).map(String.init)))
     }
 
@@ -75,11 +76,11 @@ import Testing
         scene.forward(a, on: 0, to: b)
         start(scene, to: scene.bus(a), rate: 10)
         scene.run(.seconds(30))
-        #expect(scene.cell(0).router.replays[replay]?.reason?.hasSuffix("is half full.") == true)
+        #expect(scene.cell(0).parts.replays[replay]?.reason?.hasSuffix("is half full.") == true)
         #expect((8..<16).contains(scene.book(a, on: 0).waiting))
         scene.restart(1)
         scene.run(.seconds(600))
-        #expect(scene.cell(0).router.replays[replay]?.state == .completed)
+        #expect(scene.cell(0).parts.replays[replay]?.state == .completed)
         #expect(received(scene) == Set((1...20).map(String.init)))
     }
 
@@ -91,7 +92,7 @@ import Testing
         scene.run(.seconds(5))
         scene.restart(1)
         scene.run(.seconds(60))
-        #expect(scene.cell(0).router.replays[replay]?.state == .completed)
+        #expect(scene.cell(0).parts.replays[replay]?.state == .completed)
         #expect(received(scene) == Set((1...20).map(String.init)))
     }
 }

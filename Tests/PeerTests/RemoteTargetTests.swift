@@ -1,4 +1,5 @@
 import AccountMigration
+import Assembly
 import Cluster
 import EventModel
 import Functions
@@ -10,7 +11,9 @@ import StorePorts
 import TestSupport
 import Testing
 
+@testable import Deduplication
 @testable import Router
+@testable import RuleCatalog
 @testable import Simulation
 
 /// Queues and functions of other cells under faults. `cross_account.py` has the outcomes that tenants see.
@@ -174,18 +177,19 @@ import Testing
     @Test func aLongInvocationRunsOnceWhileItsSenderRestarts() throws {
         let scene = twoCells()
         let function = FunctionAddress(region: "us-east-1", account: b, name: "f")
-        let router = scene.cell(1).router
         let permission = FunctionPermission(
             sid: "s",
             action: "lambda:InvokeFunction",
             principal: "events.amazonaws.com"
         )
-        router.addPermission(permission, to: FunctionReference(function), revision: nil) { _ in }
+        scene.cell(1).parts.functions.addPermission(permission, to: FunctionReference(function), revision: nil) { _ in }
         scene.putRule("out", on: scene.bus(a), of: 0, to: function.arn)
         var runs: [Invocation] = []
         for worker in ["1", "2"] {
             let request = WorkerRequest(function, worker: worker, timeout: .seconds(900), wait: .seconds(900))
-            _ = router.functions.next(request) { if let invocation = $0 { runs.append(invocation) } }
+            _ = scene.cell(1).parts.functions.workers.next(request) {
+                if let invocation = $0 { runs.append(invocation) }
+            }
         }
         scene.put("1", by: a, on: 0)
         scene.run(.seconds(60))
@@ -194,7 +198,7 @@ import Testing
         scene.run(.seconds(60))
         #expect(scene.book(a, on: 0).waiting == 1)
         let id = try #require(runs.first).requestID
-        #expect(router.functions.report(.succeeded([]), of: id, by: "1", function: function))
+        #expect(scene.cell(1).parts.functions.workers.report(.succeeded([]), of: id, by: "1", function: function))
         scene.run(.seconds(5))
         #expect(runs.count == 1 && scene.book(a, on: 0).delivered == 1)
     }
@@ -219,7 +223,7 @@ import Testing
         peers.run(.seconds(60))
         #expect(scene.hosts == [1], "\(scene.status?.text ?? "")")
         send(on: 1)
-        try peers.cell(1).router.moves.move(a, to: "c0")
+        try peers.cell(1).parts.moves.move(a, to: "c0")
         if !senderMoves { for _ in 0..<3 { send(on: 1) } }
         peers.run(.seconds(60))
         #expect(scene.hosts == [0])

@@ -15,7 +15,8 @@ import Testing
 
     /// Cell 0 hosts a; cell 1 is an edge and hosts b.
     private func openScene() -> PeerScene {
-        let scene = PeerScene()
+        // With this seed, the random moment of a renewal is not within the first second.
+        let scene = PeerScene(seed: 2)
         scene.addCell([a])
         scene.addCell([b], uplinkTo: [0])
         return scene

@@ -1,4 +1,5 @@
 import AccountMigration
+import Assembly
 import EventModel
 import PeerProtocol
 import Queues
@@ -141,7 +142,7 @@ import Testing
         scene.peers.cell(1).router.isDraining = true
         scene.peers.run(.seconds(120))
         #expect(scene.hosts == [])
-        try scene.peers.cell(0).router.moves.undo(scene.a)
+        try scene.peers.cell(0).parts.moves.undo(scene.a)
         scene.peers.run(.seconds(30))
         #expect(scene.hosts == [0])
         #expect(texts(scene, on: 0) == ["s 2026-01-15T13:00:00Z"])
@@ -155,7 +156,7 @@ import Testing
         for _ in 0..<5_000 where scene.status?.totals.schedules == 0 { scene.peers.run(.milliseconds(1)) }
         let copied = scene.status?.totals.schedules ?? 0
         #expect((1..<1_000).contains(copied), "the first pieces are on their way")
-        try scene.peers.cell(0).router.moves.undo(scene.a)
+        try scene.peers.cell(0).parts.moves.undo(scene.a)
         scene.peers.run(.seconds(60))
         #expect(scene.hosts == [0])
         #expect(count(scene) == [1_000, 0])
@@ -172,7 +173,7 @@ import Testing
             guard request.target == PeerPath.move, request.body.count > 3 else {
                 return handler.handle(request, reply)
             }
-            requests.append(request.body[3])
+            if request.body[0] != UInt8(ascii: "{") { requests.append(request.body[3]) }
             guard request.body[2] > 1 else { return handler.handle(request, reply) }
             let answer = MoveAnswer(.refused, "version 2 of moves, not 1")
             reply.send(HTTPResponse(status: 200, body: answer.encoded))

@@ -1,3 +1,4 @@
+import Encryption
 import EventModel
 import MemoryPorts
 import ServiceKit
@@ -9,7 +10,8 @@ import Testing
     @Test func anAccountDoesNotLeaveARecordBehind() throws {
         let scene = AccountMoveScene()
         let key = "rule/us-east-1/\(scene.a)/default/broken"
-        scene.peers.machines[0].store.configure([ConfigurationChange(key: key, value: Array("{".utf8))]) { _ in }
+        scene.peers.cell(0).router.encryption.configure([ConfigurationChange(key: key, value: Array("{".utf8))]) { _ in
+        }
         scene.peers.run(.seconds(1))
         scene.peers.crash(0)
         scene.peers.restart(0)

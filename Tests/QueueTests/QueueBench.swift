@@ -75,7 +75,8 @@ final class QueueBench {
     init(
         after previous: QueueBench? = nil,
         limits: QueueLimits = QueueLimits(),
-        quotas: Quotas = Quotas()
+        quotas: Quotas = Quotas(),
+        isStrict: Bool = false
     ) throws {
         let turns = previous?.turns ?? Turns()
         store = previous?.store ?? MemoryStore { turns.schedule($0) }
@@ -85,7 +86,14 @@ final class QueueBench {
         other = try #require(AccountID("444455556666"))
         ledger = AccountLedger(clock: clock)
         driver = QueueDriver(store: store, clock: clock, seed: 7, quotas: quotas, limits: limits, accounts: ledger)
-        service = QueueService(driver: driver, access: access, quotas: quotas, digest: BenchDigest())
+        service = QueueService(
+            driver: driver,
+            access: access,
+            quotas: quotas,
+            digest: BenchDigest(),
+            keys: nil,
+            isStrict: isStrict
+        )
         driver.load { _ in }
         turns.run()
     }

@@ -289,8 +289,8 @@ import Testing
 
     @Test(arguments: [false, true], [false, true])
     func anIncompleteEntryFailsTheBatchOnlyIfStrict(isStrict: Bool, hasGroup: Bool) throws {
-        let (bench, url) = try make()
-        bench.service.isStrict = isStrict
+        let bench = try QueueBench(isStrict: isStrict)
+        let url = try create(bench, name: "q.fifo")
         let valid: JSONValue = ["Id": "a", "MessageBody": "1", "MessageGroupId": "g", "MessageDeduplicationId": "1"]
         let other: JSONValue = [
             "Id": "b", "MessageBody": "2", hasGroup ? "MessageGroupId" : "MessageDeduplicationId": "x",

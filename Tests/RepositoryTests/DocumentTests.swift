@@ -115,7 +115,7 @@ import Testing
     /// A node has exactly the series that are declared.
     @Test func metricsAreDeclared() {
         var written: Set<String> = []
-        for file in Repository.sources where file.path.hasPrefix("Sources/Node/NodeRuntime/") {
+        for file in Repository.sources where file.path.hasPrefix("Sources/Node/AdminAPI/") {
             for (start, prefixes) in [
                 ("\"busbar_", ["busbar"]), ("\"process_", ["process"]),
                 ("\"\\(prefix)_", ["busbar", "busbar_peer_listener"]),

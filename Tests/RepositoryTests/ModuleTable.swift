@@ -58,7 +58,12 @@ enum ModuleTable {
         "ClientCredentials": process,
         "RootKeys": process,
         "FunctionHost": process.union(["CProcess"]),
-        "NodeRuntime": process.union(["CConsole", "ServiceLifecycle", "UnixSignals"]),
+        "NodeSupport": process,
+        "NodeCluster": process,
+        "Enrollment": process,
+        "AdminAPI": process.union(["WebConsole"]),
+        "NodeRuntime": process.union(["ServiceLifecycle", "UnixSignals"]),
+        "CellMember": process.union(["ServiceLifecycle", "UnixSignals"]),
         "busbar": process.union(["ArgumentParser", "ServiceLifecycle", "UnixSignals", "Yams"]),
     ]
 

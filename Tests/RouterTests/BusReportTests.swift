@@ -4,6 +4,7 @@ import Testing
 
 @testable import Router
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 @Suite struct BusReportTests {
     @Test func countersExistBeforeTheFirstEventAndOnlyForBusesThatExist() {

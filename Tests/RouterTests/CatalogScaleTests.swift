@@ -5,6 +5,7 @@ import Testing
 @testable import Authorization
 @testable import Router
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// What a change or a question costs does not depend on what others have in the catalog.
 @Suite struct CatalogScaleTests {

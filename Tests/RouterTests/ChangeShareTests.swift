@@ -6,6 +6,7 @@ import Router
 import Testing
 
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// Changes and move tasks of one account leave room and turns for the others.
 @Suite struct ChangeShareTests {

@@ -7,7 +7,9 @@ import Router
 import StorePorts
 import Testing
 
+@testable import Arrivals
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// Events across accounts, by policy (spec: patterns §6, control §7, §10).
 @Suite struct CrossAccountTests {

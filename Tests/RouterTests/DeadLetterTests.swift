@@ -5,8 +5,10 @@ import SansIO
 import StorePorts
 import Testing
 
+@testable import Arrivals
 @testable import Router
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// What operators do with dead letters.
 @Suite struct DeadLetterTests {

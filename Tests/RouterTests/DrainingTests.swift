@@ -4,7 +4,9 @@ import Queues
 import Router
 import Testing
 
+@testable import Arrivals
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// A node that takes nothing new and delivers what it has.
 @Suite struct DrainingTests {

@@ -3,6 +3,7 @@ import PeerProtocol
 import SansIO
 import Testing
 
+@testable import Deduplication
 @testable import Router
 
 /// The rows that keep delivery ids over a restart.

@@ -1,6 +1,8 @@
 import SansIO
 import Testing
 
+@testable import Arrivals
+@testable import History
 @testable import Router
 
 /// Single members of an envelope from a remote cell.

@@ -5,7 +5,9 @@ import Router
 import StorePorts
 import Testing
 
+@testable import Arrivals
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// From PutEvents to a queue (spec: patterns §1, §5; architecture §2).
 @Suite struct EventJourneyTests {

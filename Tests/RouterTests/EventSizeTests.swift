@@ -5,6 +5,7 @@ import Queues
 import Router
 import Testing
 
+@testable import Arrivals
 @testable import RouterTestSupport
 
 /// Every event that is accepted can be delivered, whatever the service adds to it.

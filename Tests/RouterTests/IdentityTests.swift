@@ -6,6 +6,7 @@ import Router
 import Testing
 
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// Users and roles on the data path (spec: control §7.5, §8.8, §10.1).
 @Suite struct IdentityTests {

@@ -5,8 +5,10 @@ import SansIO
 import Scheduler
 import Testing
 
+@testable import Arrivals
 @testable import Router
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// Occurrences on their way through the router, without the schedule driver.
 @Suite struct OccurrenceTests {

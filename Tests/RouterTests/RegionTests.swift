@@ -4,6 +4,7 @@ import Router
 import Testing
 
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// Clients choose the names of regions, so a node only accepts the configured ones.
 @Suite struct RegionTests {

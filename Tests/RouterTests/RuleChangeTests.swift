@@ -4,6 +4,7 @@ import Router
 import Testing
 
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// Rules change between events: each change updates the compiled rules, which must stay equal to the catalog.
 @Suite struct RuleChangeTests {

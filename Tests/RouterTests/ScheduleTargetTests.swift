@@ -9,6 +9,7 @@ import Testing
 
 @testable import Router
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// The targets of EventBridge Scheduler (spec: patterns §8.6-§8.8).
 @Suite struct ScheduleTargetTests {

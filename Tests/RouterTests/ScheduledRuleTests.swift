@@ -5,6 +5,7 @@ import Testing
 
 @testable import Router
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// Rules with a schedule (spec: patterns §8.4).
 @Suite struct ScheduledRuleTests {

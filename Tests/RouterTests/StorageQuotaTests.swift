@@ -7,7 +7,9 @@ import Router
 import Scheduler
 import Testing
 
+@testable import Arrivals
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// What an account stores, and what happens to events when that is too much.
 @Suite struct StorageQuotaTests {

@@ -6,6 +6,7 @@ import Testing
 
 @testable import Router
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// Accounts take turns in the store, so the router tells it whose work is whose, and relies on no order between accounts.
 @Suite struct StoreOrderTests {

@@ -3,7 +3,9 @@ import MemoryPorts
 import Router
 import Testing
 
+@testable import Arrivals
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// architecture §2: accepted events are not lost while this cell's store refuses writes, whatever a target's retry policy allows.
 @Suite struct StoreRefusalTests {

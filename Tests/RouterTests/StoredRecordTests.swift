@@ -6,6 +6,7 @@ import Testing
 
 @testable import Router
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// Records that are nested as deeply as earlier releases allowed, or that cannot be decoded.
 @Suite struct StoredRecordTests {

@@ -25,7 +25,8 @@ import Testing
         let other = RouterScene()
         let text =
             "Parameter \(arn("plain")) is not valid. Reason: Busbar cannot deliver to targets of service 'test' yet; "
-            + "it delivers to queues (sqs) and event buses (events)."
+            + "it delivers to AWS services that the configuration names (services), queues (sqs), event buses (events), "
+            + "API destinations (events) and functions (lambda)."
         #expect(throws: TargetFault.invalid(text)) { try check(arn("plain"), in: other) }
     }
 

@@ -6,6 +6,7 @@ import Testing
 
 @testable import Router
 @testable import RouterTestSupport
+@testable import RuleCatalog
 
 /// The spans of an event's way (docs/operations/traces.md).
 @Suite struct TraceTests {

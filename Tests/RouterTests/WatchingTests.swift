@@ -1,8 +1,11 @@
+import Assembly
 import Delivery
 import EventModel
 import MemoryPorts
 import Testing
 
+@testable import Explain
+@testable import History
 @testable import Router
 @testable import RouterTestSupport
 
@@ -72,7 +75,7 @@ import Testing
         scene.put("shop")
         scene.put("news", by: RouterScene.b)
         var overview: Overview?
-        scene.router.overview { overview = $0 }
+        scene.parts.explainer.overview { overview = $0 }
         scene.shard.run()
         let found = try #require(overview)
         #expect(found.total.accepted == 2 && found.total.delivered == 1 && found.total.lost == 1)
@@ -82,7 +85,7 @@ import Testing
 
         scene.createQueue("missing")
         scene.put("shop")
-        scene.router.overview(of: RouterScene.a) { overview = $0 }
+        scene.parts.explainer.overview(of: RouterScene.a) { overview = $0 }
         scene.shard.run()
         #expect(overview?.targets == [] && overview?.accounts.count == 1)
     }
@@ -96,7 +99,7 @@ import Testing
         scene.put("shop")
         var overview: Overview?
         var turnsBefore = 0
-        scene.router.overview { overview = $0 }
+        scene.parts.explainer.overview { overview = $0 }
         for _ in 0..<10 { _ = scene.shard.schedule(after: .zero) { if overview == nil { turnsBefore += 1 } } }
         scene.shard.run()
         let found = try #require(overview)

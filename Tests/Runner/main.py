@@ -84,7 +84,7 @@ class Run:
             if self.step("install_python_tools", "lint"):
                 checks |= {name: [f"{TOOLS}/lint/bin/{name}", *words] for name, words in lint.commands(ROOT).items()}
             if self.step("install_web_linters"):
-                web, biome = "Sources/System/CConsole/web", f"{TOOLS}/biome/bin/biome"
+                web, biome = "Sources/Node/WebConsole/web", f"{TOOLS}/biome/bin/biome"
                 checks["tsc"] = ["node", f"{TOOLS}/typescript/usr/share/nodejs/typescript/lib/tsc.js", "--project", web]
                 if os.path.exists(biome):
                     checks["biome"] = ["env", "-C", web, biome, "ci", "--error-on-warnings"]

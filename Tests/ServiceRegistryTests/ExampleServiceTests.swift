@@ -1,11 +1,11 @@
 import AccountMigration
+import Assembly
 import Authorization
 import EventModel
 import Partners
 import PeerProtocol
 import Router
 import ServiceKit
-import ServiceRegistry
 import Testing
 
 @testable import AWSWire
@@ -74,10 +74,10 @@ import Testing
     @Test(arguments: [(UInt8(6), "lacks the service note"), (5, "cannot take resources of the service note")])
     func aCellWithoutTheServiceRefusesOnlyAccountsThatUseIt(version: UInt8, refusal: String) throws {
         try withClient { client in
-            let west = try TestNode("west", hosting: [], in: client.node.cluster, services: ServiceRegistry.all())
+            let west = try TestNode("west", hosting: [], in: client.node.cluster, hasNotes: false)
             west.moveVersion = version
             // Test nodes register every account as a partner, which an earlier release could not take either.
-            client.node.router.partners.registry.owners = [:]
+            client.node.parts.partners.registry.owners = [:]
             for fixture in [ServiceFixture.notes, .destinations] { try fixture.fill(client) }
             let status = try client.node.move(client.account, to: west)
             #expect(!status.isMoved && status.text.contains(refusal), "\(status.text)")

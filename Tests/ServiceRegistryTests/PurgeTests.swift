@@ -1,5 +1,7 @@
 import AccountMigration
+import Assembly
 import EventModel
+import MemoryPorts
 import Router
 import ServiceKit
 import Testing
@@ -25,7 +27,7 @@ import Testing
             try leader.purge(account)
             for count in stride(from: begun, to: log.entries.count, by: max(1, (log.entries.count - begun) / 10)) {
                 let next = try leader.failedOver(after: count)
-                try cluster.advance { !next.router.moves.purges.isPending(account) }
+                try cluster.advance { !next.parts.moves.purges.isPending(account) }
                 #expect(try next.rows(of: account) == [])
                 #expect(try !next.hasContents(namedIn: rows))
                 try next.stop()
@@ -38,7 +40,12 @@ import Testing
             let (account, east) = (cluster.accounts[0], try filledNode(cluster))
             #expect(throws: MoveFault.self) { try east.beginPurge(account) }
             let west = try TestNode("west", hosting: [], in: cluster)
-            try east.router.moves.move(account, to: "west")
+            try east.parts.moves.move(account, to: "west")
+            while true {
+                for node in [east, west] { node.clock.run() }
+                if west.router.catalog.state.moves[account] != nil { break }
+                try cluster.inbox.runNext()
+            }
             let moving = MoveFault("account \(account) is moving between cells; finish or undo the move first")
             for node in [east, west] { #expect(throws: moving) { try node.beginPurge(account) } }
             #expect(try east.move(account, to: west).isMoved)
@@ -53,7 +60,7 @@ import Testing
             node.accounts.insert(account)
             node = try node.restarted()
             #expect(!node.router.catalog.state.accounts.contains(account))
-            #expect(node.router.moves.purges.faults[account] != nil)
+            #expect(node.parts.moves.purges.faults[account] != nil)
             try node.purge(account)
             #expect(try node.rows(of: account) == [])
         }

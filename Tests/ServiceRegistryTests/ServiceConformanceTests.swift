@@ -1,6 +1,9 @@
 import AccountMigration
+import Assembly
 import Authorization
 import EventModel
+import ExampleService
+import MemoryNode
 import MemoryPorts
 import Router
 import ServiceHosting
@@ -11,14 +14,9 @@ import Testing
 @Suite struct ServiceConformanceTests {
     private static var registered: [String] {
         let clock = VirtualShard()
-        let router = EventRouter(
-            accounts: [],
-            store: MemoryStore(schedule: clock.post),
-            clock: clock,
-            decider: PolicyDecider(clock: clock),
-            seed: 1
-        )
-        TestCluster.services.install(in: router)
+        let environment = MemoryEnvironment(clock: clock, store: MemoryStore(schedule: clock.post), seed: 1)
+        let router = AssembledNode(hosting: [], AssemblySettings(), in: environment).router
+        _ = NoteService(router)
         return router.durableServices.all.map(\.name)
     }
 

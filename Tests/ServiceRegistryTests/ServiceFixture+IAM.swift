@@ -1,3 +1,4 @@
+import Assembly
 import EventModel
 import IAM
 
@@ -17,7 +18,7 @@ extension ServiceFixture {
             try client.call("iam", "Action=\(action)")
         }
     } read: { client in
-        let (store, account) = (client.node.router.iam, client.account)
+        let (store, account) = (client.host.parts.iam, client.account)
         let keys = store.identity(.user, named: "ann", in: account).map { store.keys(of: $0, in: account) } ?? []
         var lines = keys.compactMap { store.credential($0.id) }.map { "secret of \($0.userARN): \($0.secret)" }
         lines += store.placeholders.remaining(in: account) ?? ["any placeholder"]

@@ -28,6 +28,6 @@ extension ServiceFixture {
         try $0.putRule(target: $0.arn("sqs", "q"))
         try $0.putEvent()
     } read: {
-        "\($0.node.router.durableServices.inventory(of: $0.account)["targets that waited for a key"] ?? 0) paused"
+        "\($0.host.router.durableServices.inventory(of: $0.account)["targets that waited for a key"] ?? 0) paused"
     }
 }

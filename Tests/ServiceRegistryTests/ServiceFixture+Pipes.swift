@@ -7,7 +7,7 @@ extension ServiceFixture {
             "POST /v1/pipes/p",
             "\(route),'RoleArn':'arn:aws:iam::\($0.account):role/r','Tags':{'k':'v'}"
         )
-        try $0.node.cluster.advance(by: .seconds(1))
+        try $0.host.advance(by: .seconds(1))
     } read: {
         try $0.send("pipes", "GET /v1/pipes/p").body
     }

@@ -1,3 +1,4 @@
+import Assembly
 import ServiceKit
 
 @testable import Sessions
@@ -8,7 +9,7 @@ extension ServiceFixture {
         try $0.call("iam", "Action=CreateRole&RoleName=job&AssumeRolePolicyDocument=\(trust)")
         try $0.call("sts", "Action=AssumeRole&RoleSessionName=job&RoleArn=arn:aws:iam::\($0.account):role/job")
     } read: {
-        let keys = $0.node.router.sessions.keys
+        let keys = $0.host.parts.sessions.keys
         return keys.table.keys(of: $0.account).compactMap(keys.ring).map { "\($0.roleARN) \($0.keys)" }.joined()
     }
 }

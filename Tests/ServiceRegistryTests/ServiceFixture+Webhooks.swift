@@ -1,4 +1,5 @@
 import AWSWire
+import Assembly
 import EventModel
 import Router
 import SansIO
@@ -26,15 +27,15 @@ extension ServiceFixture {
             body: Array(#"{"id":1}"#.utf8),
             connection: HTTPConnectionInfo(remoteAddress: "127.0.0.1", isSecure: false, majorVersion: 1)
         )
-        let response: HTTPResponse = try client.node.cluster.wait {
-            client.node.front.handle(request, ClosureReply($0))
+        let response: HTTPResponse = try client.host.wait {
+            client.host.front.handle(request, ClosureReply($0))
         }
         return String(decoding: response.body, as: UTF8.self)
     }
 
     /// A source whose grant was withdrawn stays closed, and does not hold up a move.
     static let serviceEventGrants = Self(evidence: "does not allow aws.s3") {
-        let grants = $0.node.router.webhookSources.grants
+        let grants = $0.host.parts.webhookSources.grants
         grants.all = [ServiceEventGrant(account: $0.account, name: nil, sources: ["aws.s3"])]
         try $0.call("sources", "CreateSource", "'Name':'s','Kind':'s3'")
         grants.all = []

@@ -4,6 +4,7 @@ import PeerProtocol
 import SansIO
 import Testing
 
+@testable import Deduplication
 @testable import Router
 
 /// How the conformance test gives an account data in one durable service, and reads it back.
@@ -80,16 +81,16 @@ struct ServiceFixture: Sendable {
         try $0.putRule(target: $0.arn("lambda", "function:f"))
         try $0.putEvent()
     } read: { client in
-        let own = client.node.router.waitingTargets.filter { $0.rule == client.arn("events", "rule/r") }
+        let own = client.host.router.waitingTargets.filter { $0.rule == client.arn("events", "rule/r") }
         return "\(own.map { $0.fresh + $0.parked })"
     }
 
     static let metrics = Self(evidence: "MatchedEvents", moves: false) { client in
         try catalog.fill(client)
         try client.putEvent()
-        try client.node.cluster.advance(by: .seconds(61))
-        try client.node.cluster.advance {
-            try client.node.rows(of: client.account).contains { $0.hasPrefix(MetricStore.prefix) }
+        try client.host.advance(by: .seconds(61))
+        try client.host.advance {
+            try client.host.rows(of: client.account).contains { $0.hasPrefix(MetricStore.prefix) }
         }
     } read: {
         try $0.call("monitoring", "ListMetrics", "'MetricName':'MatchedEvents'")
@@ -99,11 +100,11 @@ struct ServiceFixture: Sendable {
     private static let sender = DuplicateWindow.Sender(cell: "far", origin: 3)
 
     static let window = Self(evidence: "true", outlivesPurge: true) { client in
-        let (ids, bus) = (client.node.router.context.duplicates, client.arn("events", "event-bus/default"))
+        let (ids, bus) = (client.host.router.context.duplicates, client.arn("events", "event-bus/default"))
         ids.note(delivery, from: sender, on: bus)
-        try client.node.cluster.wait { ids.adopt(ids.window.record(from: sender.cell, on: bus), completion: $0) }.get()
+        try client.host.wait { ids.adopt(ids.window.record(from: sender.cell, on: bus), completion: $0) }.get()
     } read: {
-        "\($0.node.router.context.duplicates.contains(delivery, from: sender, on: $0.arn("events", "event-bus/default")))"
+        "\($0.host.router.context.duplicates.contains(delivery, from: sender, on: $0.arn("events", "event-bus/default")))"
     }
 
     static let connections = Self(evidence: "'AUTHORIZED'") {
@@ -138,7 +139,7 @@ struct ServiceFixture: Sendable {
             "'ArchiveName':'a','EventSourceArn':'\($0.arn("events", "event-bus/default"))'"
         )
         try $0.putEvent()
-        try $0.node.cluster.advance(by: .seconds(11))
+        try $0.host.advance(by: .seconds(11))
     } read: {
         try $0.send("events", "DescribeArchive", "'ArchiveName':'a'").body
     }

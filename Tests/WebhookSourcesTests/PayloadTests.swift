@@ -5,6 +5,7 @@ import ServiceKit
 import TestSupport
 import Testing
 
+@testable import Arrivals
 @testable import Router
 @testable import RouterTestSupport
 @testable import WebhookSources

@@ -1,3 +1,4 @@
+import Assembly
 import EventModel
 import MemoryPorts
 import Router
@@ -45,7 +46,7 @@ import Testing
         #expect(source.scene.store.statistics.unresolvedDeliveries == 0)
         try source.call("DeleteSource", "'Name':'s'")
         source.crash()
-        #expect(source.scene.router.webhookSources.receiptCounts.kept == 0)
+        #expect(source.scene.parts.webhookSources.receiptCounts.kept == 0)
     }
 
     @Test func theLargestSourceOfTheLargestAccountLosesReceiptsFirst() {

@@ -1,6 +1,8 @@
 import AWSWire
+import Assembly
 import Authorization
 import EventModel
+import MemoryNode
 import MemoryPorts
 import NodeSettings
 import SansIO
@@ -34,29 +36,21 @@ final class SourceScene {
     static let secret = "0123456789abcdef0123456789abcdef"
     static let token = ["authorization": "Bearer \(secret)"]
     let scene = RouterScene(settings: RouterSettings()) {
-        $0.installWebhookSources()
-        $0.sealer = Sealer()
+        $0.router.sealer = Sealer()
         $0.webhookSources.grants.all = [ServiceEventGrant(account: nil, name: nil, sources: ["aws.s3", "aws.ec2"])]
     }
-    private lazy var front = makeFront()
+    private var front: APIFront { scene.parts.front }
 
     init(_ kind: String = "bearer", _ settings: String = "'IdFrom':'$.id'") throws {
+        scene.use { $0.digest = OpenSSLDigest() }
         scene.createQueue("q")
         let queue = "arn:aws:sqs:us-east-1:\(RouterScene.a):q"
         scene.putRule("r", pattern: #"{"version":["0"]}"#, on: scene.bus(), targets: [(queue, [:])])
         try call("CreateSource", "'Name':'s','Kind':'\(kind)','Secret':'\(Self.secret)','Settings':{\(settings)}")
     }
 
-    private func makeFront() -> APIFront {
-        let front = APIFront(keys: AccessKeys(), clock: scene.shard, digest: OpenSSLDigest(), seed: 1)
-        front.ledger = scene.router.ledger
-        [SourceService.registration].serve(on: front, router: scene.router, digest: OpenSSLDigest())
-        return front
-    }
-
     func crash() {
         scene.restart()
-        front = makeFront()
     }
 
     static func bytes(_ json: String) -> [UInt8] { Array(json.replacing("'", with: "\"").utf8) }

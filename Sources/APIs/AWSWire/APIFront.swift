@@ -41,13 +41,13 @@ public final class APIFront: HTTPRequestHandler {
         _ in
     }
     /// The keys that may sign.
-    public var keys: AccessKeys
+    public var keys: AccessKeys = AccessKeys()
     package private(set) var storedKeys: (any StoredKeys)?
     private(set) var sessions: (any SessionAuthority)?
     /// Whether the calls of an account are refused for now, because it is moving to or from another cell.
-    public var isPaused: (AccountID) -> Bool = { _ in false }
+    public let isPaused: (AccountID) -> Bool
     /// What each account uses, and its quotas.
-    public var ledger: AccountLedger
+    public let ledger: AccountLedger
 
     /// The audit log; nil to keep none.
     public var trail: AuditTrail?
@@ -76,21 +76,22 @@ public final class APIFront: HTTPRequestHandler {
     /// Creates a front.
     ///
     /// - Parameters:
-    ///   - keys: the keys that may sign.
     ///   - clock: the time of the shard.
     ///   - digest: SHA-256 and HMAC.
     ///   - seed: seeds request ids.
     ///   - verifier: the rules for signatures.
+    ///   - ledger: what each account uses.
+    ///   - isPaused: whether an account is moving.
     public init(
-        keys: AccessKeys,
         clock: any ClockPort,
         digest: any SigV4Digest,
         seed: UInt64,
-        verifier: SigV4Verifier = SigV4Verifier()
+        verifier: SigV4Verifier,
+        ledger: AccountLedger,
+        isPaused: @escaping (AccountID) -> Bool
     ) {
-        self.keys = keys
         self.clock = clock
-        ledger = AccountLedger(clock: clock)
+        (self.ledger, self.isPaused) = (ledger, isPaused)
         self.digest = digest
         self.verifier = verifier
         generator = SeededGenerator(seed: seed)

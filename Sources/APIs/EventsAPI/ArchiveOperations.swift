@@ -32,7 +32,7 @@ extension EventService {
             AWSOperation("UpdateArchive", on: archive, audit: audit, decode: readArchiveChange).run(updateArchive),
             AWSOperation("DeleteArchive", on: archive, audit: .change("ArchiveName")).run { [self] request, answer in
                 let answer = releasing(request.address.keyed, answer)
-                router.deleteArchive(request.address) { answer($0.emptyAnswer) }
+                archiveCatalog.deleteArchive(request.address) { answer($0.emptyAnswer) }
             },
             AWSOperation("DescribeArchive", on: archive, audit: .read).run(describeArchive),
             AWSOperation("ListArchives", on: .account, audit: .read) { input throws(AWSError) -> ArchiveFilter in
@@ -52,7 +52,9 @@ extension EventService {
         try asking { () throws(CatalogError) in try catalog.state.checkNewArchive(address, of: bus) }
         if let pattern = change.pattern, !pattern.isEmpty { try checkPattern(pattern) }
         binding(address.keyed, on: bus, isNew: true, call, answer) { [self] answer in
-            router.createArchive(address, of: bus, change) { [self] in answer($0.answer { outline($0, address) }) }
+            archiveCatalog.createArchive(address, of: bus, change) { [self] in
+                answer($0.answer { outline($0, address) })
+            }
         }
     }
 
@@ -67,7 +69,7 @@ extension EventService {
         if let pattern = change.pattern, !pattern.isEmpty { try checkPattern(pattern) }
         let former = archive.kmsKeyIdentifier
         binding(address.keyed, on: archive.bus, isNew: false, former: former, call, answer) { [self] answer in
-            router.updateArchive(address, change) { [self] in answer($0.answer { outline($0, address) }) }
+            archiveCatalog.updateArchive(address, change) { [self] in answer($0.answer { outline($0, address) }) }
         }
     }
 
@@ -91,7 +93,7 @@ extension EventService {
     {
         let address = request.address
         let archive = try asking { () throws(CatalogError) in try catalog.state.existingArchive(address) }
-        router.sizes(of: [archive]) { [self] result in
+        archiveCatalog.sizes(of: [archive]) { [self] result in
             answer(
                 result.mapError(CatalogError.store).answer { sizes in
                     var output: JSONObject = ["ArchiveArn": .string(address.arn)]
@@ -123,7 +125,7 @@ extension EventService {
             else { return nil }
             return (archive, address)
         }
-        router.sizes(of: archives.map(\.archive)) { [self] result in
+        archiveCatalog.sizes(of: archives.map(\.archive)) { [self] result in
             answer(
                 result.mapError(CatalogError.store).answer { sizes in
                     let items = zip(archives, sizes).map { found, size in
@@ -146,13 +148,13 @@ extension EventService {
     }
 
     private func state(of archive: Archive, _ address: ArchiveAddress) -> String {
-        router.condition(of: archive, at: address).isEnabled ? "ENABLED" : "DISABLED"
+        archiveCatalog.condition(of: archive, at: address).isEnabled ? "ENABLED" : "DISABLED"
     }
 
     /// What the answers of changes have.
     private func outline(_ archive: Archive, _ address: ArchiveAddress) -> JSONObject {
         var output: JSONObject = ["ArchiveArn": .string(address.arn), "State": .string(state(of: archive, address))]
-        output.put("StateReason", router.condition(of: archive, at: address).reason)
+        output.put("StateReason", archiveCatalog.condition(of: archive, at: address).reason)
         output.put("CreationTime", archive.created.jsonSeconds)
         return output
     }
@@ -163,7 +165,7 @@ extension EventService {
             "ArchiveName": .string(address.name), "EventSourceArn": .string(archive.bus.arn),
             "State": .string(state(of: archive, address)),
         ]
-        output.put("StateReason", router.condition(of: archive, at: address).reason)
+        output.put("StateReason", archiveCatalog.condition(of: archive, at: address).reason)
         output.put("RetentionDays", .integer(archive.retentionDays))
         output.put("SizeBytes", .integer(size.bytes))
         output.put("EventCount", .integer(size.events))

@@ -58,7 +58,7 @@ extension EventService {
         }
         binding(address.keyed, on: address, isNew: true, call, answer) { [self] answer in
             guard source != nil else { return catalog.createBus(bus, at: address) { answer($0.answer(output)) } }
-            router.partners.customers.createBus(bus, at: address) { answer($0.response(output)) }
+            partners.customers.createBus(bus, at: address) { answer($0.response(output)) }
         }
     }
 
@@ -98,7 +98,7 @@ extension EventService {
         let address = request.address
         let answer = releasing(address.keyed, answer)
         guard !SourceName.isWellFormed(address.name) else {
-            return router.partners.customers.deleteBus(address) { answer($0.response { nil }) }
+            return partners.customers.deleteBus(address) { answer($0.response { nil }) }
         }
         catalog.deleteBus(address) { result in
             answer(result.emptyAnswer)

@@ -17,19 +17,19 @@ extension EventService {
         return [
             putConnection(isCreation: true), putConnection(isCreation: false),
             AWSOperation("DeauthorizeConnection", on: connection, audit: named).run { [self] request, answer in
-                router.endpoints.deauthorizeConnection(request.address) { result in
+                endpoints.deauthorizeConnection(request.address) { result in
                     answer(result.answer { $0.outline(request.address, state: "DEAUTHORIZING", withAuthorized: true) })
                 }
             },
             AWSOperation("DeleteConnection", on: connection, audit: named).run { [self] request, answer in
-                router.endpoints.deleteConnection(request.address) { result in
+                endpoints.deleteConnection(request.address) { result in
                     answer(result.answer { $0.outline(request.address, state: "DELETING", withAuthorized: true) })
                 }
             },
             AWSOperation("DescribeConnection", on: connection, audit: .read).returning {
                 [self] request throws(AWSError) in
                 let key = request.address
-                guard let connection = router.endpoints.connection(key) else {
+                guard let connection = endpoints.connection(key) else {
                     let text = "Failed to describe the connection(s). Connection '\(key.name)' does not exist."
                     throw AWSError(.resourceNotFound, text)
                 }
@@ -46,7 +46,7 @@ extension EventService {
     /// The connection or API destination of the caller's account in `Name`.
     func endpoint(_ kind: ResourceKey.Kind, type: String) -> Resolver<ResourceKey> {
         Resolver([type], field: "Name", length: 1...64, pattern: .name) { [self] name, call in
-            router.endpoints.resolve(ResourceKey(kind, region: call.region, account: call.caller.account, name: name))
+            endpoints.resolve(ResourceKey(kind, region: call.region, account: call.caller.account, name: name))
         }
     }
 
@@ -75,7 +75,7 @@ extension EventService {
         .validating(Self.refuseLattice).ignoring([unused])
         .run { [self] request, answer throws(AWSError) in
             let (key, change) = (request.address, try keyed(request.fields, of: request.address, request.call))
-            let put = isCreation ? router.endpoints.createConnection : router.endpoints.updateConnection
+            let put = isCreation ? endpoints.createConnection : endpoints.updateConnection
             put(key, change) { answer($0.answer { $0.outline(key, withAuthorized: !isCreation) }) }
         }
     }
@@ -103,10 +103,10 @@ extension EventService {
 
     private func listConnections(_ request: Request<AccountID, (String?, String?, Page)>) -> JSONObject? {
         let (account, region, (prefix, state, page)) = (request.address, request.call.region, request.fields)
-        let names = router.endpoints.names(.connection, of: account, region: region)
+        let names = endpoints.names(.connection, of: account, region: region)
         return page.output("Connections", names, prefix: prefix) { name in
             let key = ResourceKey(.connection, region: region, account: account, name: name)
-            guard let found = router.endpoints.connection(key), state == nil || found.state.rawValue == state else {
+            guard let found = endpoints.connection(key), state == nil || found.state.rawValue == state else {
                 return nil
             }
             return found.summary(key)

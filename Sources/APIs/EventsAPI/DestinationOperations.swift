@@ -15,11 +15,11 @@ extension EventService {
             putDestination(isCreation: true), putDestination(isCreation: false),
             AWSOperation("DeleteApiDestination", on: destination, audit: .change("Name")).run {
                 [self] request, answer in
-                router.endpoints.deleteDestination(request.address) { answer($0.answer { _ in JSONObject() }) }
+                endpoints.deleteDestination(request.address) { answer($0.answer { _ in JSONObject() }) }
             },
             AWSOperation("DescribeApiDestination", on: destination, audit: .read)
                 .requiring("events:DescribeApiDestination", on: "connection", needsAllow: false) { [self] request in
-                    router.endpoints.destination(request.address).flatMap { resources.connection(arn: $0.connection) }?
+                    endpoints.destination(request.address).flatMap { resources.connection(arn: $0.connection) }?
                         .resource.forIdentityPolicies(of: request.address.account)
                 }
                 .returning(describeDestination),
@@ -65,14 +65,14 @@ extension EventService {
             var change = request.fields
             change.authorizedConnection = movedConnection(request)
             if let arn = change.connection { change.connection = try connection(arn).address.description }
-            let put = isCreation ? router.endpoints.createDestination : router.endpoints.updateDestination
+            let put = isCreation ? endpoints.createDestination : endpoints.updateDestination
             put(request.address, change) { [self] in answer($0.answer { outline($0, request.address) }) }
         }
     }
 
     /// The present connection, if the request keeps it and sends its secrets to a new place.
     private func movedConnection(_ request: DestinationRequest) -> String? {
-        guard request.fields.connection == nil, let present = router.endpoints.destination(request.address) else {
+        guard request.fields.connection == nil, let present = endpoints.destination(request.address) else {
             return nil
         }
         return present.movesSecrets(request.fields) ? present.connection : nil
@@ -80,7 +80,7 @@ extension EventService {
 
     private func describeDestination(_ request: Request<ResourceKey, Void>) throws(AWSError) -> JSONObject? {
         let key = request.address
-        guard let destination = router.endpoints.destination(key) else {
+        guard let destination = endpoints.destination(key) else {
             let text = "Failed to describe the api-destination(s). An api-destination '\(key.name)' does not exist."
             throw AWSError(.resourceNotFound, text)
         }
@@ -100,11 +100,11 @@ extension EventService {
         let (account, region, (prefix, connection, page)) = (request.address, request.call.region, request.fields)
         let canonical = { [resources] (arn: String) in resources.connection(arn: arn)?.resource.arn ?? arn }
         let (wanted, names) = (
-            connection.map(canonical), router.endpoints.names(.apiDestination, of: account, region: region)
+            connection.map(canonical), endpoints.names(.apiDestination, of: account, region: region)
         )
         return page.output("ApiDestinations", names, prefix: prefix) { name in
             let key = ResourceKey(.apiDestination, region: region, account: account, name: name)
-            guard let found = router.endpoints.destination(key), wanted == nil || canonical(found.connection) == wanted
+            guard let found = endpoints.destination(key), wanted == nil || canonical(found.connection) == wanted
             else { return nil }
             return summary(found, key)
         }
@@ -113,7 +113,7 @@ extension EventService {
     /// What the answers of changes have.
     private func outline(_ destination: APIDestination, _ key: ResourceKey) -> JSONObject {
         var output: JSONObject = ["ApiDestinationArn": .string(destination.arn(key))]
-        output.put("ApiDestinationState", router.endpoints.isActive(destination) ? "ACTIVE" : "INACTIVE")
+        output.put("ApiDestinationState", endpoints.isActive(destination) ? "ACTIVE" : "INACTIVE")
         output.put("CreationTime", destination.created.jsonSeconds)
         output.put("LastModifiedTime", destination.modified.jsonSeconds)
         return output

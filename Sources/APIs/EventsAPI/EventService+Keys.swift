@@ -39,7 +39,7 @@ extension EventService {
     func keyed(_ change: Endpoints.ConnectionChange, of key: ResourceKey, _ call: APICall) throws(AWSError)
         -> Endpoints.ConnectionChange
     {
-        let current = router.endpoints.connection(key)
+        let current = endpoints.connection(key)
         let scope = KeyScope.connection(key)
         let request = KeyRequest(change.keyIdentifier, former: current?.keyIdentifier, for: scope, by: call.keyUser)
         var change = change

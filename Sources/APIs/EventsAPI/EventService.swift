@@ -1,17 +1,33 @@
 import AWSWire
+import Archiving
 import Authorization
 import EventModel
+import HTTPTargets
+import Partners
 import Router
 import SigV4
 
 /// The `events` service: EventBridge's API of 2015-10-07 (spec: control §4).
 public final class EventService: APIService {
     let router: EventRouter
+    let archiveCatalog: ArchiveCatalog
+    let replays: Replays
+    let endpoints: Endpoints
+    let partners: PartnerService
     var catalog: Catalog { router.catalog }
     var resources: ResourceResolver { router.resources }
 
     /// Creates the service in front of a router.
-    public init(router: EventRouter) { self.router = router }
+    package init(
+        router: EventRouter,
+        archives: ArchiveCatalog,
+        replays: Replays,
+        endpoints: Endpoints,
+        partners: PartnerService
+    ) {
+        (self.router, archiveCatalog, self.replays) = (router, archives, replays)
+        (self.endpoints, self.partners) = (endpoints, partners)
+    }
 
     /// The names and protocols of the service, without its operations.
     public static var outline: ServiceModel {

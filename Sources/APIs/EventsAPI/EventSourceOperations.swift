@@ -10,7 +10,7 @@ extension EventService {
     var eventSourceOperations: [DeclaredOperation] {
         [("ActivateEventSource", true), ("DeactivateEventSource", false)].map { name, isActive in
             AWSOperation(name, on: eventSource(), audit: .change("Name")).run { [self] request, answer in
-                router.partners.customers.setActive(isActive, request.address) { answer($0.response { nil }) }
+                partners.customers.setActive(isActive, request.address) { answer($0.response { nil }) }
             }
         } + [
             AWSOperation("DescribeEventSource", on: eventSource(), audit: .read).returning { request throws(AWSError) in
@@ -36,7 +36,7 @@ extension EventService {
     }
 
     private func describeSource(_ bus: BusAddress) -> JSONObject? {
-        router.partners.customers.describe(bus)?.output(after: [
+        partners.customers.describe(bus)?.output(after: [
             "Arn": .string(bus.eventSourceARN), "Name": .string(bus.name),
             "CreatedBy": .string(SourceName.partner(of: bus.name)),
         ])
@@ -44,7 +44,7 @@ extension EventService {
 
     private func listEventSources(_ request: Request<AccountID, (String?, Page)>) -> JSONObject? {
         let (call, (prefix, page)) = (request.call, request.fields)
-        let names = router.partners.customers.names(of: request.address, region: call.region)
+        let names = partners.customers.names(of: request.address, region: call.region)
         return page.output("EventSources", names, prefix: prefix) { describeSource(call.ownBus($0)) }
     }
 }

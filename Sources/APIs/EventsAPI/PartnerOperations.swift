@@ -7,7 +7,7 @@ import ServiceKit
 
 /// The partner's operations on event sources (spec: control §4.11).
 extension EventService {
-    private var sources: PartnerSources { router.partners.sources }
+    private var sources: PartnerSources { partners.sources }
 
     private typealias PartnerPut = Request<AccountID, [PutEventsEntry]>
 
@@ -56,7 +56,7 @@ extension EventService {
 
     /// Refuses unless the caller's account is registered for the domain in a name.
     private func ownSource(_ name: String, _ call: APICall) throws(AWSError) -> ResourceKey {
-        guard router.partners.registry.account(call.caller.account, owns: name) else {
+        guard partners.registry.account(call.caller.account, owns: name) else {
             throw Self.notRegistered(call, as: "the partner \(SourceName.partner(of: name))")
         }
         return sources.key(name, of: call.caller.account, region: call.region)
@@ -91,7 +91,7 @@ extension EventService {
     }
 
     private func requirePartner(_ request: PartnerPut) throws(AWSError) {
-        guard router.partners.registry.owners.values.contains(request.address) else {
+        guard partners.registry.owners.values.contains(request.address) else {
             throw Self.notRegistered(request.call, as: "a partner")
         }
         guard !router.isDraining else { throw AWSError(.throttling, PutEventsFailure.draining.text) }
@@ -118,7 +118,7 @@ extension EventService {
         }
         let trace = TraceHeader(call)
         for index in entries.indices { entries[index].traceHeader = trace.ofEvent(nil) }
-        router.partners.events.put(entries, by: call.caller.account, region: call.region) { results in
+        partners.events.put(entries, by: call.caller.account, region: call.region) { results in
             let throttles = results.compactMap { result -> String? in
                 if case .refused(EntryCode.throttled, let message) = result { message } else { nil }
             }

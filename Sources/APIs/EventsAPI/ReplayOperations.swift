@@ -47,7 +47,7 @@ extension EventService {
     }
 
     private func existingReplay(_ address: ReplayAddress) throws(AWSError) -> Replay {
-        guard let replay = router.replays[address] else {
+        guard let replay = replays[address] else {
             throw AWSError(.resourceNotFound, "Replay \(address.name) does not exist.")
         }
         return replay
@@ -57,11 +57,11 @@ extension EventService {
         throws(AWSError)
     {
         let (address, members, archive) = (request.address, request.fields, try request.fields.archive())
-        guard router.replays[address] == nil else {
+        guard replays[address] == nil else {
             throw AWSError(.resourceAlreadyExists, "Replay \(address.name) already exists.")
         }
-        _ = try asking { () throws(CatalogError) in try router.archive(archive, forReplayOf: address) }
-        router.replays.start(try members.request(archive), at: address) { result in
+        _ = try asking { () throws(CatalogError) in try replays.archive(archive, forReplayOf: address) }
+        replays.start(try members.request(archive), at: address) { result in
             answer(
                 result.answer { replay in
                     var output: JSONObject = ["ReplayArn": .string(address.arn)]
@@ -79,7 +79,7 @@ extension EventService {
         guard try existingReplay(address).state.isActive else {
             throw AWSError(.illegalStatus, "Replay \(address.name) is not in a valid state for this operation.")
         }
-        router.replays.cancel(address) { result in
+        replays.cancel(address) { result in
             answer(
                 result.answer { replay in
                     var output: JSONObject = ["ReplayArn": .string(address.arn)]
@@ -98,8 +98,8 @@ extension EventService {
                 "At most one filter is allowed for ListReplays. Use either : State, EventSourceArn, or NamePrefix."
             )
         }
-        return page.output("Replays", router.replays.names(of: account, region: region), prefix: prefix) { name in
-            guard let found = router.replays[ReplayAddress(region: region, account: account, name: name)],
+        return page.output("Replays", replays.names(of: account, region: region), prefix: prefix) { name in
+            guard let found = replays[ReplayAddress(region: region, account: account, name: name)],
                 state == nil || found.state.rawValue == state, source == nil || found.request.archive.arn == source
             else { return nil }
             return found.summary(name)

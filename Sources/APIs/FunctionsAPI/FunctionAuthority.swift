@@ -18,12 +18,12 @@ final class FunctionAuthority {
     private typealias Feed = (queue: QueueKey, function: FunctionReference)
 
     private let router: EventRouter
+    private let table: ResourceTable<Mapping>
     /// The mappings by function, because each poll of a worker needs them. A change of a mapping drops its account's entry.
     private var feeds: [AccountID: [FunctionAddress: [Feed]]] = [:]
 
-    init(_ router: EventRouter) {
-        self.router = router
-        let table = router.mappings.table
+    init(_ router: EventRouter, mappings: ResourceTable<Mapping>) {
+        (self.router, table) = (router, mappings)
         table.onChange = { [weak self, earlier = table.onChange] key in
             self?.feeds[key.account] = nil
             earlier(key)
@@ -69,7 +69,6 @@ final class FunctionAuthority {
 
     private func feeds(of function: FunctionAddress) -> [Feed] {
         if let known = feeds[function.account] { return known[function] ?? [] }
-        let table = router.mappings.table
         var found: [FunctionAddress: [Feed]] = [:]
         for key in table.keys(of: function.account) {
             guard let mapping = table[key], let target = Self.function(of: mapping) else { continue }

@@ -54,13 +54,6 @@ extension FunctionService {
         }
     }
 
-    var inspector: CodeInspector {
-        get throws(AWSError) {
-            guard let inspector = router.functionCode.inspector else { throw .parameter("This node accepts no code.") }
-            return inspector
-        }
-    }
-
     private var createFunction: DeclaredOperation {
         onFunction(
             "CreateFunction",
@@ -78,9 +71,9 @@ extension FunctionService {
             else { throw .parameter("A function is created in the account and the region of the request.") }
         }
         .tagging(as: "lambda:TagResource") { $0.fields.tags }
-        .requiring("lambda:UpdateFunctionCode", on: "function") { [router] request in
+        .requiring("lambda:UpdateFunctionCode", on: "function") { [functions] request in
             // A function without code has events and policies already, so this is also a change of its code.
-            guard let present = router.function(request.address), present.deployment == nil else { return nil }
+            guard let present = functions.function(request.address), present.deployment == nil else { return nil }
             return request.resource
         }
         .passing(roleUser) { [$0.fields.settings.fields["Role"]?.string] }
@@ -96,12 +89,12 @@ extension FunctionService {
         }
         do { try router.catalog.state.requireRoom(toDeploy: address) } catch { throw AWSError(error, of: address) }
         let defaults = FunctionSettings.defaults(for: address.name)
-        try inspect(zip, for: address, respond) { [router] zip, finish in
-            router.functionCode.store(
+        try inspect(zip, for: address, respond) { [functions] zip, finish in
+            functions.code.store(
                 zip,
                 for: address,
                 use: { code, done in
-                    router.createFunction(
+                    functions.createFunction(
                         address,
                         settings: defaults,
                         code: code,
@@ -142,13 +135,13 @@ extension FunctionService {
         try settings.check(call.input)
         let latest = try deployment(of: address).latest
         guard revision == nil || revision == latest.revision else { throw AWSError(.otherRevision, of: address) }
-        try inspect(call.input["ZipFile"]?.string, for: address, respond) { [router] zip, finish in
+        try inspect(call.input["ZipFile"]?.string, for: address, respond) { [functions] zip, finish in
             if isDryRun { return finish(.success(latest.configuration(FunctionReference(address)))) }
-            router.functionCode.store(
+            functions.code.store(
                 zip,
                 for: address,
                 use: { code, done in
-                    router.changeDeployment(
+                    functions.changeDeployment(
                         of: address,
                         change: { edit throws(DeploymentFault) in
                             try edit.require(revision: revision)
@@ -198,7 +191,7 @@ extension FunctionService {
         .run { [self] request, respond in
             let reference = request.address
             guard let version = reference.qualifier else {
-                return router.deleteFunction(reference.function) { result in
+                return functions.deleteFunction(reference.function) { result in
                     respond(result.map { nil }.mapError { AWSError($0, reference) })
                 }
             }
@@ -217,7 +210,7 @@ extension FunctionService {
         then: @escaping (CodeInspector.Zip, @escaping (Result<JSONObject, DeploymentFault>) -> Void) -> Void
     ) throws(AWSError) {
         guard let text else { throw .parameter("Please provide a source for function code: a zip in ZipFile.") }
-        try inspector.inspect(text, for: address.account.number) { result in
+        inspector.inspect(text, for: address.account.number) { result in
             switch result {
             case .failure(let fault): respond(.failure(AWSError(fault, of: address)))
             case .success(let zip): then(zip) { respond($0.map { $0 }.mapError { AWSError($0, of: address) }) }

@@ -35,7 +35,7 @@ extension FunctionService {
             }
             .ignoring([IgnoredField("MasterRegion", "all functions of the request's region are listed")])
             .returning { [self] request throws(AWSError) in
-                let all = router.functions(of: request.address, region: request.call.region)
+                let all = functions.functions(of: request.address, region: request.call.region)
                 return try list(all, withVersions: request.fields.versions != nil, request.fields.page, as: "Functions")
             },
             onFunction("ListVersionsByFunction", audit: .read, rest: versions) { input throws(AWSError) in
@@ -51,7 +51,7 @@ extension FunctionService {
     private func getFunction(_ request: Request<FunctionReference, Void>) throws(AWSError) -> JSONObject? {
         let reference = request.address
         var output: JSONObject = ["Configuration": .object(try configuration(reference)), "Code": .object([:])]
-        guard reference.qualifier == nil, let deployment = router.function(reference.function)?.deployment else {
+        guard reference.qualifier == nil, let deployment = functions.function(reference.function)?.deployment else {
             return output
         }
         // The cell of a remote caller has not asked its policies about the tags.
@@ -87,17 +87,17 @@ extension FunctionService {
 
     /// What is known of a function, in the fields that AWS has for it.
     func configuration(_ reference: FunctionReference) throws(AWSError) -> JSONObject {
-        let reason = router.functions.isServed(reference.function) ? nil : router.functions.whyUnserved(reference)
+        let reason = functions.workers.isServed(reference.function) ? nil : functions.workers.whyUnserved(reference)
         if let (name, version) = router.catalog.state.version(reference) {
             // The state is Active even without a worker, because deployment tools wait for that.
             var fields = version.configuration(reference, name: name)
             fields.put("StateReason", reason)
             return fields
         }
-        guard let function = router.function(reference.function), function.deployment == nil else {
+        guard let function = functions.function(reference.function), function.deployment == nil else {
             throw .missingFunction(reference)
         }
-        let workers = router.functions.summary(of: reference.function)
+        let workers = functions.workers.summary(of: reference.function)
         var fields = reference.fields(version: FunctionVersion.latest, modified: function.modified)
         fields["Timeout"] = workers.timeout.map { .integer($0.components.seconds) }
         fields.put("Handler", workers.handler)

@@ -72,7 +72,7 @@ extension FunctionService {
                 let limit = "smaller than \(Self.maximumEventBytes) bytes"
                 throw AWSError(.functionTooLarge, "Request must be \(limit) for the InvokeFunction operation")
             }
-            router.accept(payload, for: reference, traceHeader: trace) { result in
+            functions.accept(payload, for: reference, traceHeader: trace) { result in
                 answer(result.map { ["StatusCode": 202] }.mapError { AWSError($0, reference) })
             }
         default:
@@ -80,11 +80,11 @@ extension FunctionService {
             invocation.traceHeader = trace
             invocation.clientContext = context
             invocation.wantsAnswer = true
-            invocation.version = router.functions.version(of: invocation)?.name
-            let refusal = router.functions.invoke(invocation) { [router] outcome in
-                answer(Self.answer(outcome, to: invocation, router.functions))
+            invocation.version = functions.workers.version(of: invocation)?.name
+            let refusal = functions.workers.invoke(invocation) { [functions] outcome in
+                answer(Self.answer(outcome, to: invocation, functions.workers))
             }
-            if let refusal { answer(Self.answer(.returned(refusal), to: invocation, router.functions)) }
+            if let refusal { answer(Self.answer(.returned(refusal), to: invocation, functions.workers)) }
         }
     }
 

@@ -66,7 +66,7 @@ extension FunctionService {
         let (call, name) = (request.call, request.fields)
         let (reference, version) = try stored(name, of: request.address)
         var output = version.configuration(reference)
-        output["LaunchId"] = .string(router.functions.launchID(name, version))
+        output["LaunchId"] = .string(functions.workers.launchID(name, version))
         // A placeholder role has all rights of its account, so it gets no session.
         guard let role = router.decider.role(version.role) else { return respond(.success(output)) }
         let claims = SessionClaims(
@@ -74,7 +74,7 @@ extension FunctionService {
             seconds: RoleFacts.defaultSessionSeconds,
             assumedBy: call.caller.arn
         )
-        router.sessions.issue(claims, of: role, digest: try inspector.digest) { result in
+        sessions.issue(claims, of: role, digest: inspector.digest) { result in
             switch result {
             case .success(let session):
                 output["Credentials"] = .object([
@@ -96,7 +96,7 @@ extension FunctionService {
             "The code of \(reference.arn) was replaced, or has no part \(index)."
         )
         guard version.code.sha256 == hash else { throw replaced }
-        router.functionCode.read(part: index, of: version.code.id, function: reference.function) { result in
+        functions.code.read(part: index, of: version.code.id, function: reference.function) { result in
             switch result {
             case .success(let bytes?): respond(.success(["Bytes": .string(Base64.encode(bytes))]))
             case .success(nil): respond(.failure(replaced))

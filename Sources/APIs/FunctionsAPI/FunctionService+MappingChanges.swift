@@ -2,6 +2,7 @@ import AWSWire
 import Authorization
 import Delivery
 import EventModel
+import Functions
 import Mappings
 import Queues
 import Router
@@ -35,9 +36,9 @@ extension FunctionService {
             { [(Self.functionKey, [$0.address.function])] }
         )
         .addingTags()
-        .checking(tagging) { [router] request throws(AWSError) in
+        .checking(tagging) { [mappingCatalog] request throws(AWSError) in
             guard !request.fields.added.isEmpty else { return }
-            let resource = router.mappings.resolve(request.address.key).resource
+            let resource = mappingCatalog.resolve(request.address.key).resource
             let conditions = Self.tags.list(of: request.fields.added).conditions
             try request.access.require(tagging.name, on: resource, conditions: conditions)
         }
@@ -85,7 +86,7 @@ extension FunctionService {
         _ respond: @escaping Respond,
         then proceed: @escaping () -> Void
     ) throws(AWSError) {
-        let facts = router.functionPort?.function(named: mapping.function, region: key.region, account: key.account)
+        let facts = functions.port.function(named: mapping.function, region: key.region, account: key.account)
         guard let facts, facts.exists else {
             throw AWSError(.functionParameter, "Function does not exist: \(mapping.function)")
         }
@@ -93,7 +94,7 @@ extension FunctionService {
             let text = "The function has no execution role to read the queue with. Create it with CreateFunction."
             throw AWSError(.functionParameter, text)
         }
-        router.mappings.verify(mapping, at: key) { result in
+        mappingCatalog.verify(mapping, at: key) { result in
             switch result {
             case .failure(let failure):
                 let text = "The function's role cannot read \(mapping.queue). \(failure.message)"
@@ -113,10 +114,10 @@ extension FunctionService {
         _ respond: @escaping Respond,
         _ change: @escaping (Mapping?) throws(AWSError) -> Mapping
     ) {
-        mappings.put(key) { [router] current throws(MappingFailure) in
+        mappings.put(key) { [router, mappingCatalog] current throws(MappingFailure) in
             var mapping: Mapping
             do throws(AWSError) { mapping = try change(current) } catch { throw MappingFailure(error: error) }
-            if let other = router.mappings.duplicate(of: mapping, at: key) {
+            if let other = mappingCatalog.duplicate(of: mapping, at: key) {
                 let text = "The queue and the function are mapped already. Update or delete the mapping \(other)."
                 throw MappingFailure(error: AWSError(.functionConflict, text))
             }

@@ -2,6 +2,7 @@ import AWSWire
 import Authorization
 import Delivery
 import EventModel
+import Functions
 import Mappings
 import Polling
 import Queues
@@ -16,7 +17,7 @@ extension FunctionService {
     static let functionKey: String = "lambda:FunctionArn"
     private static let mappingPages: PageDialect = pages(of: 100)
 
-    var mappings: ResourceTable<Mapping> { router.mappings.table }
+    var mappings: ResourceTable<Mapping> { mappingCatalog.table }
 
     var mappingOperations: [DeclaredOperation] {
         [
@@ -45,7 +46,7 @@ extension FunctionService {
     func onMapping(_ operation: String, _ method: String) -> AWSOperation<ResourceKey, Void> {
         let resolver = Resolver<ResourceKey>(["eventSourceMapping"], field: "UUID", length: 1...64) {
             [self] uuid, call in
-            router.mappings.resolve(mappings.key(uuid, of: call.caller.account, region: call.region))
+            mappingCatalog.resolve(mappings.key(uuid, of: call.caller.account, region: call.region))
         }
         let reads = method == "GET"
         let rest = RESTBinding(method, Self.mappingsPath + "/{UUID}", status: reads ? 200 : 202)
@@ -89,7 +90,7 @@ extension FunctionService {
         let name = checker.string("FunctionName", length: 1...256, pattern: .function)
         try checker.finish()
         guard let name else { return nil }
-        guard let facts = router.functionPort?.function(named: name, region: call.region, account: call.caller.account),
+        guard let facts = functions.port.function(named: name, region: call.region, account: call.caller.account),
             facts.resource.account == call.caller.account, facts.resource.region == call.region
         else { throw AWSError(.functionParameter, "The function must be in the account and region of the mapping.") }
         return facts.resource.arn
@@ -113,7 +114,7 @@ extension FunctionService {
         if !filters.isEmpty { fields["FilterCriteria"] = .object(["Filters": .array(filters)]) }
         if mapping.requestsMetrics { fields["MetricsConfig"] = .object(["Metrics": .array(["EventCount"])]) }
         fields["ScalingConfig"] = mapping.maximumConcurrency.map { .object(["MaximumConcurrency": .integer($0)]) }
-        let problem = router.pollers[key.mappingARN]?.problem
+        let problem = mappingCatalog.pollers[key.mappingARN]?.problem
         fields.put("LastProcessingResult", problem.map { "PROBLEM: \($0.code): \($0.message)" })
         return fields
     }

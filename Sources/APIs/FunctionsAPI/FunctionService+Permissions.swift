@@ -116,7 +116,7 @@ extension FunctionService {
                 "The provided principal was invalid. Please check the principal and try again."
             )
         }
-        router.addPermission(permission, to: reference, revision: revision) { [router] result in
+        functions.addPermission(permission, to: reference, revision: revision) { [router] result in
             let statement = JSONValue.object(permission.statement(on: reference)).text
             if case .success = result {
                 for warning in router.decider.warnings(aboutPolicy: #"{"Statement":[\#(statement)]}"#) {
@@ -132,7 +132,7 @@ extension FunctionService {
 
     private func remove(_ request: Removal, _ answer: @escaping Respond) throws(AWSError) {
         let (reference, (sid, revision), policy) = (request.address, request.fields, request.resource.policy)
-        guard router.function(reference.function) != nil else {
+        guard functions.function(reference.function) != nil else {
             throw AWSError(.functionNotFound, "No policy found for: \(reference.function.arn)")
         }
         // The policies have not seen the principal of a statement that is still being added.
@@ -142,7 +142,7 @@ extension FunctionService {
             }
             throw AWSError(policy == nil ? .noPolicy : .noSuchStatement, reference, statement: sid)
         }
-        router.removePermission(sid, from: reference, revision: revision) { result in
+        functions.removePermission(sid, from: reference, revision: revision) { result in
             answer(result.map { _ in nil }.mapError { AWSError($0, reference, statement: sid) })
         }
     }

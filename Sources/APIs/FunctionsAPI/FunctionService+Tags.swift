@@ -62,7 +62,7 @@ extension FunctionService {
                 guard let key = arn.flatMap(ResourceKey.init(mappingARN:)), key.account == call.caller.account,
                     key.region == call.region
                 else { throw .parameter("Name a mapping of your account in \(call.region).") }
-                return router.mappings.resolve(key).map(Tagged.mapping)
+                return mappingCatalog.resolve(key).map(Tagged.mapping)
             default: throw .parameter("The ARN names no resource that can have tags.")
             }
         }

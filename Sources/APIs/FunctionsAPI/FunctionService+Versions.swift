@@ -99,7 +99,7 @@ extension FunctionService {
             }
         }
         // The alias's invocations and mappings get the roles of its versions.
-        let former = router.function(address)?.deployment?.aliases[name]
+        let former = functions.function(address)?.deployment?.aliases[name]
         let added = (weights ?? former?.weights)?.members.first?.key
         for case let target? in [version ?? former?.version, added] {
             try authority.checkChange(of: FunctionReference(address, qualifier: target), request.access)

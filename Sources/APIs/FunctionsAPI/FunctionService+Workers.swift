@@ -25,16 +25,16 @@ extension FunctionService {
             }
             .run(receiveInvocation),
             ofWorker("BeginInvocation", "/begin") { (Self.worker(&$0), Self.requestID(&$0), Self.timeout(&$0)) }
-                .returning { [router] request in
+                .returning { [functions] request in
                     let (worker, id, timeout) = request.fields
-                    router.functions.begin(id, by: worker, function: request.address, timeout: .seconds(timeout))
+                    functions.workers.begin(id, by: worker, function: request.address, timeout: .seconds(timeout))
                     return [:]
                 },
             ofWorker("ReportInvocation", "/outcome") { input -> Report in
                 (Self.worker(&input), Self.requestID(&input), input.string("Answer") ?? "", input.string("Error"))
             }.returning(reportInvocation),
-            ofWorker("LeaveFunction", "/leave", decode: Self.worker).returning { [router] request in
-                router.functions.leave(request.address, worker: request.fields)
+            ofWorker("LeaveFunction", "/leave", decode: Self.worker).returning { [functions] request in
+                functions.workers.leave(request.address, worker: request.fields)
                 return [:]
             },
         ]
@@ -90,18 +90,18 @@ extension FunctionService {
         )
         (request.runsDeployment, request.ready) = (start != nil, ready)
         // The first request of the first worker creates the function.
-        router.ensureFunction(function) { [router, request] result in
+        functions.ensureFunction(function) { [functions, request] result in
             if case .failure(let fault) = result {
                 return answer(.failure(AWSError(fault, FunctionReference(function))))
             }
-            let token = router.functions.next(request) { [unowned workers = router.functions] invocation in
+            let token = functions.workers.next(request) { [unowned workers = functions.workers] invocation in
                 answer(.success(invocation.map { Self.members($0, workers) } ?? [:]))
             }
             guard let token else {
                 return answer(.failure(AWSError(.functionThrottled, "The account has too many workers.")))
             }
-            call.onCancel { router.functions.cancel(token) }
-            call.onClientEnd { router.functions.endWait(token) }
+            call.onCancel { functions.workers.cancel(token) }
+            call.onClientEnd { functions.workers.endWait(token) }
         }
     }
 
@@ -123,7 +123,7 @@ extension FunctionService {
     private func reportInvocation(_ request: Request<FunctionAddress, Report>) throws(AWSError) -> JSONObject? {
         let (function, (worker, id, answer, error)) = (request.address, request.fields)
         let outcome = error.map { InvocationOutcome.failed(Array($0.utf8)) } ?? .succeeded(Array(answer.utf8))
-        guard router.functions.report(outcome, of: id, by: worker, function: function) else {
+        guard functions.workers.report(outcome, of: id, by: worker, function: function) else {
             throw AWSError(.functionNotFound, "The worker does not run the invocation \(id) any more.")
         }
         return [:]

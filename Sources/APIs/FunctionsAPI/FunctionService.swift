@@ -2,7 +2,9 @@ import AWSWire
 import Authorization
 import EventModel
 import Functions
+import Mappings
 import Router
+import Sessions
 
 /// The part of the service `lambda` that rules and their owners need, and the operations of workers.
 ///
@@ -12,12 +14,16 @@ public final class FunctionService: APIService {
     static let qualifier: [WireMember] = [WireMember("Qualifier")]
 
     let router: EventRouter
+    let functions: FunctionCatalog
+    let mappingCatalog: MappingCatalog
+    let sessions: SessionIssuer
+    var inspector: CodeInspector { functions.code.inspector }
     let authority: FunctionAuthority
 
     /// Creates the service in front of a router that has functions and mappings installed.
-    public init(router: EventRouter) {
-        self.router = router
-        authority = FunctionAuthority(router)
+    package init(router: EventRouter, functions: FunctionCatalog, mappings: MappingCatalog, sessions: SessionIssuer) {
+        (self.router, self.functions, mappingCatalog, self.sessions) = (router, functions, mappings, sessions)
+        authority = FunctionAuthority(router, mappings: mappings.table)
     }
 
     /// The names and protocols of the service, without its operations.
@@ -34,9 +40,7 @@ public final class FunctionService: APIService {
             deploymentOperations, versionOperations, concurrencyOperations, mappingOperations,
         ]
         var model = Self.outline.serving(Array(groups.joined()), decider: router.decider)
-        if let inspector = router.functionCode.inspector {
-            model.customRoutes = [.codeUploads(side: inspector.side, digest: inspector.digest)]
-        }
+        model.customRoutes = [.codeUploads(side: inspector.side, digest: inspector.digest)]
         return model
     }
 
@@ -90,7 +94,7 @@ public final class FunctionService: APIService {
 
     @discardableResult
     func existing(_ address: FunctionAddress) throws(AWSError) -> Function {
-        guard let function = router.function(address) else { throw .missingFunction(FunctionReference(address)) }
+        guard let function = functions.function(address) else { throw .missingFunction(FunctionReference(address)) }
         return function
     }
 
@@ -102,8 +106,8 @@ public final class FunctionService: APIService {
     func change(
         _ address: FunctionAddress,
         _ respond: @escaping Respond,
-        edit: @escaping EventRouter.DeploymentChange<JSONObject?>
+        edit: @escaping FunctionCatalog.DeploymentChange<JSONObject?>
     ) {
-        router.changeDeployment(of: address, change: edit) { respond($0.mapError { AWSError($0, of: address) }) }
+        functions.changeDeployment(of: address, change: edit) { respond($0.mapError { AWSError($0, of: address) }) }
     }
 }

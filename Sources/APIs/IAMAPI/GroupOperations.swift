@@ -6,11 +6,11 @@ import Router
 
 /// The members of groups.
 enum GroupOperations {
-    static func all(_ router: EventRouter) -> [DeclaredOperation] {
-        let group = IAMTarget(router, IAMIdentity.Kind.group)
+    static func all(_ store: IAMStore) -> [DeclaredOperation] {
+        let group = IAMTarget(store, IAMIdentity.Kind.group)
         return [
             group.read("GetGroup", get),
-            IAMTarget(router, IAMIdentity.Kind.user).read("ListGroupsForUser") { request, user throws(IAMError) in
+            IAMTarget(store, IAMIdentity.Kind.user).read("ListGroupsForUser") { request, user throws(IAMError) in
                 try list("Groups", user.groups, request)
             },
             edit("AddUserToGroup", of: group) { $0.insert($1) },

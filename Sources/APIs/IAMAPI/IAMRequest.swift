@@ -12,12 +12,12 @@ struct IAMRequest {
     static let boundaryKey: String = "iam:PermissionsBoundary"
 
     let call: APICall
-    let router: EventRouter
+    var router: EventRouter { store.router }
     let store: IAMStore
     let fields: IAMFields
 
-    init(_ call: APICall, _ router: EventRouter, _ fields: IAMFields = IAMFields()) {
-        (self.call, self.router, store, self.fields) = (call, router, router.iam, fields)
+    init(_ call: APICall, _ store: IAMStore, _ fields: IAMFields = IAMFields()) {
+        (self.call, self.store, self.fields) = (call, store, fields)
     }
 
     var account: AccountID { call.caller.account }

@@ -6,10 +6,9 @@ import SigV4
 
 /// The `iam` service.
 package final class IAMService: APIService {
-    private let router: EventRouter
     private let store: IAMStore
 
-    package init(router: EventRouter) { (self.router, store) = (router, router.iam) }
+    package init(_ store: IAMStore) { self.store = store }
 
     /// The names and protocols of the service, without its operations.
     package static var outline: ServiceModel {
@@ -22,12 +21,12 @@ package final class IAMService: APIService {
 
     package var model: ServiceModel {
         var all = IAMIdentity.Kind.allCases.flatMap {
-            IdentityOperations(kind: $0).all(router) + PermissionOperations(kind: $0).all(router)
+            IdentityOperations(kind: $0).all(store) + PermissionOperations(kind: $0).all(store)
         }
         for group in [GroupOperations.all, PolicyOperations.all, KeyOperations.all, ProviderOperations.all] {
-            all += group(router)
+            all += group(store)
         }
-        return Self.outline.serving(all + [PolicySimulation.operation(router)], decider: router.decider)
+        return Self.outline.serving(all + [PolicySimulation.operation(store)], decider: store.router.decider)
     }
 }
 

@@ -17,16 +17,16 @@ struct IAMTarget<Entity: Sendable> {
     typealias Operation = AWSOperation<Result<Entity, IAMError>, IAMFields>
     typealias Decode = (inout ConstraintChecker, inout IAMFields) throws(AWSError) -> Void
 
-    let router: EventRouter
+    let store: IAMStore
     private let resolver: Resolver<Result<Entity, IAMError>>
     private var decoders: [Decode] = []
     private var additions: [(Operation) -> Operation] = []
 
-    init(_ router: EventRouter, _ types: [String], find: @escaping (IAMRequest) throws(IAMError) -> Found<Entity>) {
-        self.router = router
+    init(_ store: IAMStore, _ types: [String], find: @escaping (IAMRequest) throws(IAMError) -> Found<Entity>) {
+        self.store = store
         let keys = types.isEmpty || types == ["group"] ? [] : ["iam:ResourceTag/"]
         resolver = Resolver(types, keys: keys) { call throws(AWSError) in
-            do throws(IAMError) { return try find(IAMRequest(call, router)) } catch { throw AWSError(iam: error) }
+            do throws(IAMError) { return try find(IAMRequest(call, store)) } catch { throw AWSError(iam: error) }
         }
     }
 
@@ -43,7 +43,7 @@ struct IAMTarget<Entity: Sendable> {
         func values(in partitions: @escaping (IAMRequest) -> [String]) -> Operation.Values {
             { decoded in
                 guard let text = arn(decoded), !text.isEmpty else { return [] }
-                let request = IAMRequest(decoded.call, router)
+                let request = IAMRequest(decoded.call, store)
                 return [(key, partitions(request).map { request.named(text, in: $0) })]
             }
         }
@@ -84,7 +84,7 @@ struct IAMTarget<Entity: Sendable> {
         -> DeclaredOperation
     {
         operation(name, audit: .iamChange).runLater { call, authorized, respond in
-            router.iam.change(call.caller.account) { change throws(IAMError) -> JSONObject? in
+            store.change(call.caller.account) { change throws(IAMError) -> JSONObject? in
                 let (request, entity) = try open(authorized)
                 return try body(request, entity, change)
             } completion: {
@@ -115,19 +115,19 @@ struct IAMTarget<Entity: Sendable> {
     private func open(_ authorized: () throws(AWSError) -> Operation.Decoded) throws(IAMError) -> (IAMRequest, Entity) {
         let decoded: Operation.Decoded
         do throws(AWSError) { decoded = try authorized() } catch { throw IAMError(aws: error) }
-        return (IAMRequest(decoded.call, router, decoded.fields), try decoded.address.get())
+        return (IAMRequest(decoded.call, store, decoded.fields), try decoded.address.get())
     }
 }
 
 extension IAMTarget where Entity == Void {
     /// The resource `*`.
-    init(_ router: EventRouter) { self.init(router, []) { $0.found(.success(()), as: "*") } }
+    init(_ store: IAMStore) { self.init(store, []) { $0.found(.success(()), as: "*") } }
 }
 
 extension IAMTarget where Entity == IAMIdentity {
     /// The identity in the field `UserName`, `GroupName` or `RoleName`.
-    init(_ router: EventRouter, _ kind: IAMIdentity.Kind) {
-        self.init(router, [kind.rawValue]) { request throws(IAMError) in
+    init(_ store: IAMStore, _ kind: IAMIdentity.Kind) {
+        self.init(store, [kind.rawValue]) { request throws(IAMError) in
             request.identity(kind, named: try request.name("\(kind.title)Name"))
         }
     }
@@ -140,8 +140,8 @@ typealias NewEntity = (name: String, path: String)
 
 extension IAMTarget where Entity == NewEntity {
     /// The identity or policy that a call would create.
-    init(_ router: EventRouter, new type: String, field: String, atMost length: Int = 128) {
-        self.init(router, [type]) { request throws(IAMError) in
+    init(_ store: IAMStore, new type: String, field: String, atMost length: Int = 128) {
+        self.init(store, [type]) { request throws(IAMError) in
             let (name, path) = (try request.name(field, atMost: length), try request.path() ?? "/")
             return request.found(.success((name, path)), as: "arn:aws:iam::\(request.account):\(type)\(path)\(name)")
         }

@@ -10,10 +10,10 @@ struct IdentityOperations {
     private var noun: String { kind.title }
     private var maximumNameLength: Int { kind == .group ? 128 : 64 }
 
-    func all(_ router: EventRouter) -> [DeclaredOperation] {
-        let target = IAMTarget(router, kind)
+    func all(_ store: IAMStore) -> [DeclaredOperation] {
+        let target = IAMTarget(store, kind)
         var all = [
-            new(router).create("Create\(noun)", create), IAMTarget(router).read("List\(noun)s", list),
+            new(store).create("Create\(noun)", create), IAMTarget(store).read("List\(noun)s", list),
             (kind == .role ? target.showingBoundary : target).change("Delete\(noun)") {
                 _,
                 identity,
@@ -22,7 +22,7 @@ struct IdentityOperations {
         ]
         all += kind == .role ? roleOperations(target.showingBoundary) : [rename(target)]
         if kind == .user {
-            all.append(IAMTarget(router, ["user"], find: IAMRequest.userOrCaller).read("GetUser", getUser))
+            all.append(IAMTarget(store, ["user"], find: IAMRequest.userOrCaller).read("GetUser", getUser))
         }
         guard kind != .group else { return all }
         return all + target.tagOperations(noun) { identity, change throws(IAMError) in try change.save(identity) }
@@ -52,8 +52,8 @@ struct IdentityOperations {
         ]
     }
 
-    private func new(_ router: EventRouter) -> IAMTarget<NewEntity> {
-        let target = IAMTarget(router, new: kind.rawValue, field: "\(noun)Name", atMost: maximumNameLength)
+    private func new(_ store: IAMStore) -> IAMTarget<NewEntity> {
+        let target = IAMTarget(store, new: kind.rawValue, field: "\(noun)Name", atMost: maximumNameLength)
         guard kind != .group else { return target }
         return target.showing(IAMRequest.boundaryKey, from: "PermissionsBoundary", required: false).tagging(noun)
     }
@@ -96,7 +96,7 @@ struct IdentityOperations {
     private func rename(_ target: IAMTarget<IAMIdentity>) -> DeclaredOperation {
         target.with {
             $0.requiring("iam:Update\(noun)", on: kind.rawValue) { decoded throws(AWSError) in
-                let request = IAMRequest(decoded.call, target.router)
+                let request = IAMRequest(decoded.call, target.store)
                 do throws(IAMError) {
                     let new = try renamed(decoded.address.get(), request)
                     return request.found(.success(new), as: new.arn(in: request.account), tags: new.tags).resource

@@ -6,22 +6,22 @@ import Router
 
 /// Access keys, and the other credentials that clients look for before they delete a user or role. Nobody has any of those.
 enum KeyOperations {
-    static func all(_ router: EventRouter) -> [DeclaredOperation] {
-        let user = IAMTarget(router, ["user"], find: IAMRequest.userOrCaller)
+    static func all(_ store: IAMStore) -> [DeclaredOperation] {
+        let user = IAMTarget(store, ["user"], find: IAMRequest.userOrCaller)
         return [
             user.create("CreateAccessKey", create), user.change("UpdateAccessKey", update),
             user.read("ListAccessKeys", list),
             user.change("DeleteAccessKey") { request, user, change throws(IAMError) in
                 try change.delete(key(of: user, request, change))
             },
-            IAMTarget(router, ["user"], find: findKey).read("GetAccessKeyLastUsed", lastUse),
-            IAMTarget(router, IAMIdentity.Kind.user).change("DeleteLoginProfile") { _, user, _ throws(IAMError) in
+            IAMTarget(store, ["user"], find: findKey).read("GetAccessKeyLastUsed", lastUse),
+            IAMTarget(store, IAMIdentity.Kind.user).change("DeleteLoginProfile") { _, user, _ throws(IAMError) in
                 throw IAMError(.noSuchEntity, "Login Profile for User \(user.name) cannot be found.")
             },
             user.emptyList("SSHPublicKeys"), user.emptyList("MFADevices"), user.emptyList("ServiceSpecificCredentials"),
             user.emptyList("Certificates", of: "ListSigningCertificates"),
-            IAMTarget(router).emptyList("VirtualMFADevices"),
-            IAMTarget(router, IAMIdentity.Kind.role).emptyList("InstanceProfiles", of: "ListInstanceProfilesForRole"),
+            IAMTarget(store).emptyList("VirtualMFADevices"),
+            IAMTarget(store, IAMIdentity.Kind.role).emptyList("InstanceProfiles", of: "ListInstanceProfilesForRole"),
         ]
     }
 

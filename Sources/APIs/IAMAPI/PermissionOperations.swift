@@ -8,8 +8,8 @@ struct PermissionOperations {
     let kind: IAMIdentity.Kind
     private var noun: String { kind.title }
 
-    func all(_ router: EventRouter) -> [DeclaredOperation] {
-        let target = IAMTarget(router, kind)
+    func all(_ store: IAMStore) -> [DeclaredOperation] {
+        let target = IAMTarget(store, kind)
         let bounded = kind == .group ? target : target.showingBoundary
         let attaching = bounded.showing("iam:PolicyARN", from: "PolicyArn")
         let all = [

@@ -5,13 +5,13 @@ import Router
 
 /// Managed policies and their versions.
 enum PolicyOperations {
-    static func all(_ router: EventRouter) -> [DeclaredOperation] {
-        let target = IAMTarget(router, ["policy"], find: find)
+    static func all(_ store: IAMStore) -> [DeclaredOperation] {
+        let target = IAMTarget(store, ["policy"], find: find)
         return target.tagOperations("Policy") { policy, change throws(IAMError) in try change.save(policy) } + [
-            IAMTarget(router, new: "policy", field: "PolicyName").tagging("Policy").create("CreatePolicy", create),
+            IAMTarget(store, new: "policy", field: "PolicyName").tagging("Policy").create("CreatePolicy", create),
             target.read("GetPolicy") { request, policy in ["Policy": request.show(policy, withDetails: true)] },
             target.change("DeletePolicy") { _, policy, change throws(IAMError) in try change.delete(policy) },
-            IAMTarget(router).read("ListPolicies", list), target.read("ListEntitiesForPolicy", listEntities),
+            IAMTarget(store).read("ListPolicies", list), target.read("ListEntitiesForPolicy", listEntities),
             target.create("CreatePolicyVersion", createVersion), target.change("DeletePolicyVersion", deleteVersion),
             target.read("GetPolicyVersion") { request, policy throws(IAMError) in
                 let version = try version(of: policy, request)

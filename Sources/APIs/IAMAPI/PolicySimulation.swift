@@ -15,9 +15,8 @@ struct PolicySimulation {
     private var context: ConditionValues = []
     private var owner: AccountID?
 
-    static func operation(_ router: EventRouter) -> DeclaredOperation {
-        IAMTarget(router, ["group", "role", "user"], find: source).showingBoundary.readLater("SimulatePrincipalPolicy")
-        {
+    static func operation(_ store: IAMStore) -> DeclaredOperation {
+        IAMTarget(store, ["group", "role", "user"], find: source).showingBoundary.readLater("SimulatePrincipalPolicy") {
             request,
             source,
             respond throws(IAMError) in try PolicySimulation(request, source).run(completion: respond)

@@ -11,10 +11,10 @@ enum ProviderOperations {
         "the issuer's certificate is verified with the CAs that the operator trusts"
     )
 
-    static func all(_ router: EventRouter) -> [DeclaredOperation] {
-        let target = IAMTarget(router, ["oidc-provider"], find: find)
+    static func all(_ store: IAMStore) -> [DeclaredOperation] {
+        let target = IAMTarget(store, ["oidc-provider"], find: find)
         return target.tagOperations(noun) { provider, change throws(IAMError) in try change.save(provider) } + [
-            IAMTarget(router, ["oidc-provider"], find: new).tagging(noun).with { $0.ignoring([ignored]) }
+            IAMTarget(store, ["oidc-provider"], find: new).tagging(noun).with { $0.ignoring([ignored]) }
                 .create("Create\(noun)", create),
             target.read("Get\(noun)", get),
             target.change("Delete\(noun)") { _, provider, change throws(IAMError) in try change.delete(provider) },
@@ -28,7 +28,7 @@ enum ProviderOperations {
                 provider.thumbprints = try thumbprints(request, required: true)
                 try change.save(provider)
             },
-            IAMTarget(router).read("List\(noun)s") { request, _ in
+            IAMTarget(store).read("List\(noun)s") { request, _ in
                 let arns = request.store.providers(of: request.account).map {
                     request.named($0.arn(in: request.account))
                 }

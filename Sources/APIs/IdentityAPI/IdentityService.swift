@@ -29,10 +29,15 @@ public final class IdentityService: APIService, SessionAuthority {
     private var cache: GenerationCache<String, Verified> = GenerationCache(limit: 16 << 20)
 
     /// Creates the service for a router in which sessions are installed.
-    public init(router: EventRouter, digest: any SigV4Digest) {
+    package init(
+        router: EventRouter,
+        issuer: SessionIssuer,
+        webIdentities: WebIdentityVerifier,
+        digest: any SigV4Digest
+    ) {
         self.router = router
-        issuer = router.sessions
-        grant = SessionGrant(router: router, digest: digest)
+        self.issuer = issuer
+        grant = SessionGrant(router: router, issuer: issuer, webIdentities: webIdentities, digest: digest)
         router.calls.register(RemoteAssumeRole.method) { [weak self, grant] call, respond in
             RemoteAssumeRole(grant: grant).receive(call, front: self?.front, respond: respond)
         }

@@ -9,6 +9,8 @@ import SigV4
 /// The steps at the role's cell, whoever calls: the trust policy, the role's limits, and the credentials.
 struct SessionGrant {
     unowned let router: EventRouter
+    let issuer: SessionIssuer
+    let webIdentities: WebIdentityVerifier
     let digest: any SigV4Digest
 
     /// Either throws or responds once.
@@ -32,7 +34,7 @@ struct SessionGrant {
         }
         guard let role = decider.role(arn) else { throw AWSError(.roleDeleted) }
         try check(request, against: role)
-        router.sessions.issue(request.claims, of: role, digest: digest) { result in
+        issuer.issue(request.claims, of: role, digest: digest) { result in
             respond(result.map { Self.output($0, region: region) }.mapError { AWSError($0) })
         }
     }

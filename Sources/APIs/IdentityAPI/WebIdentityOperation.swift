@@ -16,7 +16,7 @@ struct WebIdentityOperation {
         guard let token = call.input["WebIdentityToken"]?.string, (4...20_000).contains(token.utf8.count) else {
             return respond(.failure(.invalid("WebIdentityToken must have 4 to 20000 characters.")), nil)
         }
-        grant.router.webIdentities.verify(token, for: call.caller.account, from: call.sourceAddress) { result in
+        grant.webIdentities.verify(token, for: call.caller.account, from: call.sourceAddress) { result in
             switch result {
             case .failure(let failure): respond(.failure(AWSError(failure)), nil)
             case .success(let identity):

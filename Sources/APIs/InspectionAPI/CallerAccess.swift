@@ -2,6 +2,7 @@ import AWSWire
 import Authorization
 import Encryption
 import EventModel
+import Explain
 import KeyManagement
 import Router
 import StorePorts
@@ -11,6 +12,7 @@ struct CallerAccess {
     let call: APICall
     let policies: CallAuthorizer
     let router: EventRouter
+    let explainer: Explainer
 
     func allows(_ action: String, on resource: PolicyResource) -> Bool {
         policies.refusal(of: action, on: resource) == nil

@@ -49,7 +49,7 @@ extension InspectionService {
             throw AWSError(.throttling, "An account can explain \(Self.maximumSearches) events at a time.")
         }
         searches[account, default: 0] += 1
-        router.story(of: id, for: reader) { [self] story in
+        explainer.story(of: id, for: reader) { [self] story in
             searches[account] = searches[account].flatMap { $0 > 1 ? $0 - 1 : nil }
             do throws(AWSError) {
                 try Self.requireTargets(in: story, access)
@@ -86,7 +86,7 @@ extension InspectionService {
         }
         try access(of: request).requireWholeEvents(on: router.resources.bus(archive.bus).resource)
         try access(of: request).requireKey(of: address.keyed, for: .bus(archive.bus.arn))
-        router.exportEvents(of: archive, from: from, before: .distantFuture, after: nil) { result in
+        archives.exportEvents(of: archive, from: from, before: .distantFuture, after: nil) { result in
             switch result {
             case .failure(let error):
                 respond(.failure(AWSError(.illegalStatus, "Archive \(address.name) cannot be read: \(error.reason)")))

@@ -1,5 +1,6 @@
 import AWSWire
 import EventModel
+import Explain
 import Polling
 import Router
 import SansIO
@@ -22,10 +23,10 @@ extension InspectionService {
         try input.finish()
         let access = access(of: request)
         let kinds = PollerDefinition.Kind.allCases.filter(access.lists)
-        let arns = router.pollers.arns(of: account)
+        let arns = explainer.pollers.arns(of: account)
         var page: [QueuePoller] = []
         for arn in arns[arns.orderedIndex { $0 <= after }...] where page.count <= limit {
-            guard let poller = router.pollers[arn], poller.definition.region == call.region else { continue }
+            guard let poller = explainer.pollers[arn], poller.definition.region == call.region else { continue }
             if kinds.contains(poller.definition.kind) { page.append(poller) }
         }
         var output: JSONObject = ["pollers": .array(page.prefix(limit).filter(access.shows).map(\.json))]

@@ -1,6 +1,8 @@
 import AWSWire
+import Archiving
 import Authorization
 import EventModel
+import Explain
 import Queues
 import Router
 import ServiceHosting
@@ -12,21 +14,21 @@ package final class InspectionService: APIService {
     package static let name: String = "inspect"
     package static let targetPrefix: String = "BusbarInspect"
 
-    package static var registration: ServiceRegistration {
-        ServiceRegistration(outline, api: { InspectionService(router: $0.router) })
-    }
-
-    private static var outline: ServiceModel {
+    package static var outline: ServiceModel {
         ServiceModel(name: name, protocols: [.json(version: "1.1", targetPrefix: targetPrefix)])
     }
 
     typealias Call<Address: Sendable> = Request<Address, Void>
 
     let router: EventRouter
+    let explainer: Explainer
+    let archives: ArchiveCatalog
     /// The searches of the history that each account has in flight.
     var searches: [AccountID: Int] = [:]
 
-    private init(router: EventRouter) { self.router = router }
+    package init(router: EventRouter, explainer: Explainer, archives: ArchiveCatalog) {
+        (self.router, self.explainer, self.archives) = (router, explainer, archives)
+    }
 
     package var model: ServiceModel {
         let groups: [[DeclaredOperation]] = [
@@ -57,7 +59,7 @@ package final class InspectionService: APIService {
     }
 
     func access<Address>(of request: Call<Address>) -> CallerAccess {
-        CallerAccess(call: request.call, policies: request.access, router: router)
+        CallerAccess(call: request.call, policies: request.access, router: router, explainer: explainer)
     }
 
     /// A queue of the caller's account and region, by name or ARN.

@@ -1,6 +1,7 @@
 import AWSWire
 import Authorization
 import EventModel
+import Explain
 import KeyManagement
 import Metrics
 import Polling
@@ -31,7 +32,7 @@ extension InspectionService {
                 throw AWSError(.resourceNotFound, "Event bus \(bus) does not exist.")
             }
         }
-        router.overview(of: account) { [self] overview in
+        explainer.overview(of: account) { [self] overview in
             router.metrics.activity(of: account, region: call.region, bus: bus, limit: limit) { [self] activity in
                 let map = TenantMap(access: access(of: request), bus: bus, overview: overview, activity: activity)
                 respond(.success(map.json(limit: limit)))
@@ -73,7 +74,8 @@ private struct TenantMap {
         }
         let hasMore = overview.otherTargets > 0 || problems.count < overview.targets.count || shown.count < paused.count
         let (account, region) = (access.call.caller.account, access.call.region)
-        let pollers = bus == nil ? router.pollers.mostUrgent(limit, of: account, in: region) : (first: [], others: 0)
+        let pollers =
+            bus == nil ? access.explainer.pollers.mostUrgent(limit, of: account, in: region) : (first: [], others: 0)
         return [
             "time": .integer(router.now.milliseconds), "countedSince": .integer(activity.since.milliseconds),
             "buses": .array(buses.map { json(of: $0) }), "hasMoreBuses": .bool(names.count > Self.maximumBuses),

@@ -17,11 +17,7 @@ package final class KeyService: APIService {
     /// The same for a key that an alias may name.
     static let aliasedKeyAttributes: [String] = keyAttributes + ["kms:RequestAlias"]
 
-    package static var registration: ServiceRegistration {
-        ServiceRegistration(outline, install: { $0.installKeys() }, api: { KeyService($0.router) })
-    }
-
-    private static var outline: ServiceModel {
+    package static var outline: ServiceModel {
         ServiceModel(
             name: "kms",
             protocols: [.json(version: "1.1", targetPrefix: "TrentService")],
@@ -32,7 +28,7 @@ package final class KeyService: APIService {
     let router: EventRouter
     let catalog: KeyCatalog
 
-    private init(_ router: EventRouter) {
+    package init(_ router: EventRouter) {
         self.router = router
         catalog = router.keys
     }

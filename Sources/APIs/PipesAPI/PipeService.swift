@@ -8,20 +8,16 @@ import ServiceKit
 
 /// The service `pipes`: the API of EventBridge Pipes, version 2015-10-07 (spec: pipes §1, §2).
 package final class PipeService: APIService {
-    package static var registration: ServiceRegistration {
-        ServiceRegistration(outline, install: { $0.installPipes() }, api: { PipeService($0.router) })
-    }
-
-    private static var outline: ServiceModel {
+    package static var outline: ServiceModel {
         ServiceModel(name: "pipes", protocols: [.restJSON], throttling: .pipeThrottled)
     }
 
     let router: EventRouter
     let pipes: PipeCatalog
 
-    private init(_ router: EventRouter) {
+    package init(_ router: EventRouter, pipes: PipeCatalog) {
         self.router = router
-        pipes = router.pipes
+        self.pipes = pipes
     }
 
     package var model: ServiceModel {

@@ -16,10 +16,10 @@ public final class QueueService: APIService {
     let digest: any SigV4Digest
     /// Finds the queue that the field `QueueUrl` names.
     let byURL: Resolver<Queue?>
-    /// Whether requests that only AWS refuses are refused too. Set it before the service is served.
-    public var isStrict: Bool = false
+    /// Whether requests that only AWS refuses are refused too.
+    let isStrict: Bool
     /// The keys of queues; nil if no queue can have one.
-    package var keys: KeyCatalog?
+    let keys: KeyCatalog?
     /// Is told of each new queue policy that probably does not do what its author wants.
     public var onDoubtfulPolicy: (_ queue: String, _ warning: String) -> Void = { _, _ in }
 
@@ -30,16 +30,20 @@ public final class QueueService: APIService {
     ///   - access: evaluates policies.
     ///   - quotas: limits of the service.
     ///   - digest: computes the deduplication ids of FIFO queues.
-    public init(
+    ///   - keys: the keys of queues.
+    ///   - isStrict: whether requests that only AWS refuses are refused too.
+    package init(
         driver: QueueDriver,
         access: any AccessDecider,
-        quotas: Quotas = Quotas(),
-        digest: any SigV4Digest
+        quotas: Quotas,
+        digest: any SigV4Digest,
+        keys: KeyCatalog?,
+        isStrict: Bool
     ) {
         self.driver = driver
         self.access = access
         self.quotas = quotas
-        self.digest = digest
+        (self.digest, self.keys, self.isStrict) = (digest, keys, isStrict)
         byURL = .byURL(in: driver)
     }
 

@@ -13,7 +13,7 @@ public final class ScheduleService: APIService {
     static let pages: PageDialect = PageDialect { $0.limitField = "MaxResults" }
 
     /// Creates the service in front of a router, whose schedules have these time zones.
-    public init(router: EventRouter, zones: any TimeZones = OnlyUTC()) {
+    public init(router: EventRouter, zones: any TimeZones) {
         self.router = router
         self.zones = zones
     }

@@ -13,11 +13,7 @@ package final class SourceService: APIService {
     package static let name: String = "sources"
     package static let targetPrefix: String = "BusbarSources"
 
-    package static var registration: ServiceRegistration {
-        ServiceRegistration(outline(nil), install: { $0.installWebhookSources() }, api: { SourceService($0) })
-    }
-
-    private static func outline(_ sources: SourceCatalog?) -> ServiceModel {
+    package static func outline(_ sources: SourceCatalog?) -> ServiceModel {
         var model = ServiceModel(name: name, protocols: [.json(version: "1.1", targetPrefix: targetPrefix)])
         model.customRoutes = [WebhookRoute.route(to: sources)]
         return model
@@ -33,11 +29,10 @@ package final class SourceService: APIService {
 
     private let router: EventRouter
     private let digest: any SigV4Digest
-    private var sources: SourceCatalog { router.webhookSources }
+    private let sources: SourceCatalog
 
-    private init(_ environment: APIEnvironment) {
-        router = environment.router
-        digest = environment.digest
+    package init(_ router: EventRouter, sources: SourceCatalog, digest: any SigV4Digest) {
+        (self.router, self.sources, self.digest) = (router, sources, digest)
     }
 
     package var model: ServiceModel {

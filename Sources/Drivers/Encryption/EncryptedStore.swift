@@ -6,21 +6,20 @@ import StorePorts
 /// They get no other store, so a new feature cannot forget encryption. The journal, the tables, the log of a cell, checkpoints and
 /// backups only copy what it wrote. Until encryption is enabled, it passes values through.
 package final class EncryptedStore {
-    /// Set it before ``unlock(storeKey:)``.
-    package var cipher: (any CipherPort)?
-    /// Compresses large payloads before they are encrypted. Set it with ``cipher``.
-    package var compressor: (any CompressionPort)?
     /// Finds the resource that owns a queue, a target or an archive; nil for data of the node.
     package var resource: (StorePlace) -> KeyedResource? = { _ in nil }
-    /// Whether all rows reuse the ciphertext of their event, which saves replication in a cell. Short-lived messages always do.
-    package var sharesCiphertext: Bool = false
-    /// Receives the key of the history when encryption begins.
-    package var onHistoryKey: (BlockCipher) -> Void = { _ in }
-    package var onCorruption: (StoreError) -> Void = { _ in }
     package internal(set) var status: EncryptionStatus = EncryptionStatus()
 
     let base: any StorePort
     let clock: any ClockPort
+    package let cipher: any CipherPort
+    /// Compresses large payloads before they are encrypted.
+    private let compressor: (any CompressionPort)?
+    /// Whether all rows reuse the ciphertext of their event, which saves replication in a cell. Short-lived messages always do.
+    let sharesCiphertext: Bool
+    /// Receives the key of the history when encryption begins.
+    let onHistoryKey: (BlockCipher) -> Void
+    let onCorruption: (StoreError) -> Void
     weak var ring: KeyRing?
     private(set) var values: ValueCipher?
     /// The data key for new values of each place.
@@ -40,9 +39,17 @@ package final class EncryptedStore {
     /// The catalog writes this row at its first start.
     private static let firstRow: String = "meta/epoch"
 
-    package init(_ base: any StorePort, clock: any ClockPort) {
-        self.base = base
-        self.clock = clock
+    package init(
+        _ base: any StorePort,
+        clock: any ClockPort,
+        cipher: any CipherPort,
+        compressor: (any CompressionPort)?,
+        sharesCiphertext: Bool,
+        onHistoryKey: @escaping (BlockCipher) -> Void,
+        onCorruption: @escaping (StoreError) -> Void
+    ) {
+        (self.base, self.clock, self.cipher, self.compressor) = (base, clock, cipher, compressor)
+        (self.sharesCiphertext, self.onHistoryKey, self.onCorruption) = (sharesCiphertext, onHistoryKey, onCorruption)
     }
 
     var isEnabled: Bool { status.phase != .off }
@@ -51,7 +58,7 @@ package final class EncryptedStore {
     /// Sets the key from which all account keys are derived. It cannot change once encryption is enabled.
     package func unlock(storeKey: [UInt8]) {
         guard !isEnabled else { return }
-        values = cipher.map { ValueCipher($0, storeKey: storeKey, compressor: compressor) }
+        values = ValueCipher(cipher, storeKey: storeKey, compressor: compressor)
         values?.storedKey = { [weak self] id throws(CipherFailure) in
             guard let ring = self?.ring else { throw .noKey }
             return try ring.material(of: id)

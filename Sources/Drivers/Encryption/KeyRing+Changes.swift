@@ -25,12 +25,12 @@ extension KeyRing {
                 edits.append((row, record))
             }
             guard key != nil else { return edits }
-            guard let name = store.cipher?.randomBytes(8) else {
+            guard let name = store.cipher.randomBytes(8) else {
                 throw StoreError(.failed, "there are no random bytes")
             }
             let number = name.reduce(0 as UInt64) { $0 << 8 | UInt64($1) } | DataKeyID.storedFlag
             let row = table.key(Hexadecimal.text(number), of: resource.account, region: resource.region)
-            return edits + [try wrap(store.cipher?.randomBytes(CipherSize.key), of: resource, under: key, at: row)]
+            return edits + [try wrap(store.cipher.randomBytes(CipherSize.key), of: resource, under: key, at: row)]
         }
     }
 

@@ -11,7 +11,7 @@ extension KeyCatalog: CustomerKeyPort {
         case field = 3
     }
 
-    package func randomBytes(_ count: Int) -> [UInt8]? { encryption.cipher?.randomBytes(count) }
+    package func randomBytes(_ count: Int) -> [UInt8]? { encryption.cipher.randomBytes(count) }
 
     package func encrypt(_ plaintext: [UInt8], under key: ResourceKey, context: EncryptionContext) -> KeyCiphertext? {
         seal(plaintext, key, .api, context.bytes)
@@ -49,7 +49,7 @@ extension KeyCatalog: CustomerKeyPort {
         guard let address, let versions = keys[address]?.material, let material = versions.last else { return nil }
         var ciphertext = KeyCiphertext(under: address, version: UInt32(versions.count - 1))
         let associated = ciphertext.header + [purpose.rawValue] + context
-        guard let sealed = encryption.cipher?.seal(plaintext, key: material, associated: associated) else { return nil }
+        guard let sealed = encryption.cipher.seal(plaintext, key: material, associated: associated) else { return nil }
         ciphertext.sealed = sealed
         return ciphertext
     }
@@ -61,6 +61,6 @@ extension KeyCatalog: CustomerKeyPort {
             let material = keys[address]?.material.dropFirst(Int(ciphertext.version)).first
         else { return nil }
         let associated = ciphertext.header + [purpose.rawValue] + context
-        return encryption.cipher?.open(ciphertext.sealed, key: material, associated: associated)
+        return encryption.cipher.open(ciphertext.sealed, key: material, associated: associated)
     }
 }

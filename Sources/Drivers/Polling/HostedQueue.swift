@@ -15,20 +15,20 @@ package final class HostedQueue: QueueSource {
 
     private let key: QueueKey
     private weak var router: EventRouter?
+    private let api: any QueueAPIPort
     private let reader: () -> QueueReader?
     private var endLongPoll: (() -> Void)?
 
     /// `reader` returns nil while there is no role.
-    package init(_ key: QueueKey, router: EventRouter, reader: @escaping () -> QueueReader?) {
+    package init(_ key: QueueKey, router: EventRouter, pollers: PollerRegistry, reader: @escaping () -> QueueReader?) {
         self.key = key
         self.router = router
+        api = pollers.api
         self.reader = reader
     }
 
     package func call(_ operation: SourceOperation, _ input: JSONObject, completion: @escaping Completion) {
-        guard let router, router.isServing, let api = router.pollers.api else {
-            return completion(.failure(Self.notServing))
-        }
+        guard let router, router.isServing else { return completion(.failure(Self.notServing)) }
         switch assumeRole(in: router) {
         case .failure(let failure): completion(.failure(failure))
         case .success(let reader):
@@ -91,7 +91,7 @@ package final class HostedQueue: QueueSource {
     package func report(_ outcome: PollOutcome, of messages: [PolledMessage]) {
         guard let router, router.isServing else { return }
         let report = OutcomeReport(queue: key, outcome: outcome, receipts: messages.map(\.receiptHandle))
-        guard router.context.isRemote(key.account) else { return report.record(in: router) }
+        guard router.context.isRemote(key.account) else { return report.record(in: router, api: api) }
         if let reader = reader() { report.send(as: reader, from: router) }
     }
 }

@@ -17,10 +17,8 @@ struct OutcomeReport {
     let outcome: PollOutcome
     let receipts: [String]
 
-    func record(in router: EventRouter) {
-        guard router.history != nil, let api = router.pollers.api, let found = router.queues.queue(queue) else {
-            return
-        }
+    func record(in router: EventRouter, api: any QueueAPIPort) {
+        guard router.history != nil, let found = router.queues.queue(queue) else { return }
         let keys = receipts.compactMap { api.messageKey(ofReceipt: $0, in: found) }
         for start in stride(from: 0, to: keys.count, by: Self.keysPerFact) {
             let part = Array(keys[start...].prefix(Self.keysPerFact))
@@ -39,7 +37,7 @@ struct OutcomeReport {
     }
 
     /// Records the report of another cell, if its role may delete from the queue.
-    static func accept(_ call: IncomingCall, in router: EventRouter) -> CallResponse {
+    static func accept(_ call: IncomingCall, in router: EventRouter, api: any QueueAPIPort) -> CallResponse {
         let refusal = CallResponse.rejected("The report is malformed, or its role may not consume the queue.")
         guard let source = call.source, let fields = (try? JSONValue(parsing: call.body, maximumDepth: 4))?.object,
             let queue = fields["queue"]?.string.flatMap(router.resources.queue), queue.address.account == call.account,
@@ -56,7 +54,7 @@ struct OutcomeReport {
             host: router.context
         )
         guard router.decider.decide(request).isAllowed else { return refusal }
-        OutcomeReport(queue: queue.address, outcome: outcome, receipts: receipts).record(in: router)
+        OutcomeReport(queue: queue.address, outcome: outcome, receipts: receipts).record(in: router, api: api)
         return .success([])
     }
 }

@@ -13,8 +13,7 @@ package final class PollerRegistry {
         var arns: [String] = []
     }
 
-    /// Set when the APIs are served.
-    package var api: (any QueueAPIPort)?
+    let api: any QueueAPIPort
 
     private let context: RouterContext
     private let environment: PollerEnvironment
@@ -23,12 +22,17 @@ package final class PollerRegistry {
     private var readers: [QueueKey: [QueuePoller]] = [:]
     private var isServing: Bool = false
 
-    fileprivate init(_ router: EventRouter) {
+    package init(_ router: EventRouter, api: any QueueAPIPort) {
+        self.api = api
         context = router.context
         // A copy, so that installing the service does not shift the router's own sequence.
         var generator = context.generator
         environment = PollerEnvironment(clock: router.clock, tallies: router.queues.tallies, seed: ~generator.next())
         environment.notice = { [weak context] in context?.notice(.service($0)) }
+        router.durableServices.add(self)
+        router.calls.register(OutcomeReport.method) { [unowned router] call, respond in
+            respond(OutcomeReport.accept(call, in: router, api: api))
+        }
     }
 
     package subscript(arn: String) -> QueuePoller? { pollers[arn] }
@@ -135,17 +139,4 @@ extension PollerRegistry: DurableService {
     package func adopt(_ piece: MovePiece, in move: MoveContext, completion: @escaping MoveCompletion<Void>) {
         completion(.failure(.unreadable(name)))
     }
-}
-
-extension EventRouter {
-    /// Adds the registry of pollers. Call it before the services that use it are installed.
-    package func installPolling() {
-        attach(PollerRegistry(self))
-        durableServices.add(pollers)
-        calls.register(OutcomeReport.method) { [unowned self] call, respond in
-            respond(OutcomeReport.accept(call, in: self))
-        }
-    }
-
-    package var pollers: PollerRegistry { attached(PollerRegistry.self) }
 }

@@ -6,8 +6,6 @@ import StorePorts
 
 /// Moves and purges accounts on behalf of a router.
 package protocol MigrationPort: AnyObject {
-    /// Continues what the store has on record.
-    func resume()
     /// Answers a peer's request about a move.
     func answer(_ request: HTTPRequest, _ reply: any HTTPReply, trustDomain: String)
 }

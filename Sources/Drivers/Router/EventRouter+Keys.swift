@@ -9,12 +9,10 @@ extension EventRouter {
     package var keys: KeyCatalog { context.keys }
 
     /// Adds the rows of keys to the account data, and lets queues and deliveries follow their states.
-    package func installKeys() {
+    func connectKeys() {
         for service in keys.makeServices() { durableServices.add(service) }
         keys.onChange = { [weak targets] in targets?.keyChanged($0) }
-        keys.warn = { [weak context] message, fields in
-            context?.notice(.service(ServiceNotice(kind: message, .warning, message, fields: fields)))
-        }
+        keys.warn = { [weak context] in context?.warn($0, $1) }
         keys.isInUse = { [weak context] in context?.isInUse($0) ?? true }
         queues.keyFault = { [keys] queue in keys.key(of: KeyedResource(queue)).flatMap(keys.fault(of:)) }
     }

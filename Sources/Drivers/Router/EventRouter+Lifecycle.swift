@@ -95,7 +95,6 @@ extension EventRouter {
             targets.retireUnused()
             context.isServing = true
             for service in durableServices.all { service.start() }
-            migration?.resume()
             encryption.resume()
             completion(.success(report))
         }

@@ -46,47 +46,23 @@ public final class EventRouter {
     /// The schedules of this cell, also those of rules.
     public var schedules: ScheduleDriver { context.schedules }
 
-    /// Receives what an operator may want to know.
-    public var notice: (RouterNotice) -> Void {
-        get { context.notice }
-        set { context.notice = newValue }
-    }
+    /// Reports what an operator may want to know.
+    public func notice(_ notice: RouterNotice) { context.notice(notice) }
 
-    /// Sends events to buses of remote cells; nil when this cell is alone. Set it before the start.
-    public var forwarder: PeerForwarder? {
-        get { context.forwarder }
-        set {
-            context.forwarder = newValue
-            context.forwarder?.origin = context.origin
-            context.forwarder?.organization = { [decider = context.decider] in decider.organization(of: $0) }
-        }
-    }
+    /// Writes a warning of a service to the log.
+    package func warn(_ message: String, _ fields: [String: String]) { context.warn(message, fields) }
 
-    /// Makes the spans of events whose trace is recorded; nil to make none. Set it before the start.
-    public var tracer: Tracer? {
-        get { context.tracer }
-        set { context.tracer = newValue }
-    }
+    /// Sends events to buses of remote cells; nil when this cell is alone.
+    public var forwarder: PeerForwarder? { context.forwarder }
 
-    /// Encrypts the secrets of connections; without it, accounts can have none. Set it before the start.
+    /// Writes down what becomes of each event; nil if the node keeps no history.
+    public var history: EventHistory? { context.history }
+
+    /// Seals secrets with the configured key, which a reload can replace; nil without one.
     public var sealer: (any SecretSealer)? {
         get { context.resourceStorage.sealer }
         set { context.resourceStorage.sealer = newValue }
     }
-
-    /// Writes down what becomes of each event; nil if the node keeps no history. Set it before the start.
-    public var history: EventHistory? {
-        get { context.history }
-        set {
-            context.history = newValue
-            // A weak reference would slow down each use of the history, and every event has some.
-            catalog.onChange = { deltas, state in newValue?.note(deltas, before: state) }
-            queues.onConsumption = { newValue?.note($0) }
-        }
-    }
-
-    /// Describes the remote cell that hosts an account, in lines for a person.
-    public var describeCell: ((AccountID) -> [String])?
 
     /// The owners of account data. Add to them before the start.
     package let durableServices: ServiceList = ServiceList()
@@ -95,13 +71,8 @@ public final class EventRouter {
     package let calls: CallHandlers = CallHandlers()
     /// What takes the deliveries of other cells, by the service in the ARN of their target.
     package var inboxes: [String: any TargetInbox] = [:]
-    /// The functions of this cell; nil until that service is installed.
-    package var functionPort: (any FunctionPort)?
     /// Each lists the role ARNs in the resources that a service has for an account.
     package var roleSources: [(AccountID) -> [String]] = []
-
-    /// Moves and purges accounts; nil if the node does neither. Set it before the start.
-    package var migration: (any MigrationPort)?
 
     /// The figures for CloudWatch.
     public private(set) lazy var metrics = MetricStore(context)
@@ -119,11 +90,8 @@ public final class EventRouter {
         return id
     }
 
-    /// The operations that schedules can use as targets; nil without a service. The router does not keep it alive.
-    public var operations: (any OperationPort)? {
-        get { context.operations }
-        set { context.operations = newValue }
-    }
+    /// The operations that schedules and pipes can use as targets; nil once the node is gone.
+    public var operations: (any OperationPort)? { context.operations }
 
     /// The answers to PutEvents that wait until an endpoint has caught up.
     private(set) lazy var heldPuts = HeldAnswers(clock: context.clock) { [unowned self] in targets.isCatchingUp($0) }
@@ -137,39 +105,10 @@ public final class EventRouter {
     /// Accounts whose cell is reachable again; forwards to them are about to be retried.
     private var returned: Set<AccountID> = []
     package var isServing: Bool { context.isServing }
-    /// The objects that services have attached, by type.
-    var attachments: [ObjectIdentifier: AnyObject] = [:]
-    /// Adds to the response to a remote cell's question about an event; returns nil if there is nothing to add.
-    package var annotateVerdict: (ArrivingEvent, IntakePath) -> (any VerdictAnnotation)? = { _, _ in nil }
 
-    /// Creates a router; call ``start(completion:)`` before anything else.
-    ///
-    /// - Parameters:
-    ///   - accounts: the accounts that this cell hosts.
-    ///   - store: the cell's store.
-    ///   - clock: time and timers of the shard.
-    ///   - decider: the policy engine.
-    ///   - seed: seeds event ids, jitter and message ids.
-    ///   - settings: the router's settings.
-    ///   - zones: the time zones of schedules.
-    public init(
-        accounts: Set<AccountID>,
-        store: any StorePort,
-        clock: any ClockPort,
-        decider: PolicyDecider,
-        seed: UInt64,
-        settings: RouterSettings = RouterSettings(),
-        zones: any TimeZones = OnlyUTC()
-    ) {
-        context = RouterContext(
-            accounts: accounts,
-            store: store,
-            clock: clock,
-            decider: decider,
-            seed: seed,
-            settings: settings,
-            zones: zones
-        )
+    /// Creates a router. Services add themselves to it before ``start(completion:)``.
+    package init(_ context: RouterContext) {
+        self.context = context
         targets = TargetDispatcher(context)
         intake = BusIntake(context, targets: targets)
         ruleSchedules = RuleSchedules(context)
@@ -188,6 +127,7 @@ public final class EventRouter {
             ruleSchedules?.take(catalog.takeScheduledRules())
         }
         addCoreServices()
+        connectKeys()
     }
 
     deinit { targets.close() }

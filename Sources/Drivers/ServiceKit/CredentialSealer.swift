@@ -6,18 +6,20 @@ import StorePorts
 package final class CredentialSealer: SecretSealer {
     private static let rowKey: String = "credential-key"
 
-    /// Makes a sealer from 32 random bytes. Set it before the start; without it, only a configured key is used.
-    package var makeSealer: ([UInt8]) -> (any SecretSealer)? = { _ in nil }
     /// Called when a secret is sealed with the generated key.
     package var onGeneratedKeyUse: () -> Void = {}
     private let configured: ResourceStorage
+    /// Makes a sealer from 32 random bytes.
+    private let makeSealer: ([UInt8]) -> (any SecretSealer)?
     private var generated: (any SecretSealer)?
     /// The generated key, if the store did not have it at the start.
     private var newKey: [UInt8]?
     /// What must be written together with sealed secrets.
     private(set) var requiredRows: [ConfigurationChange] = []
 
-    package init(preferring configured: ResourceStorage) { self.configured = configured }
+    package init(preferring configured: ResourceStorage, makeSealer: @escaping ([UInt8]) -> (any SecretSealer)?) {
+        (self.configured, self.makeSealer) = (configured, makeSealer)
+    }
 
     /// Reads the generated key. If there is none, `candidate` is stored when it is first needed.
     package func load(candidate: [UInt8], completion: @escaping StoreCompletion<Void>) {

@@ -8,8 +8,10 @@ package final class ServiceList {
 
     package init() {}
 
-    /// Appends a service, before the node starts.
-    package func add(_ service: any DurableService) {
+    /// Appends services, before the node starts.
+    package func add(_ services: any DurableService...) { services.forEach(append) }
+
+    private func append(_ service: any DurableService) {
         precondition(!isLoading, "the service \(service.name) is added after the start")
         precondition(
             all.allSatisfy { $0.name != service.name && Set($0.keyPrefixes).isDisjoint(with: service.keyPrefixes) },

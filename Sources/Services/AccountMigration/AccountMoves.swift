@@ -41,11 +41,9 @@ public final class AccountMoves: MigrationPort {
     }
 
     /// Keeps identities; without it, no account can move.
-    public weak var keeper: (any IdentityKeeper)?
+    let keeper: (any IdentityKeeper)?
     /// Finds the node of a cell by the name of the cell.
-    public var findCell: (String) -> Result<PeerNode, MoveFault> = { cell in
-        .failure(MoveFault("no cell \(cell) is known"))
-    }
+    let findCell: (String) -> Result<PeerNode, MoveFault>
     /// Called when this cell hosts an account more, or one less.
     public var onHostingChange: () -> Void = {}
     /// Returns what an operator has to do after a move to the named cell.
@@ -56,7 +54,7 @@ public final class AccountMoves: MigrationPort {
     public var onFrozen: (FrozenAccount) -> Void = { _ in }
 
     /// What accounts may need of the settings of a cell.
-    package var requirements: [CellRequirement] = []
+    let requirements: [CellRequirement]
 
     /// Deletes the data of removed accounts.
     package private(set) lazy var purges: AccountPurges = AccountPurges(self)
@@ -67,7 +65,14 @@ public final class AccountMoves: MigrationPort {
     var receptions: [AccountID: AccountReception] = [:]
     private lazy var freezeWatch = FreezeWatch(self)
 
-    init(_ router: EventRouter) { self.router = router }
+    package init(
+        _ router: EventRouter,
+        keeper: (any IdentityKeeper)?,
+        requirements: [CellRequirement],
+        findCell: @escaping (String) -> Result<PeerNode, MoveFault>
+    ) {
+        (self.router, self.keeper, self.requirements, self.findCell) = (router, keeper, requirements, findCell)
+    }
 
     /// The state of the last move of an account from this cell since the start; nil if there was none.
     public func status(of account: AccountID) -> Status? { departures[account]?.status }
@@ -216,15 +221,5 @@ extension AccountMoves {
         let reception = AccountReception(account, from: cell, arrival, self)
         receptions[account] = reception
         reception.receive(frame, from: node, completion: completion)
-    }
-}
-
-extension EventRouter {
-    /// Moves accounts to and from other cells. The first use attaches it to the router, and must precede the start.
-    public var moves: AccountMoves {
-        if let moves = migration as? AccountMoves { return moves }
-        let moves = AccountMoves(self)
-        migration = moves
-        return moves
     }
 }

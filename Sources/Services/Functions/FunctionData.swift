@@ -9,10 +9,11 @@ final class FunctionData: DurableService {
     let name: String = "functions"
     let keyPrefixes: [String] = [FunctionRecord.prefix, VersionRecord.prefix]
     private unowned let router: EventRouter
+    private let workers: FunctionWorkers
 
-    init(_ router: EventRouter) { self.router = router }
+    init(_ router: EventRouter, _ workers: FunctionWorkers) { (self.router, self.workers) = (router, workers) }
 
-    func stop() { router.functions.stop() }
+    func stop() { workers.stop() }
 
     private func functions(of account: AccountID) -> [FunctionAddress] {
         router.catalog.state.functions.keys.filter { $0.account == account }.sorted()

@@ -11,17 +11,19 @@ final class MappedFunction: BatchHandler {
     private let key: ResourceKey
     private let reportsItemFailures: Bool
     private weak var router: EventRouter?
+    private let functions: any FunctionPort
 
-    init(_ mapping: Mapping, at key: ResourceKey, router: EventRouter) {
+    init(_ mapping: Mapping, at key: ResourceKey, router: EventRouter, functions: any FunctionPort) {
         arn = mapping.function
         reportsItemFailures = mapping.reportsItemFailures
         self.key = key
         self.router = router
+        self.functions = functions
     }
 
     /// A moved row could name a function of another account, whose policy a mapping does not check.
     private var facts: FunctionFacts? {
-        let found = router?.functionPort?.function(named: arn, region: key.region, account: key.account)
+        let found = functions.function(named: arn, region: key.region, account: key.account)
         return found?.exists == true && found?.resource.account == key.account ? found : nil
     }
 
@@ -39,13 +41,13 @@ final class MappedFunction: BatchHandler {
     }
 
     var capacity: Result<Int, DeliveryFailure> {
-        guard let functions = router?.functionPort, facts != nil else { return .failure(missing) }
+        guard facts != nil else { return .failure(missing) }
         if let reason = functions.whyUnserved(arn) { return .failure(Self.failure("NO_WORKER", reason)) }
         return .success(max(1, functions.workerCount(arn)))
     }
 
     func handle(_ batch: [PolledMessage], completion: @escaping (BatchOutcome) -> Void) {
-        guard let router, let functions = router.functionPort else { return completion(.failed(missing)) }
+        guard let router else { return completion(.failed(missing)) }
         var payload = Array(#"{"Records":["#.utf8)
         for (index, message) in batch.enumerated() {
             if index > 0 { payload.append(UInt8(ascii: ",")) }

@@ -12,12 +12,16 @@ package final class MappingCatalog {
     package static let quota: Int = 10_000
 
     package let table: ResourceTable<Mapping>
+    package let pollers: PollerRegistry
+    private let functions: any FunctionPort
     private unowned let router: EventRouter
 
-    fileprivate init(_ router: EventRouter) {
-        self.router = router
+    package init(_ router: EventRouter, pollers: PollerRegistry, functions: any FunctionPort) {
+        (self.router, self.pollers, self.functions) = (router, pollers, functions)
         table = ResourceTable(router.resourceStorage, quota: Self.quota)
         table.onChange = { [weak self] in self?.updatePoller($0) }
+        router.durableServices.add(table)
+        router.registerResolver { [self] in ResourceKey(mappingARN: $0).map { resolve($0).resource } }
     }
 
     /// Resolves a mapping that may not exist.
@@ -29,7 +33,7 @@ package final class MappingCatalog {
 
     /// The UUID of another mapping with the same queue and function.
     package func duplicate(of mapping: Mapping, at key: ResourceKey) -> String? {
-        router.pollers.pollers(reading: mapping.queue).lazy.map(\.definition).first {
+        pollers.pollers(reading: mapping.queue).lazy.map(\.definition).first {
             $0.kind == .mapping && $0.target == mapping.function && $0.name != key.name
         }?.name
     }
@@ -40,12 +44,12 @@ package final class MappingCatalog {
         at key: ResourceKey,
         completion: @escaping (Result<Duration, DeliveryFailure>) -> Void
     ) {
-        let function = MappedFunction(mapping, at: key, router: router)
-        HostedQueue(mapping.queue, router: router) { function.reader }.verify(completion: completion)
+        let function = MappedFunction(mapping, at: key, router: router, functions: functions)
+        HostedQueue(mapping.queue, router: router, pollers: pollers) { function.reader }.verify(completion: completion)
     }
 
     private func updatePoller(_ key: ResourceKey) {
-        guard let mapping = table[key] else { return router.pollers.remove(key.mappingARN) }
+        guard let mapping = table[key] else { return pollers.remove(key.mappingARN) }
         var definition = PollerDefinition(
             .mapping,
             arn: key.mappingARN,
@@ -60,21 +64,8 @@ package final class MappingCatalog {
         definition.batchSize = mapping.batchSize
         definition.window = .seconds(mapping.windowSeconds)
         if let limit = mapping.maximumConcurrency { definition.maximumConcurrency = limit }
-        let function = MappedFunction(mapping, at: key, router: router)
-        let source = HostedQueue(mapping.queue, router: router) { function.reader }
-        router.pollers.set(definition, source: source, handler: function)
+        let function = MappedFunction(mapping, at: key, router: router, functions: functions)
+        let source = HostedQueue(mapping.queue, router: router, pollers: pollers) { function.reader }
+        pollers.set(definition, source: source, handler: function)
     }
-}
-
-extension EventRouter {
-    /// Adds event source mappings. Call it before the start, after polling and functions are installed.
-    package func installMappings() {
-        attach(MappingCatalog(self))
-        durableServices.add(mappings.table)
-        registerResolver { [weak mappings] arn in
-            ResourceKey(mappingARN: arn).flatMap { mappings?.resolve($0).resource }
-        }
-    }
-
-    package var mappings: MappingCatalog { attached(MappingCatalog.self) }
 }

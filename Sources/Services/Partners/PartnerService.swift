@@ -17,25 +17,13 @@ package final class PartnerService {
 
     package var events: PartnerEvents { PartnerEvents(registry: registry, sources: sources, link: link) }
 
-    fileprivate init(_ router: EventRouter) {
+    package init(_ router: EventRouter) {
         customers = CustomerSources(router)
         link = CustomerLink(router: router, local: customers)
         sources = PartnerSources(router, link: link)
         link.serve()
+        router.durableServices.add(self, customers.table, sources.table)
     }
-}
-
-extension EventRouter {
-    /// Adds partner event sources. Call it before the start.
-    package func installPartners() {
-        let service = PartnerService(self)
-        attach(service)
-        durableServices.add(service)
-        durableServices.add(service.customers.table)
-        durableServices.add(service.sources.table)
-    }
-
-    package var partners: PartnerService { attached(PartnerService.self) }
 }
 
 /// The tables hold the data. This service keeps an account from moving to a cell that lacks a registration which it uses.

@@ -15,15 +15,20 @@ package final class PipeCatalog {
 
     package let table: ResourceTable<Pipe>
     private unowned let router: EventRouter
+    private let pollers: PollerRegistry
+    private let functions: any FunctionPort
     private var active: [ResourceKey: ActivePipe] = [:]
     /// The versions whose sources are being checked.
     private var checking: Set<ObjectIdentifier> = []
 
-    fileprivate init(_ router: EventRouter) {
-        self.router = router
+    package init(_ router: EventRouter, pollers: PollerRegistry, functions: any FunctionPort) {
+        (self.router, self.pollers, self.functions) = (router, pollers, functions)
         table = ResourceTable(router.resourceStorage, quota: Pipe.maximumPerRegion)
         table.onChange = { [weak self] in self?.review($0) }
         table.onAccountChange = table.onChange
+        router.durableServices.add(table)
+        router.roleSources.append { [table] in table.keys(of: $0).compactMap { table[$0]?.role } }
+        router.registerResolver { [self] in ResourceKey(pipe: $0).map { resolve($0).resource } }
     }
 
     /// A pipe as policies see it, whether or not it exists.
@@ -41,7 +46,7 @@ package final class PipeCatalog {
 
     /// `CurrentState` and `StateReason`.
     package func status(of pipe: Pipe, at key: ResourceKey) -> (state: String, reason: String?) {
-        let poller = router.pollers[key.pipeARN]
+        let poller = pollers[key.pipeARN]
         if pipe.state == .stopped { return (poller?.runningBatches ?? 0 > 0 ? "STOPPING" : pipe.state.rawValue, nil) }
         return (pipe.state.rawValue, pipe.stateReason ?? poller?.problem.map(Self.reason))
     }
@@ -68,7 +73,7 @@ package final class PipeCatalog {
     private func review(_ key: ResourceKey) {
         guard let row = table.row(key), case let pipe = row.record, let queue = QueueKey(pipe.source) else {
             active[key] = nil
-            return router.pollers.remove(key.pipeARN)
+            return pollers.remove(key.pipeARN)
         }
         if active[key]?.isCurrent(for: pipe) != true { activate(row, at: key, reading: queue) }
         guard pipe.state.failure != nil, let version = active[key], checking.insert(ObjectIdentifier(version)).inserted
@@ -78,7 +83,8 @@ package final class PipeCatalog {
 
     private func activate(_ row: ResourceRow<Pipe>, at key: ResourceKey, reading queue: QueueKey) {
         let pipe = row.record
-        let version = ActivePipe(PipeSource(queue, of: row, at: key, router: router), router: router)
+        let source = PipeSource(queue, of: row, at: key, router: router, pollers: pollers)
+        let version = ActivePipe(source, router: router, functions: functions)
         var definition = PollerDefinition(
             .pipe,
             arn: key.pipeARN,
@@ -102,18 +108,22 @@ package final class PipeCatalog {
             version.defect = .unreadableParameters
         }
         active[key] = version
-        router.pollers.set(definition, source: version.source, handler: version)
+        pollers.set(definition, source: version.source, handler: version)
     }
 
     /// Repeats until the transition has ended, or until the version or its account is no longer served here.
     private func checkSource(of version: ActivePipe, at key: ResourceKey, after delay: Duration, remaining: Int) {
-        _ = router.clock.schedule(after: delay) { [weak router = self.router] in
-            guard let router, case let pipes = router.pipes else { return }
-            guard pipes.active[key] === version, router.isServing, !router.context.isPaused(key.account) else {
-                pipes.checking.remove(ObjectIdentifier(version))
+        _ = router.clock.schedule(after: delay) { [weak self, weak router = self.router] in
+            guard let self, let router else { return }
+            guard active[key] === version, router.isServing, !router.context.isPaused(key.account) else {
+                checking.remove(ObjectIdentifier(version))
                 return
             }
-            version.source.verify { router.pipes.sourceChecked($0, of: version, at: key, remaining: remaining - 1) }
+            version.source.verify { [router] failure in
+                withExtendedLifetime(router) {
+                    self.sourceChecked(failure, of: version, at: key, remaining: remaining - 1)
+                }
+            }
         }
     }
 
@@ -134,18 +144,4 @@ package final class PipeCatalog {
             if case .failure = result { again() } else { checking.remove(ObjectIdentifier(version)) }
         }
     }
-}
-
-extension EventRouter {
-    /// Adds pipes. Call it before the start, and after ``installPolling()``.
-    package func installPipes() {
-        let pipes = PipeCatalog(self)
-        attach(pipes)
-        durableServices.add(pipes.table)
-        roleSources.append { [table = pipes.table] in table.keys(of: $0).compactMap { table[$0]?.role } }
-        registerResolver { [weak pipes] in ResourceKey(pipe: $0).flatMap { pipes?.resolve($0).resource }
-        }
-    }
-
-    package var pipes: PipeCatalog { attached(PipeCatalog.self) }
 }

@@ -35,7 +35,7 @@ package final class SourceCatalog {
     /// In each account and region, as at AWS.
     package static let quota: Int = 200
 
-    init(_ router: EventRouter) {
+    package init(_ router: EventRouter) {
         context = router.context
         intake = router.intake
         decider = router.decider
@@ -44,6 +44,7 @@ package final class SourceCatalog {
         receipts = ReceiptStore(router.context, table)
         table.onChange = { [weak self] in self?.changed($0) }
         intake.receiveNotes { [weak receipts] in receipts?.take(note: $0, recovered: $1) }
+        router.durableServices.add(table, grants, receipts)
     }
 
     package var receiptCounts: (kept: Int, evicted: UInt64) { (receipts.index.count, receipts.index.evicted) }

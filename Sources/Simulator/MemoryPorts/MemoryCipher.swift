@@ -20,7 +20,11 @@ public final class MemoryCipher: CipherPort {
     public func prepare(_ key: [UInt8]) -> (any PreparedKey)? { key.count == CipherSize.key ? Key(key) : nil }
 
     private static func bytes(_ count: Int, from generator: inout SeededGenerator) -> [UInt8] {
-        (0..<count).map { _ in UInt8(truncatingIfNeeded: generator.next() as UInt64) }
+        var word: UInt64 = 0
+        return (0..<count).map { index in
+            word = index % 8 == 0 ? generator.next() : word >> 8
+            return UInt8(truncatingIfNeeded: word)
+        }
     }
 
     private static func hash(_ parts: [[UInt8]], count: Int) -> [UInt8] {

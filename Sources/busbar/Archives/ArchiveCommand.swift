@@ -1,8 +1,9 @@
+import AdminAPI
 import ArgumentParser
 import EventModel
 import Foundation
-import NodeRuntime
 import NodeSettings
+import NodeSupport
 import SansIO
 
 struct ArchiveCommand: AsyncParsableCommand {

@@ -1,8 +1,9 @@
+import AdminAPI
 import ArgumentParser
 import EventModel
 import Glibc
-import NodeRuntime
 import NodeSettings
+import NodeSupport
 import SansIO
 
 struct ReplayCommand: AsyncParsableCommand {

@@ -1,5 +1,5 @@
+import AdminAPI
 import Glibc
-import NodeRuntime
 import NodeSettings
 
 /// Shows how far a replay is: as a bar that moves on terminals, and as a line for each tenth of the way elsewhere.

@@ -1,9 +1,10 @@
+import AdminAPI
 import ArgumentParser
 import ClientCredentials
 import EventModel
 import Foundation
 import Glibc
-import NodeRuntime
+import NodeSupport
 import SansIO
 import Transport
 

@@ -1,7 +1,8 @@
+import AdminAPI
 import ArgumentParser
 import EventModel
-import NodeRuntime
 import NodeSettings
+import NodeSupport
 import Replication
 
 struct CellCommand: AsyncParsableCommand {

@@ -1,7 +1,9 @@
+import AdminAPI
 import ArgumentParser
 import EventModel
-import NodeRuntime
+import NodeCluster
 import NodeSettings
+import NodeSupport
 
 struct ClusterCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

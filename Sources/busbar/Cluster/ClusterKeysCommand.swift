@@ -1,6 +1,8 @@
+import AdminAPI
 import ArgumentParser
-import NodeRuntime
+import NodeCluster
 import NodeSettings
+import NodeSupport
 
 extension ClusterCommand {
     struct Keys: AsyncParsableCommand {

@@ -1,8 +1,8 @@
 import ArgumentParser
+import CellMember
 import Consensus
 import EmbeddedStore
 import Foundation
-import NodeRuntime
 import NodeSettings
 import Replication
 import StorePorts

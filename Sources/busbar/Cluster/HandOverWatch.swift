@@ -1,4 +1,4 @@
-import NodeRuntime
+import AdminAPI
 
 /// Follows a handover until another leader serves. The former leader cannot report that, because it restarts.
 struct HandOverWatch {

@@ -1,5 +1,6 @@
+import AdminAPI
 import ArgumentParser
-import NodeRuntime
+import NodeSupport
 
 struct InviteCommand: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(

@@ -1,6 +1,8 @@
+import AdminAPI
 import ArgumentParser
+import Enrollment
 import EventModel
-import NodeRuntime
+import NodeCluster
 import NodeSettings
 import SansIO
 

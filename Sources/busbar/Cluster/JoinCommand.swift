@@ -1,7 +1,7 @@
 import ArgumentParser
+import Enrollment
 import EventModel
 import Foundation
-import NodeRuntime
 import NodeSettings
 import SansIO
 

@@ -1,5 +1,5 @@
 import EventModel
-import NodeRuntime
+import NodeCluster
 import NodeSettings
 
 /// What a rotation of the gossip keys must know about the nodes before it changes any of them.

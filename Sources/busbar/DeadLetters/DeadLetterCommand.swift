@@ -1,7 +1,7 @@
+import AdminAPI
 import ArgumentParser
 import EventModel
 import Glibc
-import NodeRuntime
 import NodeSettings
 import SansIO
 

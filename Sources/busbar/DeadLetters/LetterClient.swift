@@ -1,8 +1,9 @@
 import AWSWire
+import AdminAPI
 import ArgumentParser
 import EventModel
 import InspectionAPI
-import NodeRuntime
+import NodeSupport
 import Router
 import SansIO
 

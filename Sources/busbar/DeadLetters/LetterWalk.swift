@@ -1,7 +1,8 @@
+import AdminAPI
 import ArgumentParser
 import EventModel
-import NodeRuntime
 import NodeSettings
+import NodeSupport
 import SansIO
 
 /// Chooses the dead letters of a command.

@@ -1,8 +1,9 @@
+import AdminAPI
 import ArgumentParser
 import EventModel
 import Glibc
-import NodeRuntime
 import NodeSettings
+import NodeSupport
 
 extension DeadLetterCommand {
     struct Redrive: AsyncParsableCommand {

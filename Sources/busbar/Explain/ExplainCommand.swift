@@ -1,7 +1,7 @@
+import AdminAPI
 import ArgumentParser
 import EventModel
 import Explain
-import NodeRuntime
 import NodeSettings
 
 struct ExplainCommand: AsyncParsableCommand {

@@ -1,6 +1,6 @@
+import AdminAPI
 import ArgumentParser
 import EventModel
-import NodeRuntime
 import NodeSettings
 
 struct MapCommand: AsyncParsableCommand {

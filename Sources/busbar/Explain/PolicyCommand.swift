@@ -1,9 +1,10 @@
 import AccessPolicy
+import AdminAPI
 import ArgumentParser
 import EventModel
 import Foundation
-import NodeRuntime
 import NodeSettings
+import NodeSupport
 
 struct PolicyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,11 +1,12 @@
 import AccessPolicy
+import AdminAPI
 import ArgumentParser
 import Authorization
 import EventModel
 import Explain
 import Foundation
-import NodeRuntime
 import NodeSettings
+import NodeSupport
 
 extension PolicyCommand {
     struct Explain: AsyncParsableCommand {

@@ -1,6 +1,7 @@
+import AdminAPI
 import ArgumentParser
 import EventModel
-import NodeRuntime
+import NodeSupport
 
 struct IAMCommand: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(

@@ -1,6 +1,7 @@
+import AdminAPI
 import ArgumentParser
 import EventModel
-import NodeRuntime
+import NodeSupport
 
 struct DoctorCommand: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(

@@ -1,6 +1,7 @@
+import AdminAPI
 import ArgumentParser
-import NodeRuntime
 import NodeSettings
+import NodeSupport
 
 struct DrainCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,7 +1,9 @@
 import ArgumentParser
+import CellMember
 import Foundation
 import NodeRuntime
 import NodeSettings
+import NodeSupport
 
 struct ServeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,10 +1,11 @@
+import AdminAPI
 import ArgumentParser
 import EmbeddedStore
 import EventModel
 import Foundation
 import Glibc
-import NodeRuntime
 import NodeSettings
+import NodeSupport
 import RootKeys
 import StorePorts
 

@@ -1,7 +1,7 @@
+import AdminAPI
 import Compression
 import EmbeddedStore
 import Encryption
-import NodeRuntime
 import RootKeys
 import StorePorts
 import TLS

@@ -1,8 +1,9 @@
 import ArgumentParser
+import CellMember
 import EmbeddedStore
+import Enrollment
 import EventModel
 import Foundation
-import NodeRuntime
 import NodeSettings
 import SansIO
 import StorePorts

@@ -1,8 +1,10 @@
+import AdminAPI
 import ArgumentParser
+import CellMember
 import EmbeddedStore
 import EventModel
-import NodeRuntime
 import NodeSettings
+import NodeSupport
 import StorePorts
 import Transport
 

@@ -1,7 +1,8 @@
+import AdminAPI
 import ArgumentParser
 import EventModel
-import NodeRuntime
 import NodeSettings
+import NodeSupport
 
 extension TenantCommand.Remove {
     /// Removes the account if the files still have it, and then has the node delete its data.

@@ -1,7 +1,7 @@
+import AdminAPI
 import ArgumentParser
 import EventModel
 import Foundation
-import NodeRuntime
 import NodeSettings
 
 struct TenantCommand: AsyncParsableCommand {

@@ -1,8 +1,9 @@
+import AdminAPI
 import ArgumentParser
 import EventModel
 import Glibc
-import NodeRuntime
 import NodeSettings
+import NodeSupport
 
 /// The node whose tenants a command changes: its files, and its admin address.
 struct TenantNodeOptions: ParsableArguments {

@@ -2,7 +2,7 @@ import ArgumentParser
 import Foundation
 import NIOCore
 import NIOPosix
-import NodeRuntime
+import NodeCluster
 import NodeSettings
 import SansIO
 import Simulation

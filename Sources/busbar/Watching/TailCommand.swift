@@ -1,9 +1,10 @@
+import AdminAPI
 import ArgumentParser
 import EventModel
 import Foundation
 import Glibc
-import NodeRuntime
 import NodeSettings
+import NodeSupport
 import SansIO
 
 struct TailCommand: AsyncParsableCommand {

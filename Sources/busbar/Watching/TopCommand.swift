@@ -1,9 +1,10 @@
+import AdminAPI
 import ArgumentParser
 import EventModel
 import Foundation
 import Glibc
-import NodeRuntime
 import NodeSettings
+import NodeSupport
 
 struct TopCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

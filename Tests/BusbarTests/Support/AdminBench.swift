@@ -2,7 +2,8 @@ import AWSWire
 import EventModel
 import SansIO
 
-@testable import NodeRuntime
+@testable import AdminAPI
+@testable import NodeSupport
 
 /// Keeps the records of an audit trail.
 final class KeptRecords: AuditLog {

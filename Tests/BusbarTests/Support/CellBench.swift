@@ -6,7 +6,7 @@ import NodeSettings
 import SansIO
 import TestSupport
 
-@testable import NodeRuntime
+@testable import CellMember
 @testable import Replication
 
 /// A member's controls with answers that a test gives.

@@ -6,8 +6,8 @@ import SansIO
 import StorePorts
 import TestSupport
 
+@testable import CellMember
 @testable import EmbeddedStore
-@testable import NodeRuntime
 
 /// An active member that gives checkpoints and one that fetches them, without a network.
 final class CheckpointBench: PeerLinkPort {

@@ -5,8 +5,8 @@ import SansIO
 import StorePorts
 import TestSupport
 
+@testable import CellMember
 @testable import EmbeddedStore
-@testable import NodeRuntime
 @testable import busbar
 
 /// A backup of a cell, and the log of a member that does not run. The store is a few configuration entries.

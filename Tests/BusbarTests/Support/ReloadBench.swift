@@ -1,6 +1,5 @@
 import EventModel
 import Foundation
-import NodeRuntime
 import TestSupport
 import Testing
 

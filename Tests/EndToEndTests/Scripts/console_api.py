@@ -23,7 +23,7 @@ def subject(operation, **fields):
 
 
 part("every file is embedded, and has a strict policy")
-web = ROOT / "Sources/System/CConsole/web"
+web = ROOT / "Sources/Node/WebConsole/web"
 for file in (path for path in web.rglob("*") if path.suffix in (".js", ".css", ".html", ".svg")):
     url = f"{a.origin}/console/{file.relative_to(web)}"
     status, headers, text = fetch(url)

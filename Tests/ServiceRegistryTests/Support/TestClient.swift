@@ -2,13 +2,15 @@ import AWSWire
 import EventModel
 import MemoryPorts
 import NodeSettings
+import Router
 import SansIO
 import SigV4
 import Testing
 
 /// Sends signed requests to a node.
 struct TestClient {
-    let node: TestNode
+    let host: any ServiceHost
+    var node: TestNode { host as! TestNode }
     let account: AccountID
     var caller: Caller
     private static let targets = [
@@ -16,8 +18,8 @@ struct TestClient {
         "monitoring": "GraniteServiceVersion20100801", "kms": "TrentService",
     ]
 
-    init(_ account: AccountID, at node: TestNode) {
-        (self.node, self.account, caller) = (node, account, .root(of: account))
+    init(_ account: AccountID, at host: any ServiceHost) {
+        (self.host, self.account, caller) = (host, account, .root(of: account))
     }
 
     func arn(_ service: String, _ resource: String) -> String { "arn:aws:\(service):us-east-1:\(account):\(resource)" }
@@ -44,10 +46,10 @@ struct TestClient {
             (request.method, request.target) = (parts[0], parts[1])
         }
         let (key, secret) = ("AKIAAAAAAAAAAAAAAAAA", "example")
-        node.front.keys[key] = AccessKeys.Key(credential: SigV4Credential(secret: secret), caller: caller)
+        host.front.keys[key] = AccessKeys.Key(credential: SigV4Credential(secret: secret), caller: caller)
         var signer = SigV4Signer(accessKeyID: key, secret: secret, region: "us-east-1", service: service)
-        signer.sign(&request, at: node.clock.now, digest: OpenSSLDigest())
-        let response: HTTPResponse = try node.cluster.wait { node.front.handle(request, ClosureReply($0)) }
+        signer.sign(&request, at: host.router.now, digest: OpenSSLDigest())
+        let response: HTTPResponse = try host.wait { host.front.handle(request, ClosureReply($0)) }
         return (response.status, String(decoding: response.body, as: UTF8.self).replacing("\"", with: "'"))
     }
 

@@ -1,20 +1,12 @@
 import EventModel
-import ExampleService
 import Foundation
 import MemoryPorts
 import SansIO
-import ServiceHosting
-import ServiceRegistry
 import Synchronization
 import Testing
 
 /// Nodes with real stores and virtual clocks, all on the thread of the test.
 final class TestCluster {
-    /// The services of a node, and the one line that registers the example.
-    static var services: [ServiceRegistration] {
-        ServiceRegistry.all() + [NoteService.registration]
-    }
-
     /// Carries completions from the threads of the stores.
     final class Inbox: Sendable {
         private let work = Mutex<[@Sendable () -> Void]>([])

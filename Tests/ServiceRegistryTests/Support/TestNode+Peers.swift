@@ -1,6 +1,8 @@
 import AccountMigration
+import Assembly
 import Cluster
 import EventModel
+import MemoryNode
 import MemoryPorts
 import PeerProtocol
 import Router
@@ -9,25 +11,26 @@ import ServiceKit
 import Testing
 
 extension TestNode: IdentityKeeper {
-    func connectPeers() {
-        router.forwarder = PeerForwarder(
-            directory: StaticDirectory(),
+    func connectPeers(_ environment: inout MemoryEnvironment) {
+        let settings = ForwarderSettings(trustDomain: Self.trustDomain)
+        environment.network = PeerNetwork(
             links: Links(self),
-            clock: router.clock,
-            seed: 1,
-            settings: ForwarderSettings(trustDomain: Self.trustDomain)
+            directory: StaticDirectory(),
+            settings: settings,
+            compressor: nil
         )
-        router.moves.keeper = self
-        router.moves.findCell = { cell in
-            guard let identity = NodeIdentity(uri: Self.uri(cell)) else { return .failure(MoveFault("no such cell")) }
-            return .success(PeerNode(identity: identity, endpoint: NodeEndpoint(host: cell, port: 1)))
+        environment.identities = self
+        environment.cells = { cell in
+            NodeIdentity(uri: Self.uri(cell)).map {
+                PeerNode(identity: $0, endpoint: NodeEndpoint(host: cell, port: 1))
+            }
         }
     }
 
     func move(_ account: AccountID, to other: TestNode) throws -> AccountMoves.Status {
-        try router.moves.move(account, to: other.cell)
-        try cluster.advance { router.moves.status(of: account)?.isOver == true }
-        return try #require(router.moves.status(of: account))
+        try parts.moves.move(account, to: other.cell)
+        try cluster.advance { parts.moves.status(of: account)?.isOver == true }
+        return try #require(parts.moves.status(of: account))
     }
 
     func check(_ account: AccountID, isLeaving: Bool, completion: @escaping (String?) -> Void) { completion(nil) }
@@ -74,7 +77,7 @@ extension TestNode: IdentityKeeper {
                     )
                 }
             }
-            guard MoveFrame.answerVersion(for: body) <= other.moveVersion else {
+            guard path != PeerPath.move || MoveFrame.answerVersion(for: body) <= other.moveVersion else {
                 var answer = MoveAnswer(.refused)
                 answer.version = other.moveVersion
                 return reply.send(HTTPResponse(status: 200, body: answer.encoded))
@@ -82,7 +85,7 @@ extension TestNode: IdentityKeeper {
             var connection = HTTPConnectionInfo(remoteAddress: node.cell, isSecure: true, majorVersion: 2)
             connection.clientIdentity = node.certificate
             let request = HTTPRequest(method: "POST", target: path, headers: [], body: body, connection: connection)
-            other.router.moves.answer(request, reply, trustDomain: TestNode.trustDomain)
+            other.parts.peers?.receiver.handle(request, reply)
         }
 
         func openChannel(

@@ -1,14 +1,19 @@
 import AWSWire
 import AccountMigration
+import Assembly
 import Authorization
+import Cluster
 import EmbeddedStore
 import Encryption
 import EventModel
+import ExampleService
 import Foundation
 import Functions
+import MemoryNode
 import MemoryPorts
 import NodeSettings
 import Partners
+import PeerProtocol
 import Router
 import SansIO
 import ServiceHosting
@@ -18,15 +23,15 @@ import TLS
 import Testing
 
 /// One run of a node with the registered services.
-final class TestNode {
+final class TestNode: ServiceHost {
     static let trustDomain = "example.com"
     unowned let cluster: TestCluster
     let cell: String
     let clock: VirtualShard
     let store: EmbeddedStore
-    let router: EventRouter
-    let front: APIFront
-    let decider: PolicyDecider
+    private var assembled: AssembledNode!
+    var parts: AssembledNode { assembled }
+    var decider: PolicyDecider { router.decider }
     let log: ReplicatedLog?
     private let directory: String
     private(set) var isRunning = true
@@ -35,7 +40,7 @@ final class TestNode {
     var accounts: Set<AccountID> { didSet { router.host(accounts) } }
 
     /// Each cell has its own key.
-    private final class Sealer: SecretSealer {
+    final class Sealer: SecretSealer {
         let key: String
         init(key: String) { self.key = key }
         func seal(_ secret: String, of owner: String) -> String? { key + owner + String(secret.reversed()) }
@@ -50,7 +55,7 @@ final class TestNode {
         in cluster: TestCluster,
         directory: String? = nil,
         log: ReplicatedLog? = nil,
-        services: [ServiceRegistration] = TestCluster.services
+        hasNotes: Bool = true
     ) throws {
         (self.cell, self.cluster, self.log) = (cell, cluster, log)
         self.accounts = accounts
@@ -63,31 +68,22 @@ final class TestNode {
             changes: log?.makeQueue(),
             executor: cluster.inbox.post
         )
-        var settings = RouterSettings()
-        settings.peers = PeerSettings(trustDomain: Self.trustDomain)
-        decider = PolicyDecider(clock: clock)
-        router = EventRouter(
-            accounts: accounts,
-            store: store,
-            clock: clock,
-            decider: decider,
-            seed: seed,
-            settings: settings
-        )
-        front = APIFront(keys: AccessKeys(), clock: clock, digest: OpenSSLDigest(), seed: seed)
-        services.install(in: router)
-        for account in cluster.accounts { router.partners.registry.owners["aws.partner/\(account)"] = account }
-        router.functionCode.inspector = CodeInspector(side: InlineWork(), digest: OpenSSLDigest()) { _ in nil }
-        services.serve(on: front, router: router, digest: OpenSSLDigest())
-        router.resourceStorage.sealer = Sealer(key: cell)
-        router.encryption.cipher = OpenSSLCipher()
-        router.encryption.sharesCiphertext = log != nil
+        var settings = AssemblySettings()
+        settings.router.peers = PeerSettings(trustDomain: Self.trustDomain)
+        settings.isReplicated = log != nil
+        var environment = MemoryEnvironment(clock: clock, store: store, seed: seed)
+        (environment.cipher, environment.digest) = (OpenSSLCipher(), OpenSSLDigest())
+        environment.codeInspector = CodeInspector(side: InlineWork(), digest: OpenSSLDigest()) { _ in nil }
+        connectPeers(&environment)
+        assembled = AssembledNode(hosting: accounts, settings, in: environment)
+        if hasNotes { front.serve([NoteService(router)], of: router) }
+        for account in cluster.accounts { parts.partners.registry.owners["aws.partner/\(account)"] = account }
+        router.sealer = Sealer(key: cell)
         if cluster.isEncrypted {
             router.encryption.unlock(storeKey: Array((Array(cell.utf8) + [UInt8](0..<32)).prefix(32)))
         }
-        connectPeers()
         cluster.nodes.append(self)
-        _ = try cluster.wait { router.start(completion: $0) }.get()
+        _ = try cluster.wait { parts.start(completion: $0) }.get()
         if cluster.isEncrypted { try cluster.wait { router.encryption.enable(completion: $0) }.get() }
     }
 
@@ -103,6 +99,10 @@ final class TestNode {
             lazySynchronisationMilliseconds: 5
         )
     }
+
+    func wait<Value>(_ operation: (@escaping (Value) -> Void) -> Void) throws -> Value { try cluster.wait(operation) }
+
+    func advance(by duration: Duration) throws { try cluster.advance(by: duration) }
 
     func stop() throws {
         guard isRunning else { return }
@@ -139,26 +139,18 @@ final class TestNode {
     }
 
     func beginPurge(_ account: AccountID) throws {
-        try cluster.wait { router.moves.purges.begin(account, completion: $0) }.get()
+        try cluster.wait { parts.moves.purges.begin(account, completion: $0) }.get()
     }
 
     func purge(_ account: AccountID) throws {
         accounts.remove(account)
         try beginPurge(account)
-        try cluster.advance { !router.moves.purges.isPending(account) }
+        try cluster.advance { !parts.moves.purges.isPending(account) }
     }
 
     func write(_ value: String?, at key: String) throws {
         let change = ConfigurationChange(key: key, value: value.map { Array($0.utf8) })
         try cluster.wait { store.configure([change], completion: $0) }.get()
-    }
-
-    /// The rows of the configuration that mention an account, as `KEY VALUE`.
-    func rows(of account: AccountID) throws -> [String] {
-        try cluster.wait { router.encryption.configuration(prefix: "", completion: $0) }.get()
-            .map { "\($0.key) \(String(decoding: $0.value, as: UTF8.self))" }.filter {
-                $0.contains(account.description)
-            }
     }
 
     /// Whether any number in these rows names a queue, an archive or a retry queue with contents.

@@ -7,17 +7,6 @@ import ServiceKit
 
 /// A complete service in one module: durable resources, an API with policies and audit, and a target kind.
 package final class NoteService: APIService {
-    package static var registration: ServiceRegistration {
-        ServiceRegistration(outline) { router in
-            let notes = ResourceTable<Note>(router.resourceStorage, quota: 3)
-            router.attach(notes)
-            router.durableServices.add(notes)
-            router.register(NoteTarget.self, backend: notes)
-        } api: {
-            NoteService($0.router)
-        }
-    }
-
     private static var outline: ServiceModel {
         ServiceModel(name: "notes", protocols: [.json(version: "1.1", targetPrefix: "Notes")])
     }
@@ -33,8 +22,11 @@ package final class NoteService: APIService {
     private let notes: ResourceTable<Note>
     private let decider: any AccessDecider
 
-    private init(_ router: EventRouter) {
-        notes = router.attached(ResourceTable<Note>.self)
+    /// Adds notes to a router that has not started.
+    package init(_ router: EventRouter) {
+        notes = ResourceTable(router.resourceStorage, quota: 3)
+        router.durableServices.add(notes)
+        router.register(NoteTarget.self, backend: notes)
         decider = router.decider
     }
 

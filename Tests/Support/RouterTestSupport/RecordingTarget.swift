@@ -1,3 +1,4 @@
+import Assembly
 import Delivery
 import EventModel
 
@@ -55,7 +56,7 @@ final class RecordingTarget: TargetKind {
 extension RouterScene {
     /// A scene with a rule that sends the events of the source "shop" to a recorder.
     convenience init(recordingTo recorder: Recorder) {
-        self.init { $0.register(RecordingTarget.self, backend: recorder) }
+        self.init { $0.router.register(RecordingTarget.self, backend: recorder) }
         putRule("r", pattern: #"{"source":["shop"]}"#, on: bus(), targets: [(Recorder.arn, [:])])
     }
 }

@@ -1,10 +1,12 @@
+import Assembly
 import Authorization
 import EventModel
+import MemoryNode
 import MemoryPorts
 import Queues
 import Router
 
-/// A router with a store in memory and the accounts a and b.
+/// A node with a store in memory and the accounts a and b.
 final class RouterScene {
     static let a = account("111122223333")
     static let b = account("444455556666")
@@ -16,35 +18,31 @@ final class RouterScene {
 
     let shard = VirtualShard()
     let store: MemoryStore
-    private(set) var router: EventRouter
-    private let settings: RouterSettings
-    private let install: (EventRouter) -> Void
+    private(set) lazy var parts = assemble()
+    var router: EventRouter { parts.router }
+    var settings = AssemblySettings()
+    private var changes: [(inout MemoryEnvironment) -> Void] = []
+    private let install: (AssembledNode) -> Void
     private(set) var notices: [RouterNotice] = []
 
-    /// `install` adds the services under test to the router before each start.
-    init(settings: RouterSettings = RouterSettings(), install: @escaping (EventRouter) -> Void) {
+    /// `install` runs before each start.
+    init(settings: RouterSettings = RouterSettings(), install: @escaping (AssembledNode) -> Void = { _ in }) {
         self.install = install
-        self.settings = settings
+        self.settings.router = settings
         store = MemoryStore { [shard] in shard.post($0) }
-        router = Self.router(store, shard, settings)
         start()
     }
 
-    private static func router(_ store: MemoryStore, _ shard: VirtualShard, _ settings: RouterSettings) -> EventRouter {
-        EventRouter(
-            accounts: [a, b],
-            store: store,
-            clock: shard,
-            decider: PolicyDecider(clock: shard),
-            seed: 7,
-            settings: settings
-        )
+    private func assemble() -> AssembledNode {
+        var environment = MemoryEnvironment(clock: shard, store: store, seed: 7)
+        environment.onNotice = { [weak self] in self?.notices.append($0) }
+        for change in changes { change(&environment) }
+        return AssembledNode(hosting: [Self.a, Self.b], settings, in: environment)
     }
 
     private func start() {
-        install(router)
-        router.notice = { [unowned self] in notices.append($0) }
-        router.start { _ in }
+        install(parts)
+        parts.start { _ in }
         shard.run()
     }
 
@@ -52,8 +50,14 @@ final class RouterScene {
     func restart() {
         shard.crash()
         store.crash()
-        router = Self.router(store, shard, settings)
+        parts = assemble()
         start()
+    }
+
+    /// Replaces ports of the node, which restarts it.
+    func use(_ change: @escaping (inout MemoryEnvironment) -> Void) {
+        changes.append(change)
+        restart()
     }
 
     func bus(_ name: String = "default", of account: AccountID = a, region: String = "us-east-1") -> BusAddress {

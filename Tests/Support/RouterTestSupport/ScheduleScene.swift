@@ -4,6 +4,7 @@ import Scheduler
 import Testing
 
 @testable import Router
+@testable import RuleCatalog
 
 /// Schedules in a ``RouterScene``, whose clock begins at 12:34:56 on 15 January 2026.
 extension RouterScene {

@@ -1,4 +1,5 @@
 import EventModel
+import MemoryNode
 import MemoryPorts
 import Router
 import SansIO
@@ -15,9 +16,10 @@ extension RouterScene {
 
     func trace() -> Spans {
         let spans = Spans()
-        router.tracer = Tracer(seed: 1, time: { [shard] in shard.now.milliseconds * 1_000_000 }) {
+        let tracer = Tracer(seed: 1, time: { [shard] in shard.now.milliseconds * 1_000_000 }) {
             spans.all.append($0)
         }
+        use { $0.tracer = tracer }
         return spans
     }
 

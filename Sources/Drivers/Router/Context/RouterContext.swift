@@ -37,15 +37,15 @@ package final class RouterContext {
     private(set) lazy var inboxWindow: InboxWindow = InboxWindow(duplicates, store: store, clock: clock)
     package var generator: SeededGenerator
     /// Sends events to remote cells; nil when this cell is alone.
-    package var forwarder: PeerForwarder?
+    package let forwarder: PeerForwarder?
     /// The number of this store, for the receivers of its events (``ForwardFrame/origin``); 0 before the start.
     package var origin: UInt64 = 0 {
         didSet { forwarder?.origin = origin }
     }
     /// Makes the spans of traced events; nil without a collector.
-    var tracer: Tracer?
-    /// Runs operations of this node's services for schedules; set when the services are there.
-    weak var operations: (any OperationPort)?
+    let tracer: Tracer?
+    /// Runs operations of this node's services for schedules. They own the router.
+    weak let operations: (any OperationPort)?
     /// What the resource tables share with the catalog.
     package private(set) lazy var resourceStorage: ResourceStorage = ResourceStorage(
         store: store,
@@ -54,7 +54,10 @@ package final class RouterContext {
         changes: catalog.changes,
         isPaused: { [catalog] in catalog.state.paused.contains($0) }
     )
-    private(set) lazy var credentialSealer: CredentialSealer = CredentialSealer(preferring: resourceStorage)
+    private(set) lazy var credentialSealer: CredentialSealer = CredentialSealer(
+        preferring: resourceStorage,
+        makeSealer: environment.makeSealer
+    )
     private(set) lazy var credentialStorage: ResourceStorage = resourceStorage.sealing(with: credentialSealer)
     /// For the secrets of other systems, which a copy of an unencrypted store must not reveal.
     package private(set) lazy var secretStorage: ResourceStorage = resourceStorage.sealing(with: credentialSealer) {
@@ -70,19 +73,17 @@ package final class RouterContext {
     )
     /// Whether an archive exists; set by the service that has them.
     package var hasArchive: (KeyedResource) -> Bool = { _ in false }
-    /// The randomness of secrets. A node replaces it with the system's.
+    /// The randomness of secrets.
     package var secretGenerator: any RandomNumberGenerator
     /// What is counted for CloudWatch.
     private(set) lazy var metrics = EventMetrics(catalog: catalog, queues: queues, clock: clock)
     /// What becomes of each event, for explanations; nil if the node keeps no history.
-    package var history: EventHistory?
-    /// Why this node may refuse deliveries that another member of its cell would make; nil if it is fit.
-    package var unfitCause: () -> String? = { nil }
+    package let history: EventHistory?
+    let environment: any RouterEnvironment
     /// The targets that failed lately.
-    var troubles = TargetTroubles()
+    package var troubles = TargetTroubles()
     /// Whoever watches the events of a bus.
     private(set) lazy var tails = EventTails(clock)
-    package var notice: (RouterNotice) -> Void = { _ in }
     /// Called in the middle of whatever read the clock, when the wall clock was set.
     var onClockStep: () -> Void = {}
     /// Resolves the ARN of a service's resource for a caller; nil if no service knows it.
@@ -103,33 +104,26 @@ package final class RouterContext {
     var isServing: Bool = false
     package var statedOrganizations = StatedOrganizations()
 
-    init(
-        accounts: Set<AccountID>,
-        store: any StorePort,
-        clock: any ClockPort,
+    package init(
+        store: EncryptedStore,
+        clock: SteadyClock,
+        catalog: Catalog,
+        ledger: AccountLedger,
         decider: PolicyDecider,
+        forwarder: PeerForwarder?,
+        operations: any OperationPort,
+        environment: any RouterEnvironment,
         seed: UInt64,
-        settings: RouterSettings,
-        zones: any TimeZones
+        settings: RouterSettings
     ) {
-        let store = EncryptedStore(store, clock: clock)
-        self.store = store
-        encryption = store
-        let clock = SteadyClock(clock)
-        self.clock = clock
+        (self.store, encryption, self.clock, self.catalog, self.ledger) = (store, store, clock, catalog, ledger)
+        (self.decider, self.forwarder, self.environment, self.settings) = (decider, forwarder, environment, settings)
+        self.operations = operations
         marks = ClockMarks(store: store, clock: clock)
-        self.decider = decider
-        self.settings = settings
         generator = SeededGenerator(seed: seed)
-        secretGenerator = SeededGenerator(seed: ~seed)
-        catalog = Catalog(
-            accounts: accounts,
-            quotas: settings.quotas,
-            regions: settings.regions,
-            store: store,
-            clock: clock
-        )
-        ledger = AccountLedger(clock: clock)
+        (secretGenerator, tracer) = (environment.secrets, environment.tracer)
+        history = environment.history.map { EventHistory($0, clock: clock) }
+        forwarder?.organization = { decider.organization(of: $0) }
         ledger.capacity.unwrittenBytes = settings.appendingBytes
         ledger.capacity.queues = 10 * settings.quotas.queuesPerAccount
         ledger.capacity.freeBytes = { store.statistics.freeBytes }
@@ -140,12 +134,16 @@ package final class RouterContext {
             quotas: settings.quotas,
             accounts: ledger
         )
-        schedules = ScheduleDriver(store: store, clock: clock, zones: zones, settings: settings.schedules)
+        schedules = ScheduleDriver(store: store, clock: clock, zones: environment.zones, settings: settings.schedules)
         schedules.onGrowth = { [ledger] account, bytes in ledger[account].store(bytes) }
         schedules.refuseGrowth = { [ledger] account, bytes in ledger[account].excess(storing: bytes)?.description }
         duplicates = DurableWindow(store: store, clock: clock, settings: settings.peers?.window ?? .init())
         duplicates.onFailure = { [weak self] in self?.notice(.storeFailed($0)) }
         schedules.onUndecodable = { [weak self] in self?.notice(.storeFailed($0)) }
+        if let history {
+            catalog.onChange = { deltas, state in history.note(deltas, before: state) }
+            queues.onConsumption = { history.note($0) }
+        }
         let budget = catalog.budget
         budget.limit = settings.catalogBytes
         queues.onRecord = { budget.set($0, bytes: $1, of: $2) }
@@ -159,6 +157,13 @@ package final class RouterContext {
             self?.notice(.clockSet(by: $0))
             self?.onClockStep()
         }
+    }
+
+    /// Reports what an operator may want to know.
+    package func notice(_ notice: RouterNotice) { environment.notice(notice) }
+
+    func warn(_ message: String, _ fields: [String: String]) {
+        notice(.service(ServiceNotice(kind: message, .warning, message, fields: fields)))
     }
 
     /// The trace header of an event as the target of an attempt gets it.

@@ -13,11 +13,11 @@ extension TargetDispatcher {
     }
 
     /// Whether a refusal may be due to what this node lacks.
-    func isInDoubt(_ key: UInt64) -> Bool { context.unfitCause() != nil || missingAccount(of: key) != nil }
+    func isInDoubt(_ key: UInt64) -> Bool { context.environment.unfitCause != nil || missingAccount(of: key) != nil }
 
     /// While this node is unfit, holds back the refusals that depend on its identities, its certificate or its settings.
     func deferringRefusals(_ report: @escaping ([DeliveryResult]) -> Void) -> ([DeliveryResult]) -> Void {
-        guard let cause = context.unfitCause() else { return report }
+        guard let cause = context.environment.unfitCause else { return report }
         return { results in
             report(
                 results.map { result in

@@ -15,10 +15,10 @@ import StorePorts
 ///     schedule-metrics/DAY/ACCOUNT/HOUR/GROUP   MetricRow
 public final class MetricStore {
     /// The figures of one minute.
-    struct Minute {
+    package struct Minute {
         /// The minute, counted from 1970.
-        var number: Int64
-        var accounts: [AccountID: MetricFigures] = [:]
+        package var number: Int64
+        package var accounts: [AccountID: MetricFigures] = [:]
     }
 
     /// Between the keys that ``Catalog`` leaves in the store, also in earlier releases.
@@ -29,11 +29,11 @@ public final class MetricStore {
     /// The minutes that wait in memory while the store takes nothing. Then the oldest one is lost.
     private static let waitingMinutes = 15
 
-    let context: RouterContext
+    package let context: RouterContext
     /// Names this process in the rows that it writes, so that no minute counts twice while it is written.
     let writer: UInt32
     /// What is not written yet, in the order in which it was counted.
-    private(set) var unwritten: [Minute] = []
+    package private(set) var unwritten: [Minute] = []
     /// What is being written.
     private(set) var writing: Minute?
     /// What all accounts had together since the process started.
@@ -50,7 +50,7 @@ public final class MetricStore {
         writer = UInt32(truncatingIfNeeded: context.clock.wall.milliseconds)
     }
 
-    var presentMinute: Int64 { context.clock.wall.milliseconds / 60_000 }
+    package var presentMinute: Int64 { context.clock.wall.milliseconds / 60_000 }
 
     func start() {
         isRunning = true
@@ -89,7 +89,7 @@ public final class MetricStore {
     }
 
     /// Takes over what was counted since the last time.
-    func collect(into minute: Int64? = nil, then: @escaping () -> Void) {
+    package func collect(into minute: Int64? = nil, then: @escaping () -> Void) {
         collect(context.metrics.take(), into: minute ?? presentMinute, then: then)
     }
 

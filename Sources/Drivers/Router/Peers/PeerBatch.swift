@@ -134,7 +134,7 @@ final class PeerBatch {
         event.mayRepeat = true
         event.isRemembered = true
         if isQuestion {
-            annotation = receiver.router.annotateVerdict(event, checked.path)
+            annotation = receiver.annotateVerdict(event, checked.path)
             guard case .failure(let refusal) = intake.rules.admit(event, by: checked.path) else { return .accepted }
             return verdict(on: refusal, entry)
         }

@@ -26,6 +26,9 @@ public final class PeerReceiver: PeerFrameHandler {
     var quotas: AccountQuotas
     /// Takes the entries for queues and functions.
     private(set) lazy var targets: TargetReceiver = TargetReceiver(self)
+    /// Adds to the response to a remote cell's question about an event; returns nil if there is nothing to add.
+    let annotateVerdict: (ArrivingEvent, IntakePath) -> (any VerdictAnnotation)?
+    private let migration: any MigrationPort
     private let held: HeldAnswers
     private var scopes: AccountScopes
 
@@ -71,8 +74,13 @@ public final class PeerReceiver: PeerFrameHandler {
 
     /// Creates the receiver of a router whose settings have peers. Call it after ``EventRouter/start(completion:)``; frames
     /// that come earlier are answered as not serving.
-    public init(router: EventRouter, settings: PeerSettings) {
-        self.router = router
+    package init(
+        router: EventRouter,
+        settings: PeerSettings,
+        migration: any MigrationPort,
+        annotateVerdict: @escaping (ArrivingEvent, IntakePath) -> (any VerdictAnnotation)?
+    ) {
+        (self.router, self.migration, self.annotateVerdict) = (router, migration, annotateVerdict)
         self.settings = settings
         quotas = AccountQuotas(rate: settings.accountRate)
         scopes = AccountScopes(trustDomain: settings.trustDomain)
@@ -233,7 +241,7 @@ public final class PeerReceiver: PeerFrameHandler {
 extension PeerReceiver: HTTPRequestHandler {
     /// Answers ``PeerPath/events`` and ``PeerPath/explain``; the body is an encoded frame in both directions.
     public func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
-        if request.target == PeerPath.move, let migration = router.migration {
+        if request.target == PeerPath.move {
             return migration.answer(request, reply, trustDomain: settings.trustDomain)
         }
         let isQuestion = request.target == PeerPath.explain

@@ -17,16 +17,16 @@ public struct TargetTrouble: Sendable, Equatable {
 }
 
 /// The last failures of the targets that failed lately.
-struct TargetTroubles {
-    private(set) var all: [UInt64: TargetTrouble] = [:]
+package struct TargetTroubles {
+    package private(set) var all: [UInt64: TargetTrouble] = [:]
     /// The most targets. Beyond it, those that failed long ago make room.
     private static let most = 10_000
     private static let longestMessage = 1_024
     /// How long the failure of a target is known that gets nothing more.
-    static let patience = Duration.seconds(3_600)
+    package static let patience = Duration.seconds(3_600)
     private var sweptAt = Timestamp.zero
 
-    subscript(target: UInt64) -> TargetTrouble? { all[target] }
+    package subscript(target: UInt64) -> TargetTrouble? { all[target] }
 
     /// Notes what happened to deliveries of a target. A target without trouble costs nothing.
     mutating func note(_ fact: DeliveryFact, of target: UInt64, now clock: SteadyClock) {

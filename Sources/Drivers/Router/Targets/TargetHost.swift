@@ -14,7 +14,7 @@ package protocol TargetHost: AnyObject {
     /// The keys that tenants manage.
     var keys: KeyCatalog { get }
     /// Reports to the operator's log.
-    var notice: (RouterNotice) -> Void { get }
+    func notice(_ notice: RouterNotice)
 
     /// Whether this cell hosts an account.
     func hosts(_ account: AccountID) -> Bool

@@ -3,6 +3,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import NodeSettings
+import NodeSupport
 import Router
 import SansIO
 import ServiceKit
@@ -22,17 +23,12 @@ final class OutboundCalls {
     }()
     private var open: [DetachedHTTPClient] = []
 
-    /// Gives a router its clients, and the sealing key for connections.
-    init(_ configuration: NodeConfiguration, for router: EventRouter, shard: any EventLoop, log: Logger) {
-        router.endpoints.digest = OpenSSLDigest()
-        router.sealer = configuration.endpoints.sealing.map(ConnectionSealer.init)
-        router.credentialSealer.makeSealer = {
-            (try? SealingKey(hexadecimal: Hexadecimal.text($0))).map(ConnectionSealer.init)
-        }
-        router.context.secretGenerator = SystemRandomNumberGenerator()
-        let issuers = IssuerClient(configuration, shard: shard, on: eventLoop)
-        router.webIdentities.port = issuers
-        router.webIdentities.issuers = configuration.issuers
+    /// Nil if the node has no CAs to verify servers with.
+    private(set) var clients: TargetClients?
+    let issuers: IssuerClient
+
+    init(_ configuration: NodeConfiguration, shard: any EventLoop, log: Logger) {
+        issuers = IssuerClient(configuration, shard: shard, on: eventLoop)
         let tls: TLSContext
         do {
             tls = try TLSContext(
@@ -60,12 +56,12 @@ final class OutboundCalls {
             return client
         }
         let guards = AddressGuard(allowed: configuration.endpoints.allowedNetworks)
-        router.clients = TargetClients(
+        clients = TargetClients(
             guarded: client(configuration.proxy.forAccounts) { guards.allows($0) },
             plain: client(configuration.proxy.forAccounts) { guards.isAllowedNetwork($0) },
             configured: client(configuration.proxy.forConfiguredServers) { _ in true }
         )
-        issuers.guarded = router.clients?.guarded
+        issuers.guarded = clients?.guarded
         open = made
     }
 
@@ -90,12 +86,12 @@ final class OutboundCalls {
 }
 
 /// Seals the secrets of connections with the sealing key of the node.
-final class ConnectionSealer: SecretSealer {
+package final class ConnectionSealer: SecretSealer {
     private let key: SealingKey
 
-    init(_ key: SealingKey) { self.key = key }
+    package init(_ key: SealingKey) { self.key = key }
 
-    func seal(_ secret: String, of owner: String) -> String? { try? key.seal(secret, keyID: owner) }
+    package func seal(_ secret: String, of owner: String) -> String? { try? key.seal(secret, keyID: owner) }
 
-    func open(_ sealed: String, of owner: String) -> String? { try? key.open(sealed, keyID: owner) }
+    package func open(_ sealed: String, of owner: String) -> String? { try? key.open(sealed, keyID: owner) }
 }

@@ -1,6 +1,7 @@
 import Functions
 import NIOCore
 import NodeSettings
+import NodeSupport
 import ZipFiles
 
 extension CodeInspector {

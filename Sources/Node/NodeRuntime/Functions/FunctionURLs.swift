@@ -15,14 +15,14 @@ final class FunctionURLs {
     /// - Parameters:
     ///   - functions: the functions.
     ///   - proxy: the egress proxy.
-    ///   - router: gives their events.
+    ///   - catalog: gives their events.
     ///   - shard: the loop of the router.
     ///   - eventLoop: the loop of the connections.
     /// - Throws: a `TLSError` if the system has no authorities to trust.
     init?(
         _ functions: [FunctionURL],
         proxy: ProxySettings,
-        router: EventRouter,
+        catalog: FunctionCatalog,
         shard: any EventLoop,
         on eventLoop: any EventLoop
     ) throws {
@@ -35,7 +35,7 @@ final class FunctionURLs {
         let tls = try TLSContext.forClient(of: functions.map(\.url))
         let seed = UInt64.random(in: 0...UInt64.max)
         client = DetachedHTTPClient(shard: shard, on: eventLoop, tls: tls, settings: settings, seed: seed)
-        caller = FunctionCaller(router: router, client: client)
+        caller = FunctionCaller(functions: catalog, client: client)
         caller.start(functions)
     }
 

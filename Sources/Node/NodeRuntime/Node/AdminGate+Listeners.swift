@@ -1,5 +1,7 @@
+import AdminAPI
 import Gateway
 import NodeSettings
+import NodeSupport
 import SansIO
 
 extension AdminGate {

@@ -1,3 +1,4 @@
+import AdminAPI
 import EmbeddedStore
 import Encryption
 import Logging
@@ -28,7 +29,7 @@ struct EncryptionStart: Sendable {
             if let key { node.router.encryption.unlock(storeKey: key.bytes) }
             node.admin.encryption = NodeEncryption(
                 keys,
-                router: node.router,
+                node: node.parts,
                 store: node.store,
                 eventLoop: core.eventLoop,
                 log: log

@@ -1,14 +1,15 @@
 import AWSWire
+import Assembly
 import EmbeddedStore
 import Foundation
 import NIOCore
 import NIOPosix
 import NodeSettings
+import NodeSupport
 import ServiceHosting
-import ServiceRegistry
 
 /// The event loops for the connections of the API and webhook listeners (architecture §5). They run until the process ends.
-struct IOLoops: Sendable {
+package struct IOLoops: Sendable {
     private static let variable: String = "BUSBAR_IO_THREADS"
 
     let group: MultiThreadedEventLoopGroup
@@ -20,11 +21,11 @@ struct IOLoops: Sendable {
         let count = try Self.count(configuration.ioThreads, environment, cores: UsableCores.count())
         guard count > 0 else { return nil }
         group = MultiThreadedEventLoopGroup(numberOfThreads: count)
-        preparer = CallPreparer(ServiceRegistry.all().compactMap(\.outline), digest: OpenSSLDigest())
+        preparer = CallPreparer(AssembledNode.outlines, digest: OpenSSLDigest())
         for (index, loop) in all.enumerated() { loop.nameThread("busbar-io-\(index)") }
     }
 
-    var all: [any EventLoop] { Array(group.makeIterator()) }
+    package var all: [any EventLoop] { Array(group.makeIterator()) }
 
     /// By default, half of the cores are left to the shard and the store. One shard cannot keep more than eight loops busy.
     static func count(_ configured: Int?, _ environment: [String: String], cores: Int) throws(StartFailure) -> Int {

@@ -1,13 +1,15 @@
+import AdminAPI
 import EventModel
 import Foundation
 import NodeSettings
+import NodeSupport
 import TLS
 import Transport
 
 /// The part of a reload that is the same for a lone node and for a member of a cell: certificates, admin users and the log.
-struct LocalReload: Sendable {
-    let listeners: NodeListeners
-    let onEvent: @Sendable (CertificateEvent, _ isOfPeers: Bool) -> Void
+package struct LocalReload: Sendable {
+    package let listeners: NodeListeners
+    package let onEvent: @Sendable (CertificateEvent, _ isOfPeers: Bool) -> Void
     private let file: String
     private let certificates: CertificateStore?
     private let cluster: NodeConfiguration.Cluster?
@@ -21,7 +23,7 @@ struct LocalReload: Sendable {
         "peers.\($0)"
     }
 
-    init(
+    package init(
         _ configuration: NodeConfiguration,
         file: String,
         listeners: NodeListeners,
@@ -35,7 +37,7 @@ struct LocalReload: Sendable {
     }
 
     /// Tells whether the certificate in use covers an account.
-    var coverage: (AccountID) -> Bool {
+    package var coverage: (AccountID) -> Bool {
         let scope = certificates?.ownChain.first.map {
             AccountScope($0.identity, trustDomain: cluster?.trustDomain ?? "")
         }
@@ -43,7 +45,7 @@ struct LocalReload: Sendable {
     }
 
     /// Reads and applies the configuration file, which blocks. Returns nil if the file is not readable as a whole.
-    mutating func run(_ report: inout ReloadReport) -> ConfigurationFile.Reading? {
+    package mutating func run(_ report: inout ReloadReport) -> ConfigurationFile.Reading? {
         var reading: ConfigurationFile.Reading?
         do {
             let environment = ProcessInfo.processInfo.environment

@@ -1,13 +1,15 @@
 import AWSWire
+import AdminAPI
 import EventsAPI
 import Logging
 import NIOCore
 import NodeSettings
+import NodeSupport
 import Router
 import SansIO
 
 /// The audit log of a node with its file.
-struct NodeAudit {
+package struct NodeAudit {
     let file: AuditFile
     let trail: AuditTrail
 
@@ -30,7 +32,7 @@ struct NodeAudit {
     }
 
     /// Records what operators do.
-    var changes: OperatorChanges { OperatorChanges(trail: trail, clock: trail.clock) }
+    package var changes: OperatorChanges { OperatorChanges(trail: trail, clock: trail.clock) }
 
     /// Writes what is left.
     func close(completion: @escaping () -> Void) {

@@ -1,7 +1,10 @@
+import AdminAPI
 import Authorization
 import EmbeddedStore
 import EventModel
+import NodeCluster
 import NodeSettings
+import NodeSupport
 import Router
 import SansIO
 import StorePorts
@@ -39,7 +42,7 @@ extension NodeCore {
     }
 
     /// Checks the intake and the other cells, and connects to each of their nodes.
-    func diagnose(adding found: Diagnosis, completion: @escaping (Diagnosis) -> Void) {
+    package func diagnose(adding found: Diagnosis, completion: @escaping (Diagnosis) -> Void) {
         guard let encryption = admin.encryption else { return diagnoseServing(adding: found, completion: completion) }
         encryption.checkSchedules(of: configuration.cell) { [self] findings in
             var diagnosis = found
@@ -52,7 +55,7 @@ extension NodeCore {
         var diagnosis = found
         diagnosis.findings += servingFindings + (fleet?.findings ?? [])
         diagnosis.findings += admin.encryption?.findings(of: configuration.cell) ?? []
-        UnreadableValueCheck(router, cell: configuration.cell).run { [self] findings in
+        UnreadableValueCheck(parts, cell: configuration.cell).run { [self] findings in
             diagnosis.findings += findings
             guard let cluster else { return completion(diagnosis) }
             OpenPolicyCheck(router, cell: configuration.cell).run { [self] findings in

@@ -1,6 +1,10 @@
+import AdminAPI
+import Enrollment
 import EventModel
 import NIOCore
+import NodeCluster
 import NodeSettings
+import NodeSupport
 import SansIO
 import TLS
 
@@ -12,7 +16,7 @@ extension NodeCore {
     }
 
     /// Starts what needs to know the nodes of this cell: the fleet of edges, and the report of the load.
-    func serveFleet(file: String?, on eventLoop: any EventLoop, members: @escaping () -> [AdvertisedMember])
+    package func serveFleet(file: String?, on eventLoop: any EventLoop, members: @escaping () -> [AdvertisedMember])
         -> EventLoopFuture<Void>
     {
         guard let fleet else { return eventLoop.makeSucceededVoidFuture() }
@@ -22,7 +26,7 @@ extension NodeCore {
             LoadEndpoint(cluster: fleet.cluster, file: file, side: fleet.side, members: members).answer
         )
         admin.fleet = fleet
-        return fleet.start(members: members, audit: admin.changes)
+        return fleet.start(members: members, audit: audit?.trail)
     }
 
     /// The same for a lone node.

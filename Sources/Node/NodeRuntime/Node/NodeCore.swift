@@ -1,29 +1,30 @@
 import AWSWire
 import AccountMigration
 import Accounting
+import AdminAPI
 import Archiving
+import Assembly
 import Authorization
 import Cluster
-import Compression
 import EmbeddedStore
 import Encryption
+import Enrollment
 import EventModel
-import Explain
 import Functions
 import Gateway
 import HTTPTargets
 import Logging
 import NIOCore
+import NodeCluster
 import NodeSettings
+import NodeSupport
 import Partners
 import Queues
 import Replication
 import Router
 import SansIO
-import ServiceHosting
-import ServiceRegistry
+import Scheduler
 import Sessions
-import SigV4
 import TLS
 import Transport
 import WebhookSources
@@ -31,29 +32,27 @@ import WebhookSources
 /// The drivers of a node with their adapters: everything on the node's one shard.
 ///
 /// It is created and used only on that event loop.
-final class NodeCore {
+package final class NodeCore {
     let configuration: NodeConfiguration
-    let store: EmbeddedStore
-    let router: EventRouter
-    let front: APIFront
-    let admin: AdminEndpoints
+    package let store: EmbeddedStore
+    package let parts: AssembledNode
+    package var router: EventRouter { parts.router }
+    package var front: APIFront { parts.front }
+    package let admin: AdminEndpoints
     /// The node's part in the cluster; nil without a cluster.
-    let cluster: ClusterNode?
+    package let cluster: ClusterNode?
     /// Nil without a cluster.
-    let gateway: NodeGateway?
+    package let gateway: NodeGateway?
     /// Its part in the fleet of edges; nil without a cluster, and before the start.
-    var fleet: FleetNode?
+    package var fleet: FleetNode?
     /// The audit log; nil if the configuration wants none.
-    let audit: NodeAudit?
-    private let calls: OutboundCalls
+    package let audit: NodeAudit?
+    private let environment: SystemEnvironment
     private let clock: EventLoopClock
-    private let history: NodeHistory?
     private let log: Logger
-    private let decider: PolicyDecider
+    private var decider: PolicyDecider { router.decider }
     /// Runs the functions that have an HTTP URL; nil without any, and before the start.
     private var functions: FunctionURLs?
-    /// Keeps the identities of accounts that move; nil for a node without a configuration file.
-    private let movingIdentities: MovingIdentities?
 
     /// Opens the store and creates the drivers. Blocks the event loop while the store opens; nothing else runs on the loop yet.
     ///
@@ -90,119 +89,97 @@ final class NodeCore {
             eventLoop.execute { loopClock.value.take(work) }
         }
         audit = NodeAudit(configuration, eventLoop: eventLoop, clock: cellClock, log: log)
-        var random = SystemRandomNumberGenerator()
-        decider = PolicyDecider(clock: cellClock)
-        let zones = SystemTimeZones()
-        router = EventRouter(
-            accounts: Set(configuration.accounts.map(\.id)),
-            store: store,
-            clock: cellClock,
-            decider: decider,
-            seed: random.next(),
-            settings: configuration.routerSettings,
-            zones: zones
-        )
-        let services = ServiceRegistry.all(archives: configuration.archiveSettings)
-        services.install(in: router)
-        router.functionCode.inspector = .beside(eventLoop)
-        self.history = try history ?? NodeHistory(configuration.store, side: SideWork(eventLoop: eventLoop))
-        if let history = self.history { router.history = EventHistory(history, clock: router.clock) }
-        calls = OutboundCalls(configuration, for: router, shard: eventLoop, log: log)
-        router.services = ServiceDirectory(configuration.services)
-        router.webhookSources.grants.all = configuration.serviceEvents
-        router.partners.registry = configuration.partners
-        cluster = try Self.cluster(configuration, certificates, router, eventLoop, clock, seed: random.next(), log: log)
-        front = APIFront(
-            keys: AccessKeys(),
-            clock: cellClock,
-            digest: OpenSSLDigest(),
-            seed: random.next(),
-            verifier: SigV4Verifier(validRegions: configuration.regions)
-        )
-        front.ledger = router.ledger
-        front.defaultRegion = configuration.regions.first ?? front.defaultRegion
-        router.ledger.capacity.connections = configuration.http.maximumConnections
-        services.serve(on: front, router: router, digest: OpenSSLDigest(), zones: zones)
-        router.operations = front
-        router.replays.callsWait = { [weak front] in front?.hasWaitingCalls ?? false }
-        admin = AdminEndpoints(router: router, store: store, side: SideWork(eventLoop: eventLoop))
-        gateway = try NodeGateway(configuration, cluster: cluster, front: front, eventLoop: eventLoop)
-        movingIdentities = file.map { [admin] in
-            MovingIdentities(file: $0, eventLoop: eventLoop, reloads: admin.reloads)
+        let side = SideWork(eventLoop: eventLoop)
+        let reloads = ReloadEndpoint(side: side)
+        var ports: ClusterPorts?
+        if let cluster = configuration.cluster, let certificates {
+            ports = try ClusterPorts(
+                cluster,
+                proxy: configuration.proxy,
+                certificates: certificates,
+                eventLoop: eventLoop
+            )
         }
-        router.moves.join(cluster, keeper: movingIdentities, CellRequirement.all(configuration, router), log: log)
-        front.isPaused = { [router] in router.catalog.state.paused.contains($0) }
-        connectEncryption(isInCell: changes != nil)
+        environment = SystemEnvironment(
+            configuration,
+            clock: cellClock,
+            store: store,
+            history: try history ?? NodeHistory(configuration.store, side: side),
+            network: ports?.network,
+            identities: file.map { MovingIdentities(file: $0, eventLoop: eventLoop, reloads: reloads) },
+            board: board,
+            eventLoop: eventLoop,
+            log: log
+        )
+        let settings = configuration.assemblySettings(isReplicated: changes != nil)
+        parts = AssembledNode(hosting: Set(configuration.accounts.map(\.id)), settings, in: environment)
+        if let ports, let peers = parts.peers {
+            let cache = RemoteCellCache(directory: configuration.dataDirectory, side: side, log: log)
+            cluster = try ClusterNode(ports, router: parts.router, peers: peers, cache: cache, clock: clock, log: log)
+            if configuration.cellMembers != nil { peers.forwarder.expectRoutes() }
+        } else {
+            cluster = nil
+        }
+        environment.cluster = cluster
+        admin = AdminEndpoints(parts, store: store, reloads: reloads, side: side)
+        gateway = try NodeGateway(configuration, cluster: cluster, front: parts.front, eventLoop: eventLoop)
+        store.refuseRow = { [weak encryption = router.encryption] in encryption?.refusal(ofDirect: $0) }
+        router.ledger.capacity.connections = configuration.http.maximumConnections
+        parts.outbound.services = ServiceDirectory(configuration.services)
+        apply(configuration)
         connectAdmin()
-        connectObservers(board)
+        connectObservers()
         _ = admit(AccountTables(configuration.accounts, quotas: configuration.accountQuotas))
     }
 
+    /// Gives the services those settings that can change while they run, and whose change costs nothing.
+    package func apply(_ configuration: NodeConfiguration) {
+        router.sealer = configuration.endpoints.sealing.map(ConnectionSealer.init)
+        router.schedules.settings.missed = configuration.schedules.missed
+        parts.webIdentities.issuers = configuration.issuers
+        parts.webhookSources.grants.all = configuration.serviceEvents
+        parts.partners.registry = configuration.partners
+    }
+
     /// The handler of the API listeners.
-    var api: any HTTPRequestHandler { gateway?.entrance ?? front }
+    package var api: any HTTPRequestHandler { gateway?.entrance ?? front }
 
     var loops: IOLoops? {
         didSet { loops?.setTurns(areShort: clock.isShared) }
     }
 
-    private func connectEncryption(isInCell: Bool) {
-        router.encryption.cipher = OpenSSLCipher()
-        router.encryption.compressor = ZstdCompressor()
-        router.encryption.sharesCiphertext = isInCell
-        router.encryption.onHistoryKey = { [history] in history?.encrypt(with: $0) }
-        router.encryption.onCorruption = { [store] in store.report($0) }
-        store.refuseRow = { [weak encryption = router.encryption] in encryption?.refusal(ofDirect: $0) }
-    }
-
     private func connectAdmin() {
         admin.drain = DrainEndpoint(router: router, links: cluster?.links, log: log)
         admin.backup = BackupEndpoint(store: store, configuration: configuration, clock: clock, log: log)
-        admin.gateway = gateway
+        (admin.gateway, admin.spans) = (gateway, environment.spans)
         admin.join(cluster, configuration)
     }
 
-    /// Counts API calls in the metrics and writes the router's notices to the log. Tells the router of the member's fitness.
-    private func connectObservers(_ board: CellBoard?) {
-        router.context.unfitCause = { board?.deliveryProblem?.rawValue }
+    /// Counts API calls in the metrics, and logs what policies, quotas and moves report.
+    private func connectObservers() {
         decider.onUnreadablePolicy = { [log] fault in
             log.error("a stored policy cannot be read; it denies everything", metadata: ["fault": "\(fault)"])
         }
         front.observer = { [admin] service, operation, status, error in
             admin.count(service: service, operation: operation, status: status, error: error)
         }
-        let notices = RouterLog(log: log, clock: router.clock)
-        router.notice = { notice in notices.write(notice) }
-        router.ledger.onExcess = { excess in notices.write(.overQuota(excess)) }
-    }
-
-    private static func cluster(
-        _ configuration: NodeConfiguration,
-        _ certificates: CertificateStore?,
-        _ router: EventRouter,
-        _ eventLoop: any EventLoop,
-        _ clock: any ClockPort,
-        seed: UInt64,
-        log: Logger
-    ) throws -> ClusterNode? {
-        guard let cluster = configuration.cluster, let certificates else { return nil }
-        let node = try ClusterNode(
-            cluster,
-            proxy: configuration.proxy,
-            certificates: certificates,
-            router: router,
-            eventLoop: eventLoop,
-            clock: clock,
-            seed: seed,
-            log: log
-        )
-        let side = SideWork(eventLoop: eventLoop)
-        node.cache = RemoteCellCache(directory: configuration.dataDirectory, side: side, log: log)
-        if configuration.cellMembers != nil { node.forwarder.expectRoutes() }
-        return node
+        router.ledger.onExcess = { [notices = environment.notices] in notices.write(.overQuota($0)) }
+        parts.moves.onNews = { [log] account, text in log.notice("\(text)", metadata: ["account": "\(account)"]) }
+        parts.moves.onFrozen = { [log] frozen in
+            log.warning(
+                "an account stays frozen, because its move does not go on",
+                metadata: [
+                    "account": "\(frozen.account)", "cell": "\(frozen.cell)", "state": "\(frozen.state)",
+                    "advice": "\(frozen.advice)",
+                ]
+            )
+        }
+        parts.moves.onHostingChange = { [weak cluster] in cluster?.accountsChanged() }
+        parts.moves.advise = { [weak cluster] in cluster?.advice(afterMoveTo: $0) ?? [] }
     }
 
     /// Replaces the accounts and principals that the node knows. Returns the former ones, because it takes long to free many.
-    func admit(_ tables: AccountTables) -> AccountTables {
+    package func admit(_ tables: AccountTables) -> AccountTables {
         let former = AccountTables(
             accounts: router.catalog.state.accounts,
             keys: front.keys,
@@ -212,7 +189,7 @@ final class NodeCore {
         gateway?.api.legacyKeys = tables.legacyKeys
         decider.directory = tables.directory
         router.host(tables.accounts)
-        router.sessions.declaredRolesChanged()
+        parts.sessions.declaredRolesChanged()
         router.ledger.apply(tables.quotas)
         router.ledger.hasSeveralAccounts = tables.accounts.count > 1
         cluster?.accountsChanged()
@@ -225,9 +202,7 @@ final class NodeCore {
     /// Recovers and resumes deliveries; succeeds when the node may serve.
     func start(_ promise: EventLoopPromise<Void>) {
         audit?.join(front, admin, configuration.audit.hasEvents ? router : nil)
-        let eventLoop = promise.futureResult.eventLoop
-        admin.spans = SpanExporter.start(configuration, for: router, eventLoop: eventLoop, log: log)
-        router.start { [self] result in
+        parts.start { [self] result in
             switch result {
             case .failure(let error): promise.fail(error)
             case .success(let report):
@@ -236,9 +211,9 @@ final class NodeCore {
                     functions = try FunctionURLs(
                         configuration.functions,
                         proxy: configuration.proxy,
-                        router: router,
+                        catalog: parts.functions,
                         shard: promise.futureResult.eventLoop,
-                        on: calls.eventLoop
+                        on: environment.calls.eventLoop
                     )
                 } catch {
                     return promise.fail(error)
@@ -285,12 +260,12 @@ final class NodeCore {
         router.stop()
         fleet?.stop()
         functions?.stop()
-        let end = { [audit, router, history] in
+        let end = { [audit, router, history = environment.historyFiles] in
             router.history?.flush()
             history?.close()
             audit.map { $0.close { promise.succeed(()) } } ?? promise.succeed(())
         }
-        let closeStore = { [calls, store, router] in
+        let closeStore = { [calls = environment.calls, store, router] in
             calls.close { router.metrics.finish { store.close(completion: end) } }
         }
         guard let cluster else { return closeStore() }
@@ -299,14 +274,17 @@ final class NodeCore {
 }
 
 extension NodeConfiguration {
-    fileprivate var archiveSettings: ArchiveSettings {
-        var settings = ArchiveSettings()
-        settings.gatheringTime = archiveGatheringTime
-        settings.reservedBytes = store.minimumFreeBytes
+    fileprivate func assemblySettings(isReplicated: Bool) -> AssemblySettings {
+        var settings = AssemblySettings()
+        (settings.router, settings.regions, settings.isReplicated) = (routerSettings, regions, isReplicated)
+        settings.archives.gatheringTime = archiveGatheringTime
+        settings.archives.reservedBytes = store.minimumFreeBytes
+        (settings.allowedNetworks, settings.hasAuthorities) = (endpoints.allowedNetworks, endpoints.authorities != nil)
+        settings.functionURLs = functions.map(\.function)
         return settings
     }
 
-    fileprivate var routerSettings: RouterSettings {
+    private var routerSettings: RouterSettings {
         var settings = RouterSettings()
         settings.quotas = quotas
         settings.regions = Set(regions)

@@ -1,3 +1,4 @@
+import AdminAPI
 import EmbeddedStore
 import Router
 import SansIO
@@ -5,16 +6,16 @@ import StorePorts
 
 /// Connects the router's history with its files, and with those of the other members of a cell. Whoever searches files does that
 /// beside the shard.
-final class NodeHistory: HistoryPort {
+package final class NodeHistory: HistoryPort {
     /// Asks the other members of the cell; nil for a lone node.
-    var others: MemberHistories?
+    package var others: MemberHistories?
     private let files: HistoryFiles
     private let side: any SidePort
     private var cipher: BlockCipher?
     private var isClosed = false
 
     /// Opens the history of a store; nil if it is to have no room.
-    init?(_ configuration: EmbeddedStoreConfiguration, side: any SidePort) throws {
+    package init?(_ configuration: EmbeddedStoreConfiguration, side: any SidePort) throws {
         guard configuration.historyBytes > 0 else { return nil }
         self.side = side
         let settings = HistoryFiles.Settings(
@@ -38,9 +39,9 @@ final class NodeHistory: HistoryPort {
         }
     }
 
-    func add(_ block: [UInt8], to part: HistoryPart) { files.add(block, to: part) }
+    package func add(_ block: [UInt8], to part: HistoryPart) { files.add(block, to: part) }
 
-    func find(_ keys: Set<UInt32>, in part: HistoryPart, completion: @escaping (HistoryFindings) -> Void) {
+    package func find(_ keys: Set<UInt32>, in part: HistoryPart, completion: @escaping (HistoryFindings) -> Void) {
         side.run { [files, cipher] in
             EncryptedHistoryBlock.decrypt(files.find(keys, in: part), with: cipher)
         } then: { [others] found in
@@ -50,7 +51,7 @@ final class NodeHistory: HistoryPort {
     }
 
     /// Answers another member of the cell with what this one has written down.
-    func answer(_ request: HTTPRequest, _ reply: any HTTPReply) {
+    package func answer(_ request: HTTPRequest, _ reply: any HTTPReply) {
         guard let question = MemberHistoryQuestion(decoding: request.body) else {
             return reply.send(HTTPResponse(status: 400))
         }

@@ -1,8 +1,11 @@
 import AWSWire
+import AdminAPI
+import Enrollment
 import Logging
 import NIOCore
 import NIOPosix
 import NodeSettings
+import NodeSupport
 import SansIO
 import SourcesAPI
 import TLS
@@ -11,7 +14,7 @@ import Transport
 /// The open listeners of a node, with the certificates that they show.
 package struct NodeListeners: Sendable {
     /// What a listener is for.
-    enum Purpose: Sendable {
+    package enum Purpose: Sendable {
         case api
         /// Health, metrics and questions of operators.
         case admin
@@ -24,8 +27,8 @@ package struct NodeListeners: Sendable {
     }
 
     /// Decides who may use the admin API.
-    let gate: AdminGate
-    let loops: IOLoops?
+    package let gate: AdminGate
+    package let loops: IOLoops?
     /// The API listeners, in the order of the configuration.
     package private(set) var servers: [HTTPServer] = []
     /// The listener of the admin endpoints, if they have their own.
@@ -38,13 +41,13 @@ package struct NodeListeners: Sendable {
     private(set) var peers: HTTPServer?
     private(set) var enrollment: HTTPServer?
     /// The certificates of the API listeners.
-    private(set) var certificates: [CertificateStore] = []
+    package private(set) var certificates: [CertificateStore] = []
 
     /// Limits the time for closing the admin listener, and that of peers when it comes last.
     static let adminTimeout = Duration.seconds(1)
 
     /// Opens all listeners of a configuration; the one for other nodes only with certificates. Handlers are made on the event loop.
-    static func open(
+    package static func open(
         _ configuration: NodeConfiguration,
         peerCertificates: CertificateStore?,
         group: MultiThreadedEventLoopGroup,
@@ -148,7 +151,7 @@ package struct NodeListeners: Sendable {
     }
 
     /// Tells the operator where the node listens.
-    func report(to log: Logger, _ configuration: NodeConfiguration) {
+    package func report(to log: Logger, _ configuration: NodeConfiguration) {
         if let peers { log.info("serving peers", metadata: ["address": "\(peers.host):\(peers.port)"]) }
         if let enrollment {
             log.info("enrolling edges", metadata: ["address": "\(enrollment.host):\(enrollment.port)"])
@@ -206,7 +209,7 @@ package struct NodeListeners: Sendable {
 
     /// The same for a member of a cell. The requests may wait for another member to take over, and only its messages to the listener for
     /// peers tell when it has. So this listener closes after them.
-    func closeInCell(within limit: Duration) async {
+    package func closeInCell(within limit: Duration) async {
         await Self.close(servers + [webhooks], within: limit)
         await Self.close([peers, admin, monitoring, enrollment], within: Self.adminTimeout, endsWaits: true)
     }
@@ -214,7 +217,7 @@ package struct NodeListeners: Sendable {
     /// Finishes the requests of clients before a former leader restarts, and returns the sockets at which new connections wait.
     ///
     /// The peer listener stays open, so the member votes until the restart. `endLongPolls` is called repeatedly.
-    func closeForRestart(_ configuration: NodeConfiguration, endLongPolls: @escaping @Sendable () -> Void) async
+    package func closeForRestart(_ configuration: NodeConfiguration, endLongPolls: @escaping @Sendable () -> Void) async
         -> KeptSockets
     {
         let sockets = await keepSockets(configuration)

@@ -1,5 +1,7 @@
+import AdminAPI
 import Logging
 import NodeSettings
+import NodeSupport
 import Replication
 import RootKeys
 import ServiceLifecycle
@@ -50,14 +52,14 @@ package struct NodeProcess {
         try await Self.run(services, log: log)
     }
 
-    static func logger(_ configuration: NodeConfiguration, _ settings: LogSettings) -> Logger {
+    package static func logger(_ configuration: NodeConfiguration, _ settings: LogSettings) -> Logger {
         var log = Logger(label: "busbar") { _ in LogOutput(settings) }
         log[metadataKey: "node"] = "\(configuration.node)"
         return log
     }
 
     /// Runs services until the process gets a signal to end.
-    static func run(_ services: [any Service], log: Logger) async throws {
+    package static func run(_ services: [any Service], log: Logger) async throws {
         let group = ServiceGroup(
             configuration: .init(
                 services: services.map { .init(service: $0) },

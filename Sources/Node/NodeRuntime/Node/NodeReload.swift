@@ -1,4 +1,6 @@
 import Accounting
+import AdminAPI
+import Assembly
 import Cluster
 import EventModel
 import Foundation
@@ -6,7 +8,9 @@ import HTTPTargets
 import Logging
 import NIOCore
 import NIOPosix
+import NodeCluster
 import NodeSettings
+import NodeSupport
 import Partners
 import Router
 import SansIO
@@ -96,11 +100,11 @@ struct NodeReload: Sendable {
             if let cells = work.links.cells { core.value.cluster?.use(cells) }
             if let relay = work.links.relay { core.value.cluster?.tunnels.relay.settings = relay }
             if let seeds = work.links.seeds { core.value.cluster?.dial(seeds) }
-            if let services = work.services { core.value.router.services = ServiceDirectory(services) }
+            if let services = work.services { core.value.parts.outbound.services = ServiceDirectory(services) }
             if let missed = work.missed { core.value.router.schedules.settings.missed = missed }
-            core.value.router.webhookSources.grants.all = serviceEvents
-            if let partners = work.partners { core.value.router.partners.registry = partners }
-            core.value.router.webIdentities.issuers = issuers
+            core.value.parts.webhookSources.grants.all = serviceEvents
+            if let partners = work.partners { core.value.parts.partners.registry = partners }
+            core.value.parts.webIdentities.issuers = issuers
             core.value.admin.reloads.last = report
             core.value.audit?.changes.record(report)
             return (former, report)

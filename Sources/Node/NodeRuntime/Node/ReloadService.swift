@@ -1,9 +1,11 @@
+import AdminAPI
 import NIOCore
+import NodeSupport
 import ServiceLifecycle
 import UnixSignals
 
 /// Reloads on every SIGHUP and whenever the admin address is asked to, one reload after the other.
-struct ReloadService: Service {
+package struct ReloadService: Service {
     let node: RunningNode
     let signals: UnixSignalsSequence
     let file: String
@@ -12,9 +14,9 @@ struct ReloadService: Service {
     let become: @Sendable (CellChange) -> Void
     /// The most reloads that wait. A signal beyond them needs no reload of its own, because the waiting ones read the files
     /// later than it came.
-    static let maximumWaiting = 16
+    package static let maximumWaiting = 16
 
-    func run() async throws {
+    package func run() async throws {
         let (requests, asked) = AsyncStream.makeStream(
             of: (@Sendable (ReloadReport) -> Void).self,
             bufferingPolicy: .bufferingOldest(Self.maximumWaiting)

@@ -1,7 +1,9 @@
+import AdminAPI
 import EventModel
 import Foundation
 import NIOCore
 import NodeSettings
+import NodeSupport
 import Replication
 import TLS
 import Transport
@@ -11,7 +13,7 @@ extension RunningNode {
     private static let patience = Duration.seconds(5)
 
     /// What a configuration file would make of this node; nil if it remains what it is. Reads files.
-    func plan(for reading: ConfigurationFile.Reading) -> CellChange.Plan? {
+    package func plan(for reading: ConfigurationFile.Reading) -> CellChange.Plan? {
         guard let change = CellChange(from: configuration, to: reading) else { return nil }
         let (ports, environment) = (listeners.ports(configuration), ProcessInfo.processInfo.environment)
         let obstacle = change.obstacle(in: reading, after: configuration, ports: ports, environment: environment)
@@ -19,7 +21,7 @@ extension RunningNode {
     }
 
     /// Has the node become something else after a reload, unless something is in the way.
-    func decide(_ plan: CellChange.Plan, file: String, _ report: inout ReloadReport) async {
+    package func decide(_ plan: CellChange.Plan, file: String, _ report: inout ReloadReport) async {
         var reason = report.refused.isEmpty ? plan.obstacle : "first correct what is refused"
         if reason == nil { reason = await obstacle(to: plan.change, plan.configuration) }
         if let reason {

@@ -1,7 +1,9 @@
 import Logging
 import NIOCore
 import NIOPosix
+import NodeCluster
 import NodeSettings
+import NodeSupport
 import SansIO
 import ServiceLifecycle
 import TLS
@@ -40,7 +42,7 @@ extension RunningNode {
     }
 
     /// Tells the other nodes that this node leaves, so that they need not detect it.
-    func leaveCluster(within limit: Duration) async {
+    package func leaveCluster(within limit: Duration) async {
         let left = eventLoop.makePromise(of: Void.self)
         eventLoop.execute { [core] in
             guard let cluster = core.value.cluster else { return left.succeed(()) }
@@ -63,13 +65,13 @@ extension RunningNode {
 }
 
 /// Checks the certificate files regularly while the node runs.
-struct CertificateService: Service {
+package struct CertificateService: Service {
     let store: CertificateStore
     let interval: Duration
     let report: @Sendable (CertificateEvent) -> Void
 
     /// The services for the certificates for peers and those of the API listeners.
-    static func services(
+    package static func services(
         _ configuration: NodeConfiguration,
         _ peers: CertificateStore?,
         _ listeners: [CertificateStore],
@@ -86,7 +88,7 @@ struct CertificateService: Service {
         return services
     }
 
-    func run() async throws {
+    package func run() async throws {
         await cancelWhenGracefulShutdown {
             await store.watch(every: interval, report: report)
         }
@@ -94,8 +96,10 @@ struct CertificateService: Service {
 }
 
 /// Answers on a peer listener without a cluster, which does not happen.
-final class NoPeers: HTTPRequestHandler {
-    func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
+package final class NoPeers: HTTPRequestHandler {
+
+    package init() {}
+    package func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
         reply.send(HTTPResponse(status: 503))
     }
 }

@@ -1,11 +1,16 @@
 import AWSWire
+import AdminAPI
+import Assembly
 import EmbeddedStore
+import Enrollment
 import Gateway
 import Glibc
 import Logging
 import NIOCore
 import NIOPosix
+import NodeCluster
 import NodeSettings
+import NodeSupport
 import Replication
 import RootKeys
 import StorePorts
@@ -15,12 +20,12 @@ import WebhookSources
 
 /// A node that serves.
 package final class RunningNode: Sendable {
-    let configuration: NodeConfiguration
+    package let configuration: NodeConfiguration
     package let listeners: NodeListeners
     /// The node's certificates for peers; nil without a cluster.
     let certificates: CertificateStore?
-    let core: NIOLoopBound<NodeCore>
-    let eventLoop: any EventLoop
+    package let core: NIOLoopBound<NodeCore>
+    package let eventLoop: any EventLoop
     let log: Logger
 
     private init(
@@ -84,7 +89,7 @@ package final class RunningNode: Sendable {
     }
 
     /// Starts the node of a cell's new active member, whose listeners are open. The changes of its store become durable in the cell.
-    static func takeOver(
+    package static func takeOver(
         _ configuration: NodeConfiguration,
         file: String?,
         listeners: NodeListeners,
@@ -172,7 +177,7 @@ package final class RunningNode: Sendable {
             admin.certificates = [certificates].compactMap { $0 } + listeners.certificates
             admin.peerServer = listeners.peers
             core.value.loops = listeners.loops
-            core.value.router.webhookSources.baseURL = {
+            core.value.parts.webhookSources.baseURL = {
                 [webhooks = configuration.webhooks, port = listeners.webhooks?.port] in
                 webhooks.baseURL(endpoint: $0, port: port)
             }
@@ -191,10 +196,10 @@ package final class RunningNode: Sendable {
     }
 
     /// The limit for closing the store, which still writes its pending data.
-    static let closingTimeout = Duration.seconds(10)
+    package static let closingTimeout = Duration.seconds(10)
 
     /// The longest duration of ``stop()``: leaving the cluster and finishing requests may take `limit` each.
-    static func longestStop(_ limit: Duration) -> Duration {
+    package static func longestStop(_ limit: Duration) -> Duration {
         limit + limit + NodeListeners.adminTimeout + closingTimeout
     }
 
@@ -207,7 +212,7 @@ package final class RunningNode: Sendable {
     }
 
     /// Ends as ``stop()`` does, for a new image of this process. Returns the sockets of the listeners, where clients wait for it.
-    func end(for change: CellChange) async -> KeptSockets {
+    package func end(for change: CellChange) async -> KeptSockets {
         ServiceManager.own.beginningAnew()
         log.notice("finishing work in flight before the restart", metadata: ["reason": "\(change)"])
         let sockets = await listeners.keepSockets(configuration)
@@ -235,7 +240,7 @@ package final class RunningNode: Sendable {
     }
 
     /// Ends deliveries and closes the store. Returns false if it does not close in time.
-    func closeCore() async -> Bool {
+    package func closeCore() async -> Bool {
         let stopped = eventLoop.makePromise(of: Void.self)
         eventLoop.execute { [core] in core.value.stop(stopped) }
         if await stopped.futureResult.completes(within: Self.closingTimeout) { return true }
@@ -246,14 +251,14 @@ package final class RunningNode: Sendable {
 
     /// Ends the process at once. `exit` would wait for RocksDB's threads, which may hang forever on a broken disk. No log lines
     /// are lost, because they are written immediately.
-    static func endWithoutStore() -> Never {
+    package static func endWithoutStore() -> Never {
         _exit(1)
     }
 }
 
 extension NodeConfiguration {
     /// Opens the node's certificates for peers; nil without a cluster.
-    func openPeerCertificates() throws -> CertificateStore? {
+    package func openPeerCertificates() throws -> CertificateStore? {
         try cluster.map { cluster in
             let store = try CertificateStore(
                 files: cluster.peers.certificateFiles,

@@ -62,7 +62,7 @@ final class RequestSigner: ServiceSigner {
 
 extension ServiceDirectory {
     /// The directory for the entries of the configuration.
-    init(_ entries: [NodeConfiguration.Service]) {
+    package init(_ entries: [NodeConfiguration.Service]) {
         self.init(
             entries.map { entry in
                 ServiceEndpoint(

@@ -10,15 +10,16 @@ final class ArchiveData: DurableService {
     let name: String = "archives"
     let keyPrefixes: [String] = [ArchiveRecord.prefix]
     private unowned let router: EventRouter
+    private let contents: Archives
     private var context: RouterContext { router.context }
 
-    init(_ router: EventRouter) { self.router = router }
+    init(_ router: EventRouter, _ contents: Archives) { (self.router, self.contents) = (router, contents) }
 
-    func start() { router.archives.start() }
-    func stop() { router.archives.stop() }
+    func start() { contents.start() }
+    func stop() { contents.stop() }
 
     func drain(_ isDraining: Bool) {
-        if isDraining { router.archives.writer.writeAll() }
+        if isDraining { contents.writer.writeAll() }
     }
 
     /// The oldest first.
@@ -31,7 +32,7 @@ final class ArchiveData: DurableService {
 
     func quiesce(_ account: AccountID) -> () -> AccountActivity {
         { [self] in
-            let (writer, numbers) = (router.archives.writer, archives(of: account).map(\.number))
+            let (writer, numbers) = (contents.writer, archives(of: account).map(\.number))
             for number in numbers { writer.write(number) }
             return numbers.contains { writer.hasEvents(of: $0) } ? .writing : .idle
         }
@@ -46,7 +47,7 @@ final class ArchiveData: DurableService {
         }
         router.catalog.write(whilePaused: deltas) { [self] result in
             guard case .success = result else { return completion(result) }
-            for archive in batch { router.archives.forget(archive.number, of: account) }
+            for archive in batch { contents.forget(archive.number, of: account) }
             remove(account, completion: completion)
         }
     }
@@ -57,7 +58,7 @@ final class ArchiveData: DurableService {
 
     /// Archives that have stopped for lack of space resume at this level.
     func reservedBytes(for offer: MoveOffer) -> UInt64 {
-        offer.hasArchives ? router.archives.settings.reservedBytes / 8 * 9 : 0
+        offer.hasArchives ? contents.settings.reservedBytes / 8 * 9 : 0
     }
 
     func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep] {
@@ -116,8 +117,8 @@ final class ArchiveData: DurableService {
             return completion(.failure(MoveFault("events of an unknown archive")))
         }
         // A copy must not keep the buses of the cell from taking events.
-        router.archives.lookAtDisk()
-        guard router.archives.stoppedSince == nil else {
+        contents.lookAtDisk()
+        guard contents.stoppedSince == nil else {
             return completion(.failure(MoveFault("the other cell has too little free disk space for archives")))
         }
         // The day is by the sender's clock.
@@ -129,7 +130,7 @@ final class ArchiveData: DurableService {
             durable: true
         )
         move.totals.archivedEvents += UInt64(events.count)
-        context.store.archive(write) { [writer = router.archives.writer] result in
+        context.store.archive(write) { [writer = contents.writer] result in
             completion(result.map { writer.onWrite(number) }.mapError(MoveFault.init))
         }
     }

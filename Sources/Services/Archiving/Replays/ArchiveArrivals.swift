@@ -8,10 +8,11 @@ import StorePorts
 /// Events are in the journal until the archive has them. A replay that began earlier would miss them.
 struct ArchiveArrivals {
     unowned let router: EventRouter
+    let archives: Archives
 
     /// Lets the archive of a replay be written, and tells whether it has what was accepted until a time.
     func areComplete(for replay: Replay, until time: Timestamp, completion: @escaping (Bool) -> Void) {
-        let writer = router.archives.writer
+        let writer = archives.writer
         writer.write(replay.archive)
         // What the store refuses now comes later, however long that takes.
         guard !writer.hasEvents(of: replay.archive, acceptedUntil: time) else { return completion(false) }

@@ -8,25 +8,25 @@ import StorePorts
 final class ReplayData: DurableService {
     let name: String = "replays"
     let keyPrefixes: [String] = [ReplayAddress.keyPrefix]
-    private unowned let router: EventRouter
-    private var context: RouterContext { router.context }
+    private let replays: Replays
+    private var context: RouterContext { replays.context }
 
-    init(_ router: EventRouter) { self.router = router }
+    init(_ replays: Replays) { self.replays = replays }
 
-    func load(completion: @escaping StoreCompletion<[String]>) { router.replays.load(completion: completion) }
-    func start() { router.replays.resume() }
-    func stop() { router.replays.stop() }
-    func inventory(of account: AccountID) -> [String: Int] { ["replays": router.replays.count(of: account)] }
+    func load(completion: @escaping StoreCompletion<[String]>) { replays.load(completion: completion) }
+    func start() { replays.resume() }
+    func stop() { replays.stop() }
+    func inventory(of account: AccountID) -> [String: Int] { ["replays": replays.count(of: account)] }
 
     func quiesce(_ account: AccountID) -> () -> AccountActivity {
         // Writes of replays may be waiting for those of live events.
-        router.replays.writeWaiting()
+        replays.writeWaiting()
         let writes = context.writes.begun
         return { [context] in context.writes.ended >= writes ? .idle : .writing }
     }
 
     func remove(_ account: AccountID, completion: @escaping StoreCompletion<Void>) {
-        router.replays.removeAll(of: account, completion: completion)
+        replays.removeAll(of: account, completion: completion)
     }
 
     /// Replays move only together with archives, and a cell that supports archives supports replays.
@@ -34,7 +34,7 @@ final class ReplayData: DurableService {
 
     func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep] {
         guard stage == .resources, move.totals.archives > 0 else { return [] }
-        let rows = router.replays.entries(of: move.account).map { MoveEntry(key: $0.key, value: $0.value) }
+        let rows = replays.entries(of: move.account).map { MoveEntry(key: $0.key, value: $0.value) }
         return ExportStep.pieces(of: rows, as: MovePiece.configuration)
     }
 
@@ -51,6 +51,6 @@ final class ReplayData: DurableService {
             replay.cursor = replay.cursor.map { ArchiveCursor(minute: $0.minute &- 1, day: .max, sequence: .max) }
             replays.append((address, replay))
         }
-        router.replays.adopt(replays) { completion($0.mapError(MoveFault.init)) }
+        self.replays.adopt(replays) { completion($0.mapError(MoveFault.init)) }
     }
 }

@@ -31,6 +31,7 @@ struct ReplayPart {
 /// Puts the events of one replay to their bus, or counts what would happen to them.
 final class ReplayPutter {
     private let router: EventRouter
+    private let settings: ReplaySettings
     private let request: ReplayRequest
     private let rewriting: ReplayedEvent
     /// For a bus of another account, which can move to a remote cell or from there at any time.
@@ -49,8 +50,8 @@ final class ReplayPutter {
     /// Deliveries that may wait for a target before the replay pauses, so that a live event does not wait behind many.
     private static let crowd = 256
 
-    init(_ replay: Replay, named name: String, _ router: EventRouter) {
-        self.router = router
+    init(_ replay: Replay, named name: String, _ replays: Replays) {
+        (router, settings) = (replays.router, replays.settings)
         request = replay.request
         rewriting = ReplayedEvent(name: name, seed: replay.seed)
         if request.bus.account != request.archive.account, let forwarder = router.forwarder,
@@ -81,7 +82,6 @@ final class ReplayPutter {
         if isCrowded(&part) { return part }
         var batch = IntakeBatch(now: context.clock.now, capacity: 128)
         let path = path
-        let settings = router.replays.settings
         var left = isBusy ? settings.smallPartBytes : settings.partBytes
         while part.end < events.count, left > 0 {
             let event = events[part.end]

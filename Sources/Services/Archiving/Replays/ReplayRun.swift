@@ -70,7 +70,7 @@ final class ReplayRun {
         self.replays = replays
         cursor = replay.cursor
         begun = replays.context.clock.now
-        putter = ReplayPutter(replay, named: address.name, replays.router)
+        putter = ReplayPutter(replay, named: address.name, replays)
     }
 
     private var hasPage: Bool { open != nil }
@@ -156,7 +156,7 @@ final class ReplayRun {
             replays.endWithoutArchive(address)
             return false
         }
-        guard replays.router.takesReplays(of: replay.request) else {
+        guard replays.takesReplays(of: replay.request) else {
             pause(.seconds(1))
             return false
         }

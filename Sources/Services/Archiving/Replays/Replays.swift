@@ -29,11 +29,12 @@ public final class Replays {
     private static let dryRunRetention = Duration.seconds(600)
 
     /// Whether calls wait for their turn; replays then make longer pauses.
-    public var callsWait: () -> Bool = { false }
+    let callsWait: () -> Bool
     /// Figures for metrics.
     public private(set) var statistics = ReplayStatistics()
 
     unowned let router: EventRouter
+    let archives: Archives
     var context: RouterContext { router.context }
     private var replays: [ReplayAddress: Replay] = [:]
     /// The names of each account and region in byte order. The keys have no name.
@@ -43,7 +44,7 @@ public final class Replays {
     private var ring = TurnRing<Line>(turnBytes: ReplayRun.pageBytes)
     private var isWorking = false
     private var isStopped = false
-    var arrivals: ArchiveArrivals { ArchiveArrivals(router: router) }
+    var arrivals: ArchiveArrivals { ArchiveArrivals(router: router, archives: archives) }
     private(set) var pace: ReplayPace
     /// Writes of replays that wait for one of live events, and what follows them.
     private var waitingWrites: [() -> Void] = []
@@ -51,12 +52,13 @@ public final class Replays {
     private var writeTimer: TimerToken?
     let settings: ReplaySettings
 
-    init(_ router: EventRouter, settings: ReplaySettings) {
-        self.settings = settings
-        self.router = router
+    /// Adds replays to the router of the archives.
+    package init(of catalog: ArchiveCatalog, settings: ReplaySettings, callsWait: @escaping () -> Bool) {
+        (router, archives, self.settings, self.callsWait) = (catalog.router, catalog.archives, settings, callsWait)
         pace = ReplayPace(settings)
-        router.archives.onDeletion = { [weak self] _, archive in self?.endAll(of: archive) }
+        archives.onDeletion = { [weak self] _, archive in self?.endAll(of: archive) }
         router.intake.onWrite = { [weak self] in self?.writeWaiting() }
+        router.durableServices.add(ReplayData(self))
     }
 
     /// The replay at an address; nil when there is none.
@@ -189,7 +191,7 @@ extension Replays {
             throw .invalid("Account \(address.account) is moving.")
         }
         guard replays[address] == nil else { throw .exists("Replay \(address.name) already exists.") }
-        let archive = try router.checkReplay(request, of: address)
+        let archive = try checkReplay(request, of: address)
         guard activeCount(of: address.account) < Self.maximumActive,
             names(of: address.account, region: address.region).count < Self.maximumKept
         else { throw .limit }

@@ -46,7 +46,7 @@ struct HopCall {
         let text = "That cell runs an earlier release, which does not follow events through several cells."
         var report = HopReport.gap(.earlierRelease, text, advice: HopReport.askThere(question.id))
         guard question.audience.isEmpty, let entry else { return completion(report) }
-        forwarder.inquire(entry, to: owner, timeout: EventRouter.questionTimeout) { told in
+        forwarder.inquire(entry, to: owner, timeout: Explainer.questionTimeout) { told in
             let lines = HopReport.limited(told.split(separator: "\n").map(String.init))
             report.lines = lines + [text]
             if let first = lines.first { report.finding.cause.text += " It says: \(first)" }

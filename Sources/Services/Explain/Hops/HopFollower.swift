@@ -7,7 +7,8 @@ import SansIO
 /// Completes a story with the reports of the cells that the event went to. They do the same, so each question takes a link that
 /// the event took, on behalf of the principal that sent it.
 struct HopFollower {
-    let router: EventRouter
+    let explainer: Explainer
+    private var router: EventRouter { explainer.router }
     let budget: HopBudget
     /// Who gets the story; empty for the operator of this cell.
     let audience: [Asker]
@@ -63,6 +64,7 @@ struct HopFollower {
         }
         let search = StoryCause(
             router: router,
+            pollers: explainer.pollers,
             arrivals: story.arrivals,
             limits: local.limits,
             id: story.id,

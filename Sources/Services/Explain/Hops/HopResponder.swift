@@ -1,19 +1,24 @@
 import Authorization
 import EventModel
 import PeerProtocol
+import Polling
 import Router
 import SansIO
 
 /// Tells other cells what became of events that they have sent here, as far as the policies allow everyone who gets the report.
 final class HopResponder {
     private unowned let router: EventRouter
+    private let pollers: PollerRegistry
+    private let describeCell: (AccountID) -> [String]
     private var searches: Int = 0
 
     /// The most searches of the history for other cells at a time. Callers retry beyond it.
     private static let maximumSearches: Int = 16
     private static let overload: String = "The cell is explaining too many events."
 
-    init(_ router: EventRouter) { self.router = router }
+    init(_ explainer: Explainer) {
+        (router, pollers, describeCell) = (explainer.router, explainer.pollers, explainer.describeCell)
+    }
 
     func respond(to call: IncomingCall, with respond: @escaping (CallResponse) -> Void) {
         guard var question = HopQuestion(decoding: call.body), question.sender.account == call.source,
@@ -48,7 +53,12 @@ final class HopResponder {
             searches -= 1
             var budget = question.budget
             budget.time -= router.clock.now - began
-            var follower = HopFollower(router: router, budget: budget, audience: question.audience + [question.sender])
+            let explainer = Explainer(router, pollers: pollers, describeCell: describeCell)
+            var follower = HopFollower(
+                explainer: explainer,
+                budget: budget,
+                audience: question.audience + [question.sender]
+            )
             follower.shows = { [self] in shows($0, question) }
             follower.complete(local) { story, finding in
                 completion(HopReport(status: .explained, finding: finding, lines: story.lines, hops: story.hops))

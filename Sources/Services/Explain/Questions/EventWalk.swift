@@ -11,17 +11,18 @@ import StorePorts
 ///
 /// The walk uses the checks of the intake and the target kinds of deliveries, so it gives the same answers.
 struct EventWalk {
-    let router: EventRouter
+    let explainer: Explainer
+    var router: EventRouter { explainer.router }
     private let state: CatalogState
     /// Steps that are left. Rules that feed each other could otherwise make an endless tree.
     private var budget: Int
 
     /// - Parameters:
-    ///   - router: the router with the buses, rules and policies.
+    ///   - explainer: has the buses, rules and policies.
     ///   - maximumSteps: the number of steps after which the walk is cut off.
-    init(router: EventRouter, maximumSteps: Int = 2_000) {
-        self.router = router
-        state = router.catalog.state
+    init(explainer: Explainer, maximumSteps: Int = 2_000) {
+        self.explainer = explainer
+        state = explainer.router.catalog.state
         budget = maximumSteps
     }
 
@@ -41,7 +42,7 @@ struct EventWalk {
     ) -> WalkStep {
         let putter = EventPutter(account: account, arn: caller, region: address.region, now: router.now)
         var sender = putter.sender
-        sender.subject = router.subjectAsSeenHere(sender.subject)
+        sender.subject = explainer.subjectAsSeenHere(sender.subject)
         let path = IntakePath(to: address, by: sender)
         guard !router.isRemote(path) else { return put(event, remotelyBy: putter, to: address) }
         let arriving = ArrivingEvent(bytes: event.envelope, start: 0)
@@ -163,7 +164,7 @@ struct EventWalk {
             step.question?.mayDiscard = target.discardsForMissingBus(in: router.context)
             return step
         case .remoteTarget(let owner, let entry):
-            let reasons = router.lines(on: arn, of: owner, target: revision.target.key)
+            let reasons = explainer.lines(on: arn, of: owner, target: revision.target.key)
             var step = WalkStep(.target, arn, .decidedRemotely, reasons: reasons)
             step.question = WalkStep.Question(entry: entry, account: owner, ifRefused: [deadLetter(target)])
             return step
@@ -184,7 +185,7 @@ struct EventWalk {
         return WalkStep(.target, destination.arn, .delivered, next: [entered])
     }
 
-    func linesOnBus(_ bus: BusAddress, _ target: UInt64?) -> [String] { router.linesOnBus(bus, target: target) }
+    func linesOnBus(_ bus: BusAddress, _ target: UInt64?) -> [String] { explainer.linesOnBus(bus, target: target) }
 
     private func failed(_ target: RuleTarget, _ failure: DeliveryFailure, because lines: [String] = []) -> WalkStep {
         WalkStep(

@@ -26,7 +26,7 @@ extension StoryCause {
         guard message.isThere == true, message.received == nil,
             let queue = ARN(message.queue).flatMap({ QueueKey($0) })
         else { return nil }
-        let own = router.pollers.pollers(reading: queue).filter { $0.definition.account == queue.account }
+        let own = pollers.pollers(reading: queue).filter { $0.definition.account == queue.account }
         guard let poller = own.first(where: \.definition.isEnabled) ?? own.first else { return nil }
         let name = "\(poller.definition.kind.rawValue) \(poller.definition.name)"
         let state = poller.state.rawValue + (poller.problem.map { " (\($0.code))" } ?? "")

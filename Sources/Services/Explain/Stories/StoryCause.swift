@@ -1,6 +1,7 @@
 import Cluster
 import EventModel
 import EventPattern
+import Polling
 import Router
 import StorePorts
 
@@ -9,6 +10,7 @@ import StorePorts
 /// What went wrong comes before what went well: an event can reach one target, and be asked for because of another.
 struct StoryCause {
     let router: EventRouter
+    let pollers: PollerRegistry
     let arrivals: [EventStory.Arrival]
     let limits: StorySearch.Limits
     let id: String

@@ -11,16 +11,15 @@ package final class CodeStore {
     private static let zipsPerRegion: Int = 10_000
     private static let retryInterval: Duration = .seconds(30)
 
-    /// Nil on a node that accepts no code.
-    package var inspector: CodeInspector?
+    package let inspector: CodeInspector
     let manifests: ResourceTable<CodeManifest>
     let context: RouterContext
     var isStopped: Bool = false
     /// The zips that are being uploaded or deleted.
     private var held: Set<ResourceKey> = []
 
-    init(_ context: RouterContext) {
-        self.context = context
+    init(_ context: RouterContext, inspector: CodeInspector) {
+        (self.context, self.inspector) = (context, inspector)
         manifests = ResourceTable(context.resourceStorage, quota: Self.zipsPerRegion)
         manifests.onReplace = { [ledger = context.ledger] key, old, new in
             ledger[key.account].store((new?.size ?? 0) - (old?.size ?? 0))
@@ -132,8 +131,4 @@ package final class CodeStore {
             storage.commit(writes, of: account) { result in end { completion(result) } }
         }
     }
-}
-
-extension EventRouter {
-    package var functionCode: CodeStore { attached(CodeStore.self) }
 }

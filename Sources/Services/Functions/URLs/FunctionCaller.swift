@@ -82,7 +82,8 @@ public final class FunctionCaller {
         case isDown(pause: Duration = .zero)
     }
 
-    private let router: EventRouter
+    private let functions: FunctionCatalog
+    private var router: EventRouter { functions.router }
     private let client: any HTTPClientPort
     private var clock: any ClockPort { router.clock }
     /// A request for an event is repeated anyway.
@@ -101,10 +102,10 @@ public final class FunctionCaller {
     /// Creates a caller.
     ///
     /// - Parameters:
-    ///   - router: the router with the functions' events.
+    ///   - functions: the functions of the cell.
     ///   - client: connects to the URLs, which the operator has chosen.
-    public init(router: EventRouter, client: any HTTPClientPort) {
-        self.router = router
+    public init(functions: FunctionCatalog, client: any HTTPClientPort) {
+        self.functions = functions
         self.client = client
     }
 
@@ -138,14 +139,14 @@ public final class FunctionCaller {
         guard router.catalog.state.accounts.contains(function.function.account) else {
             return end(worker, of: service, after: .seconds(10))
         }
-        router.ensureFunction(function.function) { _ in }
+        self.functions.ensureFunction(function.function) { _ in }
         let request = WorkerRequest(
             function.function,
             worker: worker.name,
             timeout: function.timeout,
             wait: Self.wait
         )
-        worker.request = router.functions.next(request) { [self] invocation in
+        worker.request = functions.workers.next(request) { [self] invocation in
             if let invocation {
                 post(invocation, by: worker, of: service)
             } else {
@@ -193,7 +194,7 @@ public final class FunctionCaller {
             // Before the report, which can bring the next event to another worker at once.
             note(result, of: invocation.requestID, to: request.authority, by: worker, of: service)
             let outcome = Self.outcome(of: result, from: request)
-            _ = router.functions.report(
+            _ = functions.workers.report(
                 outcome,
                 of: invocation.requestID,
                 by: worker.name,
@@ -265,7 +266,7 @@ extension FunctionCaller {
     }
 
     private func noteWorks(_ service: Service) {
-        router.functions.note(urlFailure: nil, of: service.function.function)
+        functions.workers.note(urlFailure: nil, of: service.function.function)
         service.failures = 0
         service.pace.noteAnswer(now: clock.now)
         grow(service)
@@ -295,7 +296,7 @@ extension FunctionCaller {
     /// Has the workers of a service ask for no event for a while, and then for one at first. Meanwhile, the function counts as one
     /// without a worker: its events wait untouched.
     private func pause(_ service: Service, for duration: Duration = .zero, because reason: String) {
-        router.functions.note(urlFailure: reason, of: service.function.function)
+        functions.workers.note(urlFailure: reason, of: service.function.function)
         if !service.pace.isDown {
             service.pace.beginOutage(now: clock.now)
             router.context.notice(.functionPaused(function: service.function.function.arn, reason: reason))
@@ -305,7 +306,7 @@ extension FunctionCaller {
         service.busy = 0
         service.limit = 1
         for worker in service.workers {
-            if let request = worker.request { router.functions.endWait(request) }
+            if let request = worker.request { functions.workers.endWait(request) }
         }
         let own = Self.backoff.ceiling(beforeRetry: service.failures - Self.patience + 1)
         _ = clock.schedule(after: max(own, duration)) { [self] in

@@ -11,11 +11,11 @@ extension FunctionWorkers {
     package func version(of invocation: Invocation) -> (name: String, version: FunctionVersion)? {
         var reference = invocation.function
         reference.qualifier = invocation.version ?? reference.qualifier
-        return catalog?.state.version(reference, requestID: invocation.requestID)
+        return catalog.state.version(reference, requestID: invocation.requestID)
     }
 
     func concurrency(of function: FunctionAddress) -> Int {
-        catalog?.state.functions[function]?.deployment?.concurrency ?? .max
+        catalog.state.functions[function]?.deployment?.concurrency ?? .max
     }
 
     func timeLimit(of invocation: Invocation, at worker: WorkerRequest) -> Duration {

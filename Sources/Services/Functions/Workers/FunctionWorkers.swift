@@ -30,9 +30,9 @@ public final class FunctionWorkers {
     private var isSweeping = false
     private var isStopped = false
     /// Has the versions and limits of deployed functions.
-    var catalog: Catalog?
+    let catalog: Catalog
     /// The unique ID of a role, if it exists.
-    var roleID: (_ arn: String) -> String? = { _ in nil }
+    let roleID: (_ arn: String) -> String?
     /// See ``FunctionPort/observe(_:)``.
     var observers: [(String) -> Void] = []
 
@@ -43,12 +43,13 @@ public final class FunctionWorkers {
 
     init(
         clock: any ClockPort,
-        settings: WorkerSettings = WorkerSettings(),
-        isPaused: @escaping (AccountID) -> Bool = { _ in false }
+        settings: WorkerSettings,
+        catalog: Catalog,
+        roleID: @escaping (String) -> String?,
+        isPaused: @escaping (AccountID) -> Bool
     ) {
-        self.clock = clock
-        self.settings = settings
-        self.isPaused = isPaused
+        (self.clock, self.settings, self.catalog) = (clock, settings, catalog)
+        (self.roleID, self.isPaused) = (roleID, isPaused)
     }
 
     /// Whether a worker runs the function. One with a URL is not run from the beginning of an outage until a call succeeds.
@@ -131,7 +132,7 @@ extension FunctionWorkers {
         guard let line = lines[invocation.function.function], line.isServed(now: now, patience: settings.patience)
         else { return .noWorker }
         var invocation = invocation
-        invocation.version = catalog?.state.version(invocation.function, requestID: invocation.requestID)?.name
+        invocation.version = catalog.state.version(invocation.function, requestID: invocation.requestID)?.name
         let waiting = FunctionLine.Waiting(invocation: invocation, since: now, completion: completion)
         if !line.idle.isEmpty, line.waitingCount == 0, mayStart(in: line) {
             line.count(invocation.size)
@@ -176,7 +177,7 @@ extension FunctionWorkers {
     func noteChange(of function: FunctionAddress) {
         announce(function)
         guard let line = lines[function] else { return }
-        if catalog?.state.functions[function]?.deployment == nil {
+        if catalog.state.functions[function]?.deployment == nil {
             while let idle = remove(from: line, where: \.request.runsDeployment) { idle.answer(nil) }
         }
         assignWaiting(in: line)
@@ -395,9 +396,4 @@ extension FunctionWorkers {
             while let idle = remove(from: line, where: { _ in true }) { idle.answer(nil) }
         }
     }
-}
-
-extension EventRouter {
-    /// The workers of the functions of this cell.
-    public var functions: FunctionWorkers { attached(FunctionWorkers.self) }
 }

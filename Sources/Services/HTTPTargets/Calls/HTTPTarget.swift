@@ -24,7 +24,7 @@ import SansIO
 ///         func foresee(_ payload: [UInt8], by url: String) -> String { "POST \(url) with \(payload.count) bytes" }
 ///     }
 ///
-/// Tests set ``EventRouter/clients`` to a `ScriptedHTTPClient`.
+/// Tests give the node a `ScriptedHTTPClient`.
 protocol HTTPTarget: TargetKind {
     /// What calls need besides the payloads.
     associatedtype Way

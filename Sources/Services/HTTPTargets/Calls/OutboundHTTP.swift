@@ -4,8 +4,10 @@ import SansIO
 /// What all outbound HTTP calls of a router share.
 final class OutboundHTTP {
     /// Nil if the node makes no HTTP calls.
-    var clients: TargetClients?
+    let clients: TargetClients?
     private var lastCaller: UInt64 = 0
+
+    init(_ clients: TargetClients?) { self.clients = clients }
 
     /// A new caller of an account for ``clients``.
     func newCaller(of account: AccountID) -> HTTPCaller {

@@ -141,8 +141,7 @@ final class EndpointTarget: HTTPTarget {
                 var call = TargetCall(request)
                 if let record = payload.piped, record.wantsResponse { call.waiter = record }
                 if let signer = way.credentials.signer {
-                    guard let digest = endpoints.digest else { return completion(.failed(.noClient)) }
-                    sign(&call.request, of: payload, signer, digest)
+                    sign(&call.request, of: payload, signer, endpoints.digest)
                 }
                 call.secrets = way.credentials.secrets
                 if line.startsNow(now) { return send(call, way, at: now, completion: completion) }

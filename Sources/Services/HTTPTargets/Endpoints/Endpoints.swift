@@ -46,8 +46,8 @@ public final class Endpoints {
         public init() {}
     }
 
-    /// Computes the signatures of webhooks. Set it before the start.
-    package var digest: (any SigV4Digest)?
+    /// Computes the signatures of webhooks.
+    let digest: any SigV4Digest
     unowned let context: RouterContext
     let http: OutboundHTTP
     /// The credentials of connections, with the requests that targets have prepared with them. Nobody else keeps these, because
@@ -60,8 +60,8 @@ public final class Endpoints {
     private var lines: [ResourceKey: RateLine] = [:]
     private(set) lazy var tokens = TokenKeeper(self)
 
-    init(_ context: RouterContext, http: OutboundHTTP) {
-        self.http = http
+    init(_ context: RouterContext, http: OutboundHTTP, digest: any SigV4Digest) {
+        (self.http, self.digest) = (http, digest)
         self.context = context
         let (storage, quotas) = (context.resourceStorage, context.settings.quotas)
         connections = ResourceTable(

@@ -10,7 +10,7 @@ import ServiceKit
 ///
 /// A name in the configuration hides a stored identity of that name, whose keys and sessions then do not work.
 package final class IAMStore {
-    unowned let router: EventRouter
+    package unowned let router: EventRouter
     let identities: ResourceTable<IAMIdentity>
     let policies: ResourceTable<ManagedPolicy>
     let keys: ResourceTable<IAMAccessKey>
@@ -27,7 +27,8 @@ package final class IAMStore {
     var directory: IdentityDirectory { router.decider.directory }
     package var now: Int { Int(router.now.seconds) }
 
-    fileprivate init(_ router: EventRouter) {
+    /// Adds IAM's tables to a router, and lets its decider read them.
+    package init(_ router: EventRouter) {
         self.router = router
         // Transactions check the quotas, with IAM's messages.
         identities = ResourceTable(router.credentialStorage, quota: .max)
@@ -48,6 +49,16 @@ package final class IAMStore {
             guard let self else { return }
             indexes[key.account, default: AccountIndex()].replace(old, with: new)
             if new == nil { openKeys[key.name] = nil } else { openKeys[key.name]?.generation = 0 }
+        }
+        router.decider.store = self
+        router.durableServices.add(placeholders.table, policies, identities, keys, providers)
+        router.calls.register(Self.lookupMethod) { [self] call, respond in
+            let id = principalID(String(decoding: call.body, as: UTF8.self), in: call.account)
+            respond(.success(Array((id ?? "").utf8)))
+        }
+        router.credentialSealer.onGeneratedKeyUse = { [weak router] in
+            guard router?.encryption.status.phase == .off else { return }
+            router?.warn("a credential is sealed with a key that backups contain; set endpoints.sealingKeyFile", [:])
         }
     }
 
@@ -125,32 +136,5 @@ package final class IAMStore {
             "the configuration hides an IAM identity of the same name, which has no access meanwhile",
             ["identity": identity.arn(in: key.account)]
         )
-    }
-}
-
-extension EventRouter {
-    package var iam: IAMStore { attached(IAMStore.self) }
-
-    /// Adds IAM's tables, and lets the decider read them.
-    package func installIAM() {
-        let store = IAMStore(self)
-        attach(store)
-        decider.store = store
-        let tables: [any DurableService] = [
-            store.placeholders.table, store.policies, store.identities, store.keys, store.providers,
-        ]
-        for table in tables { durableServices.add(table) }
-        calls.register(IAMStore.lookupMethod) { [unowned store] call, respond in
-            let id = store.principalID(String(decoding: call.body, as: UTF8.self), in: call.account)
-            respond(.success(Array((id ?? "").utf8)))
-        }
-        credentialSealer.onGeneratedKeyUse = { [weak self] in
-            guard self?.encryption.status.phase == .off else { return }
-            self?.warn("a credential is sealed with a key that backups contain; set endpoints.sealingKeyFile", [:])
-        }
-    }
-
-    func warn(_ message: String, _ fields: [String: String]) {
-        notice(.service(ServiceNotice(kind: message, .warning, message, fields: fields)))
     }
 }

@@ -249,11 +249,11 @@ extension IAMStore {
             guard !transaction.writes.isEmpty else { return end { completion(.success(output)) } }
             if let (arn, owner) = transaction.unresolved {
                 return end {
-                    lookUp(arn, of: owner, for: account) { [weak router] result in
+                    lookUp(arn, of: owner, for: account) { [weak self] result in
                         switch result {
                         case .failure(let error): completion(.failure(error))
                         case .success(let id):
-                            router?.iam.change(
+                            self?.change(
                                 account,
                                 remoteIDs: remoteIDs.merging([arn: id]) { $1 },
                                 body,
@@ -266,7 +266,7 @@ extension IAMStore {
             if let pending = transaction.principalChange, pending != applied {
                 if !pending.isDeletion { awaitingRename[account] = [] }
                 return end {
-                    router.updatePolicies(for: pending) { [self] error in
+                    updatePolicies(for: pending) { [self] error in
                         let rest = { (change: IAMTransaction) throws(IAMError) -> Output in
                             if let error { throw error }
                             return try body(change)
@@ -278,7 +278,7 @@ extension IAMStore {
             guard transaction.needsSurvey else {
                 return router.credentialStorage.commit(transaction.writes, of: account) { result in
                     if case .success = result {
-                        for policy in transaction.newPolicies { router.iam.warn(about: policy) }
+                        for policy in transaction.newPolicies { self.warn(about: policy) }
                     }
                     end { completion(result.map { output }.mapError(IAMError.init)) }
                 }

@@ -21,12 +21,14 @@ final class ActivePipe: BatchHandler {
     private var pipe: Pipe { source.row.record }
     private var key: ResourceKey { source.key }
     private weak var router: EventRouter?
+    let functions: any FunctionPort
     /// Nil while the pipe is idle, because stages take several kilobytes.
     private var stages: Stages?
     private var uses: Int = 0
     private let gate: PipeGate = PipeGate()
 
-    init(_ source: PipeSource, router: EventRouter) {
+    init(_ source: PipeSource, router: EventRouter, functions: any FunctionPort) {
+        self.functions = functions
         self.source = source
         self.router = router
     }
@@ -40,8 +42,8 @@ final class ActivePipe: BatchHandler {
         guard let router else { return .failure(.unreadableParameters) }
         if let failure = keyFailure(in: router) ?? defect { return .failure(failure) }
         guard let (enrichment, target) = preparedStages(router) else { return .failure(.unreadableParameters) }
-        return target.capacity(in: router).flatMap { count in
-            enrichment?.capacity(in: router).map { min($0, count) } ?? .success(count)
+        return target.capacity(in: router, functions).flatMap { count in
+            enrichment?.capacity(in: router, functions).map { min($0, count) } ?? .success(count)
         }
     }
 

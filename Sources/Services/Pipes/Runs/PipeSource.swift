@@ -13,11 +13,17 @@ final class PipeSource: QueueSource {
     private weak var router: EventRouter?
     private var external: (any QueueSource)?
 
-    init(_ queue: QueueKey, of row: ResourceRow<Pipe>, at key: ResourceKey, router: EventRouter) {
+    init(
+        _ queue: QueueKey,
+        of row: ResourceRow<Pipe>,
+        at key: ResourceKey,
+        router: EventRouter,
+        pollers: PollerRegistry
+    ) {
         self.row = row
         self.key = key
         self.router = router
-        hosted = HostedQueue(queue, router: router) {
+        hosted = HostedQueue(queue, router: router, pollers: pollers) {
             QueueReader(
                 role: row.record.role,
                 session: key.name,

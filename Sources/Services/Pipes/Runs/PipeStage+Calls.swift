@@ -6,12 +6,12 @@ import SansIO
 
 extension PipeStage {
     /// How many batches the stage can run at once, or why messages should stay in their queue.
-    func capacity(in router: EventRouter) -> Result<Int, DeliveryFailure> {
+    func capacity(in router: EventRouter, _ functions: any FunctionPort) -> Result<Int, DeliveryFailure> {
         let kind = sender.kind
         if let pause = sender.keyPause { return .failure(pause) }
         let mayRead = pollGate(in: router)
         guard mayRead == .success(true) else { return mayRead.map { _ in 0 } }
-        guard destination == .function, wantsResponse, !sender.isExternal, let functions = router.functionPort,
+        guard destination == .function, wantsResponse, !sender.isExternal,
             let owner = AccountID(arn.account), router.context.hosts(owner),
             let function = functions.function(named: arn.description, region: arn.region, account: owner),
             // A role that may not invoke the function learns nothing about its workers.

@@ -39,10 +39,11 @@ package final class SessionIssuer {
     private var sightings: [ResourceKey: [Sighting]] = [:]
     private static let sightingsPerRole: Int = 8
 
-    init(_ router: EventRouter) {
+    package init(_ router: EventRouter) {
         self.router = router
         keys = SessionKeys(router)
         keys.onDeletion = { [weak self] in self?.sightings[$0] = nil }
+        router.durableServices.add(keys.table)
     }
 
     /// Starts a session. It sets the access key id, the role and the time of the claims.

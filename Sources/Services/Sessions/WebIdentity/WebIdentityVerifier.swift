@@ -10,14 +10,13 @@ import SansIO
 package final class WebIdentityVerifier {
     package typealias Completion = (Result<WebIdentity, WebIdentityFailure>) -> Void
 
-    /// Nil if the node cannot verify tokens.
-    package var port: (any WebIdentityPort)?
     /// The issuers that the operator has configured. A change discards all fetched keys.
     package var issuers: [IssuerSettings] = [] {
         didSet { if issuers != oldValue { cache = makeCache() } }
     }
 
     private unowned let router: EventRouter
+    private let port: any WebIdentityPort
     private lazy var cache: KeySetCache = makeCache()
     /// The client addresses of the open calls.
     private var open: [AccountID: [String]] = [:]
@@ -30,7 +29,7 @@ package final class WebIdentityVerifier {
     /// What each account may have open even beyond ``maximumOpen``.
     private static let reservedPerAccount: Int = 4
 
-    init(_ router: EventRouter) { self.router = router }
+    package init(_ router: EventRouter, port: any WebIdentityPort) { (self.router, self.port) = (router, port) }
 
     package func verify(_ text: String, for account: AccountID, from address: String, completion: @escaping Completion)
     {
@@ -41,13 +40,12 @@ package final class WebIdentityVerifier {
         } catch {
             return completion(.failure(error))
         }
-        guard let port else { return completion(.failure(.unreachable("This node cannot verify tokens."))) }
         guard begin(account, address) else { return completion(.failure(.throttled)) }
         let check: KeySetCache.Completion = { [weak self] keys in
             self?.takeTurn { [weak self] in
                 guard let self else { return }
                 end(account, address)
-                completion(Result { () throws(WebIdentityFailure) in try identity(of: token, in: account, keys, port) })
+                completion(Result { () throws(WebIdentityFailure) in try identity(of: token, in: account, keys) })
             }
         }
         let settings = issuers.first { $0.url == token.issuer }
@@ -66,8 +64,7 @@ package final class WebIdentityVerifier {
     private func identity(
         of token: WebToken,
         in account: AccountID,
-        _ keys: Result<WebKeySet, KeySetFetch.Failure>,
-        _ port: any WebIdentityPort
+        _ keys: Result<WebKeySet, KeySetFetch.Failure>
     ) throws(WebIdentityFailure) -> WebIdentity {
         let missing = "Couldn't retrieve verification key from your identity provider"
         let set = try keys.mapError { WebIdentityFailure.unreachable("\(missing): \($0.reason)") }.get()

@@ -1,13 +1,16 @@
+import Assembly
 import Authorization
 import Cluster
+import Encryption
 import EventModel
 import Membership
+import MemoryNode
 import PeerProtocol
 import Queues
 import Router
 import SansIO
 
-/// A cell with one node. It has every part of a node except sockets and the API; its plan decides about gossip.
+/// A cell with one node. It runs every service on an encrypted store; its plan decides about gossip.
 public final class ForwardingNode: SimulatedNode {
     /// The parts of a node.
     public struct Plan {
@@ -30,6 +33,10 @@ public final class ForwardingNode: SimulatedNode {
         public var tunnels: SimulatedAuthority?
         /// What the node carries for others.
         public var relay: RelaySettings = RelaySettings()
+        /// The regions for which requests may be signed; empty for any.
+        public var regions: [String] = []
+        /// Replaces ports of the node.
+        package var prepare: (inout MemoryEnvironment) -> Void = { _ in }
 
         /// Creates the plan of a cell in a trust domain.
         public init(hosting accounts: Set<AccountID>, trustDomain: String) {
@@ -39,8 +46,10 @@ public final class ForwardingNode: SimulatedNode {
         }
     }
 
+    /// The cell's router, services and APIs.
+    package let parts: AssembledNode
     /// The cell's router.
-    public let router: EventRouter
+    public var router: EventRouter { parts.router }
     /// Sends events to other cells.
     public let forwarder: PeerForwarder
     /// Accepts events from other cells.
@@ -63,36 +72,29 @@ public final class ForwardingNode: SimulatedNode {
     /// Builds a node on a machine.
     public init(_ machine: Machine, _ plan: Plan, directory: any RouteDirectory) {
         let peers = plan.router.peers ?? PeerSettings(trustDomain: plan.forwarder.trustDomain)
-        router = EventRouter(
-            accounts: plan.accounts,
-            store: machine.store,
-            clock: machine,
-            decider: PolicyDecider(clock: machine),
-            seed: machine.generator.next(),
-            settings: plan.router
-        )
         member = plan.uplinks.isEmpty ? plan.gossip.map { CellMember(machine, $0, hosting: plan.accounts) } : nil
         let routes = UplinkRoutes()
         let isTold = plan.tellsAccounts && !plan.uplinks.isEmpty
-        forwarder = PeerForwarder(
-            directory: isTold ? routes : member?.driver ?? directory,
+        var environment = MemoryEnvironment(clock: machine, store: machine.store, seed: machine.generator.next())
+        environment.network = PeerNetwork(
             links: machine.links,
-            clock: router.clock,
-            seed: machine.generator.next(),
-            settings: plan.forwarder
+            directory: isTold ? routes : member?.driver ?? directory,
+            settings: plan.forwarder,
+            compressor: plan.compressor
         )
-        receiver = PeerReceiver(router: router, settings: peers)
-        receiver.compressor = plan.compressor
-        forwarder.compressor = plan.compressor
-        registry = UplinkRegistry(trustDomain: peers.trustDomain, clock: router.clock)
-        registry.handler = receiver
-        if plan.tellsAccounts { registry.accounts = { [weak router] in router?.catalog.state.accounts.sorted() ?? [] } }
+        plan.prepare(&environment)
+        var settings = AssemblySettings()
+        (settings.router, settings.regions) = (plan.router, plan.regions)
+        settings.router.peers = peers
+        parts = AssembledNode(hosting: plan.accounts, settings, in: environment)
+        guard let links = parts.peers else { preconditionFailure("a node with a network has peers") }
+        (forwarder, receiver, registry) = (links.forwarder, links.receiver, links.uplinks)
+        router.encryption.unlock(storeKey: Array((Array(machine.name.utf8) + (0..<32)).prefix(32)))
+        if !plan.tellsAccounts { registry.accounts = nil }
         registry.onChange = { [weak router, weak member] change in
             if case .up(_, let accounts) = change { router?.retryForwards(to: accounts) }
             member?.heard(change)
         }
-        forwarder.uplinks = registry
-        router.forwarder = forwarder
         addTunnels(machine, plan)
         guard !plan.uplinks.isEmpty else {
             member?.receiver = receiver
@@ -158,13 +160,19 @@ public final class ForwardingNode: SimulatedNode {
 
     /// Reads the store and starts to serve requests.
     public func start() {
-        router.start { [weak self] result in
+        parts.start { [weak self] result in
             guard let self else { return }
             guard case .success = result else { return onFailedStart() }
-            isReady = true
-            keeper?.start()
-            member?.start(router, registry)
+            router.encryption.enable { [weak self] result in
+                if case .success = result { self?.serve() } else { self?.onFailedStart() }
+            }
         }
+    }
+
+    private func serve() {
+        isReady = true
+        keeper?.start()
+        member?.start(router, registry)
     }
 
     /// Stops all activity.

@@ -1,7 +1,9 @@
 import Cluster
 import Delivery
+import Encryption
 import EventModel
 import Membership
+import MemoryNode
 import MemoryPorts
 import PeerProtocol
 import Queues
@@ -172,8 +174,8 @@ extension ForwardingWorkload {
         settings.gossip = gossip.map { authority, ring in
             GossipPlan(authority: authority, ring: ring, seeds: (0..<Self.seedCount).map(Self.endpoint))
         }
+        settings.prepare = { [unowned self] in $0.onNotice = { [unowned self] in heard($0, from: index) } }
         let node = ForwardingNode(machine, settings, directory: directory)
-        node.router.notice = { [unowned self] in heard($0, from: index) }
         node.onFailedStart = { [unowned self, unowned machine] in
             // A supervisor starts the process again.
             let life = machine.life
@@ -233,11 +235,12 @@ extension ForwardingWorkload {
 extension ForwardingWorkload {
     /// Handles a record that a node stored: one of its own events, or one from another cell.
     private func tookIn(_ record: IntakeRecord, _ sequence: UInt64, at index: Int) {
+        let bytes = node(index)?.router.encryption.event(of: record) ?? []
         // The records of the duplicate window are stored beside the events.
-        if (try? WindowRecord(decoding: record.event)) != nil { return }
+        if (try? WindowRecord(decoding: bytes)) != nil { return }
         guard let target = record.targets.first,
             let bus = node(index)?.router.catalog.state.revision(target)?.bus,
-            let event = Self.event(in: record.event)
+            let event = Self.event(in: bytes)
         else { return self.record.found("\(machines[index].name) accepted a record that cannot be read") }
         let own = plan.sites[index].cell
         if event.cell == own, bus.account == CellPlan.account(own) {
@@ -290,7 +293,8 @@ extension ForwardingWorkload {
     private func movesOut(_ send: QueueSend, at index: Int) {
         let cell = plan.sites[index].cell
         guard plan.hasLetters(cell), let overflow = plan.overflow(cell), overflow != .refuseNew else { return }
-        let letters = send.messages.compactMap { QueueMessageContent(encoded: $0.content) }
+        let contents = node(index)?.router.encryption.contents(of: send) ?? []
+        let letters = contents.compactMap { QueueMessageContent(encoded: $0) }
         let rules = letters.compactMap { letter -> String? in
             guard letter.text("ERROR_CODE") == "RESOURCE_LIMIT_EXCEEDED",
                 letter.text("EXHAUSTED_RETRY_CONDITION") == nil

@@ -1,3 +1,4 @@
+import Assembly
 import Cluster
 import Delivery
 import EventModel
@@ -54,9 +55,11 @@ final class RemoteTargetWorkload: Workload {
 
     func rest() { isActive = false }
 
-    func router(_ cell: Int) -> EventRouter? {
+    func router(_ cell: Int) -> EventRouter? { parts(cell)?.router }
+
+    private func parts(_ cell: Int) -> AssembledNode? {
         guard machines[cell].isRunning, let node = machines[cell].node as? ForwardingNode else { return nil }
-        return node.isReady ? node.router : nil
+        return node.isReady ? node.parts : nil
     }
 
     private static func uri(_ cell: Int) -> String { CellPlan.uri(CellPlan.Site(cell: cell, node: 0)) }
@@ -92,7 +95,6 @@ final class RemoteTargetWorkload: Workload {
         }
         machine.boot = { [unowned self] machine in
             let node = ForwardingNode(machine, plan, directory: directory)
-            node.router.installFunctions()
             if cell == cells { machine.requestHandler = falseReceiver }
             node.onFailedStart = { [unowned self, unowned machine, life = machine.life] in
                 world.after(.seconds(1)) {
@@ -130,7 +132,9 @@ final class RemoteTargetWorkload: Workload {
             principal: ServicePrincipal.events
         )
         permission.sourceARN = source
-        router.addPermission(permission, to: FunctionReference(Self.function(cell)), revision: nil) { _ in }
+        parts(cell)?.functions.addPermission(permission, to: FunctionReference(Self.function(cell)), revision: nil) {
+            _ in
+        }
         let next = (cell + 1) % cells
         let targets = Destination.allCases.filter { $0 != .letters }.map { destination in
             let arn = Self.arn(destination, next)
@@ -155,7 +159,7 @@ final class RemoteTargetWorkload: Workload {
             guard let router = router(cell) else { continue }
             if isActive, generator.chance(0.3) { put(cell, router) }
             for queue in Destination.allCases where queue != .function { consume(queue, cell) }
-            work(cell, router)
+            work(cell)
         }
         if isActive, generator.chance(0.2) { lie() }
         world.after(.seconds(2)) { [self] in tick() }
@@ -196,16 +200,17 @@ final class RemoteTargetWorkload: Workload {
     }
 
     /// Runs the invocations that wait. Some fail while the workload is active.
-    private func work(_ cell: Int, _ router: EventRouter) {
+    private func work(_ cell: Int) {
+        guard let workers = parts(cell)?.functions.workers else { return }
         let request = WorkerRequest(Self.function(cell), worker: "w", timeout: .seconds(5), wait: .zero)
         while true {
             var next: Invocation?
-            _ = router.functions.next(request) { next = $0 }
+            _ = workers.next(request) { next = $0 }
             guard let next else { return }
             let fails = isActive && generator.chance(0.1)
             if !fails { checker.saw(Array(next.payload), at: .function, of: previous(cell)) }
             let outcome: InvocationOutcome = fails ? .failed(Array("{}".utf8)) : .succeeded([])
-            _ = router.functions.report(outcome, of: next.requestID, by: request.worker, function: request.function)
+            _ = workers.report(outcome, of: next.requestID, by: request.worker, function: request.function)
         }
     }
 

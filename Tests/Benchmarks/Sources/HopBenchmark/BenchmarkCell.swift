@@ -1,6 +1,9 @@
+import Assembly
 import Authorization
+import Cluster
 import EmbeddedStore
 import EventModel
+import MemoryNode
 import NIOCore
 import Router
 import SansIO
@@ -22,23 +25,31 @@ enum BenchmarkCell {
         BusAddress(region: region, account: account, name: "default")
     }
 
-    /// Opens the store and makes a router. Call on the loop.
-    static func router(_ eventLoop: any EventLoop, directory: String, hosting account: AccountID) throws -> EventRouter
-    {
-        let clock = EventLoopClock(eventLoop: eventLoop)
+    /// Opens the store and assembles a node, which reaches the cells of `routes`. Call on the loop.
+    static func node(
+        _ eventLoop: any EventLoop,
+        directory: String,
+        hosting account: AccountID,
+        tls: TLSContext,
+        routes: [AccountID: AccountRoute] = [:]
+    ) throws -> AssembledNode {
         let store = try EmbeddedStore.open(configuration: EmbeddedStoreConfiguration(directory: directory)) { work in
             eventLoop.execute { work() }
         }
-        var settings = RouterSettings()
-        settings.peers = PeerSettings(trustDomain: trustDomain)
-        return EventRouter(
-            accounts: [account],
+        var environment = MemoryEnvironment(
+            clock: EventLoopClock(eventLoop: eventLoop),
             store: store,
-            clock: clock,
-            decider: PolicyDecider(clock: clock),
-            seed: Usage.clock(),
-            settings: settings
+            seed: Usage.clock()
         )
+        environment.network = PeerNetwork(
+            links: PeerLinks(eventLoop: eventLoop, tls: tls, seed: 1),
+            directory: StaticDirectory(routes),
+            settings: ForwarderSettings(trustDomain: trustDomain),
+            compressor: nil
+        )
+        var settings = AssemblySettings()
+        settings.router.peers = PeerSettings(trustDomain: trustDomain)
+        return AssembledNode(hosting: [account], settings, in: environment)
     }
 
     /// Certificate, key and authority of the development certificates, for either role.

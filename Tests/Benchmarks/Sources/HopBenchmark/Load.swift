@@ -1,3 +1,4 @@
+import Assembly
 import EventModel
 import NIOCore
 import Router
@@ -5,7 +6,8 @@ import SansIO
 
 /// Puts events of 1.2 KB on the sending bus. Belongs to the loop of the cell.
 final class Load {
-    let router: EventRouter
+    let node: AssembledNode
+    var router: EventRouter { node.router }
     private let eventLoop: any EventLoop
     private let putter: EventPutter
     private var remaining = 0
@@ -29,8 +31,8 @@ final class Load {
     private static let maximumDeliveries = 4096
     private static let filling = String(repeating: "x", count: 900)
 
-    init(_ router: EventRouter, _ eventLoop: any EventLoop) {
-        self.router = router
+    init(_ node: AssembledNode, _ eventLoop: any EventLoop) {
+        self.node = node
         self.eventLoop = eventLoop
         putter = EventPutter(
             account: BenchmarkCell.sender,

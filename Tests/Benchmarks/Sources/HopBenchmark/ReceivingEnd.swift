@@ -1,3 +1,4 @@
+import Assembly
 import EventModel
 import NIOCore
 import NIOPosix
@@ -15,12 +16,13 @@ final class ReceivingEnd: Sendable {
     private let server: HTTPServer
 
     private final class Parts {
-        let router: EventRouter
+        let node: AssembledNode
+        var router: EventRouter { node.router }
         let watch: WatchedReceiver
         var usedBefore: UInt64 = 0
 
-        init(_ router: EventRouter, _ watch: WatchedReceiver) {
-            self.router = router
+        init(_ node: AssembledNode, _ watch: WatchedReceiver) {
+            self.node = node
             self.watch = watch
         }
     }
@@ -41,9 +43,10 @@ final class ReceivingEnd: Sendable {
         let eventLoop = group.next()
         let account = BenchmarkCell.receiver
         let parts = try await eventLoop.submit {
-            let router = try BenchmarkCell.router(eventLoop, directory: directory, hosting: account)
-            let receiver = PeerReceiver(router: router, settings: PeerSettings(trustDomain: BenchmarkCell.trustDomain))
-            return NIOLoopBound(Parts(router, WatchedReceiver(receiver)), eventLoop: eventLoop)
+            let tls = try BenchmarkCell.tls(.client, certs: certs)
+            let node = try BenchmarkCell.node(eventLoop, directory: directory, hosting: account, tls: tls)
+            guard let receiver = node.peers?.receiver else { preconditionFailure("the node has a network") }
+            return NIOLoopBound(Parts(node, WatchedReceiver(receiver)), eventLoop: eventLoop)
         }.get()
         try await BenchmarkCell.step(eventLoop) { done in parts.value.router.start(completion: done) }
         let queue = QueueKey(region: BenchmarkCell.region, account: account, name: "bench")

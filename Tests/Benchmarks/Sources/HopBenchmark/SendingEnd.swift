@@ -27,9 +27,15 @@ final class SendingEnd: Sendable {
         let eventLoop = group.next()
         let tls = try BenchmarkCell.tls(.client, certs: certs)
         let load = try await eventLoop.submit {
-            let router = try BenchmarkCell.router(eventLoop, directory: directory, hosting: BenchmarkCell.sender)
-            router.forwarder = try forwarder(eventLoop, tls, port)
-            return NIOLoopBound(Load(router, eventLoop), eventLoop: eventLoop)
+            let routes = [BenchmarkCell.receiver: route(to: port)]
+            let node = try BenchmarkCell.node(
+                eventLoop,
+                directory: directory,
+                hosting: BenchmarkCell.sender,
+                tls: tls,
+                routes: routes
+            )
+            return NIOLoopBound(Load(node, eventLoop), eventLoop: eventLoop)
         }.get()
         let core = try await eventLoop.submit { NIOLoopBound(load.value.router, eventLoop: eventLoop) }.get()
         try await BenchmarkCell.step(eventLoop) { done in core.value.start(completion: done) }
@@ -38,20 +44,12 @@ final class SendingEnd: Sendable {
         return SendingEnd(eventLoop: eventLoop, load: load)
     }
 
-    private static func forwarder(_ eventLoop: any EventLoop, _ tls: TLSContext, _ port: UInt16) throws -> PeerForwarder
-    {
+    private static func route(to port: UInt16) -> AccountRoute {
         guard let node = NodeIdentity(authority: BenchmarkCell.trustDomain, cell: "dev", node: "dev-1") else {
             preconditionFailure("the name of the development certificate")
         }
         let peer = PeerNode(identity: node, endpoint: NodeEndpoint(host: "127.0.0.1", port: port))
-        let route = AccountRoute(cell: CellIdentity(of: node), nodes: [peer])
-        return PeerForwarder(
-            directory: StaticDirectory([BenchmarkCell.receiver: route]),
-            links: PeerLinks(eventLoop: eventLoop, tls: tls, seed: 1),
-            clock: EventLoopClock(eventLoop: eventLoop),
-            seed: 2,
-            settings: ForwarderSettings(trustDomain: BenchmarkCell.trustDomain)
-        )
+        return AccountRoute(cell: CellIdentity(of: node), nodes: [peer])
     }
 
     /// Puts events and waits until the last is settled.

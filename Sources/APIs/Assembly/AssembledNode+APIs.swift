@@ -1,0 +1,80 @@
+import AWSWire
+import CloudWatchAPI
+import EventsAPI
+import FunctionsAPI
+import HTTPTargets
+import IAMAPI
+import IdentityAPI
+import InspectionAPI
+import KMSAPI
+import PipesAPI
+import QueuesAPI
+import Router
+import SchedulerAPI
+import SourcesAPI
+
+extension AssembledNode {
+    typealias API = (outline: ServiceModel, make: (AssembledNode, any NodeEnvironment) -> any APIService)
+
+    /// The names and protocols of all APIs, for the parts of a node that read or refuse calls without running them.
+    package static var outlines: [ServiceModel] { apis.map(\.outline) }
+
+    static var apis: [API] {
+        [
+            (EventService.outline, events), (QueueService.outline, queues),
+            (IAMService.outline, { node, _ in IAMService(node.iam) }),
+            (KeyService.outline, { node, _ in KeyService(node.router) }), (FunctionService.outline, functions),
+            (ScheduleService.outline, { ScheduleService(router: $0.router, zones: $1.zones) }),
+            (MetricService.outline, { node, _ in MetricService(router: node.router) }),
+            (SourceService.outline(nil), { SourceService($0.router, sources: $0.webhookSources, digest: $1.digest) }),
+            (PipeService.outline, { node, _ in PipeService(node.router, pipes: node.pipes) }),
+            (InspectionService.outline, inspection), (IdentityService.outline, identity),
+        ]
+    }
+
+    private static func events(_ node: AssembledNode, _: any NodeEnvironment) -> any APIService {
+        EventService(
+            router: node.router,
+            archives: node.archives,
+            replays: node.replays,
+            endpoints: node.outbound.endpoints,
+            partners: node.partners
+        )
+    }
+
+    private static func queues(_ node: AssembledNode, _ environment: any NodeEnvironment) -> any APIService {
+        let router = node.router
+        let api = QueueService(
+            driver: router.queues,
+            access: router.decider,
+            quotas: router.catalog.state.quotas,
+            digest: environment.digest,
+            keys: router.keys,
+            isStrict: router.isStrict
+        )
+        api.onDoubtfulPolicy = { router.notice(.doubtfulPolicy(resource: $0, warning: $1)) }
+        return api
+    }
+
+    private static func functions(_ node: AssembledNode, _: any NodeEnvironment) -> any APIService {
+        FunctionService(
+            router: node.router,
+            functions: node.functions,
+            mappings: node.mappings,
+            sessions: node.sessions
+        )
+    }
+
+    private static func inspection(_ node: AssembledNode, _: any NodeEnvironment) -> any APIService {
+        InspectionService(router: node.router, explainer: node.explainer, archives: node.archives)
+    }
+
+    private static func identity(_ node: AssembledNode, _ environment: any NodeEnvironment) -> any APIService {
+        IdentityService(
+            router: node.router,
+            issuer: node.sessions,
+            webIdentities: node.webIdentities,
+            digest: environment.digest
+        )
+    }
+}

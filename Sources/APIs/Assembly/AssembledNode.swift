@@ -1,0 +1,164 @@
+import AWSWire
+import AccountMigration
+import Accounting
+import Archiving
+import Authorization
+import Cluster
+import Encryption
+import EventModel
+import Explain
+import Functions
+import HTTPTargets
+import IAM
+import Mappings
+import Partners
+import Pipes
+import Polling
+import QueuesAPI
+import Router
+import SansIO
+import ServiceHosting
+import Sessions
+import SigV4
+import StorePorts
+import WebhookSources
+
+/// The router, the services and the APIs of a node. Production, the simulator and the tests all make them here (architecture §13).
+package final class AssembledNode {
+    /// The parts that exchange events with other cells.
+    package struct Peers {
+        package let forwarder: PeerForwarder
+        package let receiver: PeerReceiver
+        /// The uplinks from edges to this node.
+        package let uplinks: UplinkRegistry
+    }
+
+    package let router: EventRouter
+    package let front: APIFront
+    package let pollers: PollerRegistry
+    package let iam: IAMStore
+    package let outbound: OutboundTargets
+    package let functions: FunctionCatalog
+    package let mappings: MappingCatalog
+    package let partners: PartnerService
+    package let archives: ArchiveCatalog
+    package let replays: Replays
+    package let webhookSources: SourceCatalog
+    package let pipes: PipeCatalog
+    package let explainer: Explainer
+    package let sessions: SessionIssuer
+    package let webIdentities: WebIdentityVerifier
+    package let moves: AccountMoves
+    /// Nil for a node without other cells.
+    package let peers: Peers?
+
+    /// Assembles a node that hosts these accounts. It does nothing before ``start(completion:)``.
+    package init(hosting accounts: Set<AccountID>, _ settings: AssemblySettings, in environment: any NodeEnvironment) {
+        let (router, front) = Self.core(accounts, settings, environment)
+        (self.router, self.front) = (router, front)
+        // Services load in this order, and an account's data is removed in the reverse one.
+        pollers = PollerRegistry(router, api: InternalQueueClient(front: front, readReceipt: QueueService.messageKey))
+        iam = IAMStore(router)
+        outbound = OutboundTargets(router, clients: environment.clients, digest: environment.digest)
+        functions = FunctionCatalog(router, inspector: environment.codeInspector)
+        mappings = MappingCatalog(router, pollers: pollers, functions: functions.port)
+        partners = PartnerService(router)
+        archives = ArchiveCatalog(router, settings: settings.archives)
+        replays = Replays(of: archives, settings: ReplaySettings()) { [weak front] in front?.hasWaitingCalls == true }
+        webhookSources = SourceCatalog(router)
+        pipes = PipeCatalog(router, pollers: pollers, functions: functions.port)
+        explainer = Explainer(router, pollers: pollers, describeCell: environment.describeCell)
+        sessions = SessionIssuer(router)
+        webIdentities = WebIdentityVerifier(router, port: environment.issuers)
+        moves = AccountMoves(
+            router,
+            keeper: environment.identities,
+            requirements: CellRequirement.all(
+                settings,
+                router,
+                outbound,
+                iam,
+                webIdentities,
+                prerequisitesOf: [partners, webhookSources.grants]
+            ),
+            findCell: environment.node
+        )
+        if let forwarder = router.forwarder, let settings = settings.router.peers {
+            let annotate = explainer.answerRemoteCells()
+            let receiver = PeerReceiver(router: router, settings: settings, migration: moves, annotateVerdict: annotate)
+            receiver.compressor = forwarder.compressor
+            let uplinks = UplinkRegistry(trustDomain: settings.trustDomain, clock: router.clock)
+            uplinks.handler = receiver
+            uplinks.accounts = { [catalog = router.catalog] in catalog.state.accounts.sorted() }
+            forwarder.uplinks = uplinks
+            peers = Peers(forwarder: forwarder, receiver: receiver, uplinks: uplinks)
+        } else {
+            peers = nil
+        }
+        front.serve(Self.apis.map { $0.make(self, environment) }, of: router)
+    }
+
+    /// Recovers the store, loads the services, and resumes deliveries and moves.
+    package func start(completion: @escaping (Result<EventRouter.StartReport, StoreError>) -> Void) {
+        router.start { [self] result in
+            if case .success = result { moves.resume() }
+            completion(result)
+        }
+    }
+
+    private static func core(_ accounts: Set<AccountID>, _ all: AssemblySettings, _ environment: any NodeEnvironment)
+        -> (EventRouter, APIFront)
+    {
+        var seeds = SeededGenerator(seed: ~environment.seed)
+        let (clock, settings) = (SteadyClock(environment.clock), all.router)
+        let store = EncryptedStore(
+            environment.store,
+            clock: environment.clock,
+            cipher: environment.cipher,
+            compressor: environment.compressor,
+            sharesCiphertext: all.isReplicated,
+            onHistoryKey: environment.encryptHistory,
+            onCorruption: environment.report
+        )
+        let catalog = Catalog(
+            accounts: accounts,
+            quotas: settings.quotas,
+            regions: settings.regions,
+            store: store,
+            clock: clock
+        )
+        let ledger = AccountLedger(clock: clock)
+        let front = APIFront(
+            clock: environment.clock,
+            digest: environment.digest,
+            seed: seeds.next(),
+            verifier: all.regions.isEmpty ? SigV4Verifier() : SigV4Verifier(validRegions: all.regions),
+            ledger: ledger
+        ) { catalog.state.paused.contains($0) }
+        front.defaultRegion = all.regions.first ?? front.defaultRegion
+        let forwarder = environment.network.map { network in
+            let forwarder = PeerForwarder(
+                directory: network.directory,
+                links: network.links,
+                clock: clock,
+                seed: seeds.next(),
+                settings: network.settings
+            )
+            forwarder.compressor = network.compressor
+            return forwarder
+        }
+        let context = RouterContext(
+            store: store,
+            clock: clock,
+            catalog: catalog,
+            ledger: ledger,
+            decider: PolicyDecider(clock: environment.clock),
+            forwarder: forwarder,
+            operations: front,
+            environment: environment,
+            seed: environment.seed,
+            settings: settings
+        )
+        return (EventRouter(context), front)
+    }
+}

@@ -1,0 +1,22 @@
+import AccessPolicy
+import Archiving
+import Functions
+import Router
+
+/// The settings of a node that no reload changes.
+package struct AssemblySettings {
+    package var router: RouterSettings = RouterSettings()
+    package var archives: ArchiveSettings = ArchiveSettings()
+    /// The regions for which requests may be signed, the default one first; empty for any.
+    package var regions: [String] = []
+    /// Whether the store is replicated to other members of a cell.
+    package var isReplicated: Bool = false
+    /// The private networks that accounts may call.
+    package var allowedNetworks: [AddressRange] = []
+    /// Whether the operator has configured the CAs for the calls of accounts.
+    package var hasAuthorities: Bool = false
+    /// The functions that the configuration gives a URL.
+    package var functionURLs: [FunctionAddress] = []
+
+    package init() {}
+}

@@ -1,0 +1,29 @@
+import AWSWire
+import AccessPolicy
+import Authorization
+import EventModel
+import Router
+
+extension APIFront {
+    /// Serves APIs to clients and to other cells, and teaches the policy engine their actions.
+    package func serve(_ apis: [any APIService], of router: EventRouter) {
+        ignoredFields.report = { [weak router] warning in
+            let fields = [
+                "account": "\(warning.account)", "operation": warning.operation, "field": warning.field,
+                "consequence": warning.consequence,
+            ]
+            let message = "a request sets a field that has no effect"
+            router?.notice(.service(ServiceNotice(kind: "ignored \(warning.field)", .warning, message, fields: fields)))
+        }
+        for api in apis {
+            let model = api.model
+            guard model.operations.values.contains(where: { $0.foreignAccess != nil }) else {
+                serve(api)
+                continue
+            }
+            serve(RemoteOperationClient(api, router: router))
+            RemoteOperationServer(model, front: self, router: router)
+        }
+        router.decider.vocabulary = PolicyVocabulary(of: services.all.map(\.model))
+    }
+}

@@ -1,0 +1,60 @@
+import Authorization
+import EventModel
+
+/// The sender of events to a bus, as policies see it.
+package struct EventSender {
+    package var subject: AccessRequest.Subject
+    /// The ARN that notices show: the caller's or the rule's.
+    package var name: String
+    /// The role that the service assumes for a rule; nil without one.
+    package var role: AssumedRole?
+    /// Whether a rule sends the events; false for a caller.
+    package var isRule: Bool
+    package var isRoot: Bool
+    package var origin: RequestOrigin
+
+    package init(
+        subject: AccessRequest.Subject,
+        name: String,
+        role: AssumedRole? = nil,
+        isRule: Bool,
+        isRoot: Bool,
+        origin: RequestOrigin
+    ) {
+        self.subject = subject
+        self.name = name
+        self.role = role
+        self.isRule = isRule
+        self.isRoot = isRoot
+        self.origin = origin
+    }
+
+    package struct AssumedRole {
+        package var arn: String
+        /// The ARN of the rule, or of the group of schedules.
+        package var rule: String
+        package var account: AccountID
+        package var service = ServicePrincipal.events
+
+        package init(arn: String, rule: String, account: AccountID, service: String = ServicePrincipal.events) {
+            (self.arn, self.rule, self.account) = (arn, rule, account)
+            self.service = service
+        }
+    }
+
+    /// Whether the sender is the root of that account, which only a policy of the bus can refuse.
+    package func isRoot(of account: AccountID) -> Bool {
+        guard isRoot, role == nil, case .principal(_, let own) = subject else { return false }
+        return own == account
+    }
+}
+
+/// The services that send events, as policies name them.
+package enum ServicePrincipal {
+    /// Delivers for rules.
+    package static let events: String = "events.amazonaws.com"
+    /// Delivers for schedules.
+    package static let scheduler: String = "scheduler.amazonaws.com"
+    /// Reads and delivers for pipes.
+    package static let pipes: String = "pipes.amazonaws.com"
+}

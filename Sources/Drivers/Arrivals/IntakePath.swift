@@ -1,0 +1,133 @@
+import Accounting
+import Authorization
+import EventModel
+import PeerProtocol
+import RuleCatalog
+import StorePorts
+
+/// The path of events to a bus: their sender, the bus that they leave and the bus that they come to.
+///
+/// The events of one call, batch or frame with the same path share one instance, so that a decision about all of them is made
+/// once. An instance lives for one turn of the shard, because policies and rules may change afterwards.
+package final class IntakePath {
+    package let destination: BusAddress
+    /// The bus whose rule sends the events; nil for events that a caller puts.
+    package let origin: BusAddress?
+    package let sender: EventSender
+    /// Whether events may wait for a bus of an account that came to this cell lately.
+    package let canWait: Bool
+    /// The sender under which the duplicate window remembers the deliveries; nil for events that are never repeated.
+    package let deliverer: DuplicateWindow.Sender?
+    /// The ARN of the destination.
+    package let bus: String
+    /// Limits of the sender itself, checked for each event after the check for duplicates.
+    package var room: (ArrivingEvent) -> IntakeRefusal? = { _ in nil }
+
+    /// The keys of the targets of the rule whose schedule makes the event: they get it whatever the rule's pattern. Nil for all
+    /// other events.
+    package var scheduledTargets: [UInt64]?
+
+    /// The names of the rules that may get the events, which a replay can choose; nil for all rules.
+    package var rules: Set<String>?
+
+    /// The account whose rule sends the events within this cell; nil for events from elsewhere.
+    package var forwarder: AccountID?
+
+    /// The destination, once it was found.
+    package var place: IntakePlace?
+    /// Why the key of the destination cannot be used, once the destination was found.
+    package var keyFault: KeyFault?
+    /// Whether the node makes the events itself. Nobody would repeat them, so they wait in a bus whose key is unavailable.
+    package var isFromNode: Bool = false
+    /// What the account of the destination uses, once the destination was found.
+    package var usage: AccountUsage?
+    /// Bytes that count for the account while the events are written, because the deliveries do not count yet.
+    private var arriving = (stored: 0, unwritten: 0)
+    /// The hops of the last event that was allowed to go to the destination.
+    package var admittedHops: [String]?
+    /// Whether the policies must be asked about each event.
+    package var asksPolicies = true
+    /// The kind of event that the policies allowed last.
+    package var allowed: EventKind?
+    /// The destination as policies see it, once they were asked.
+    package var resource: PolicyResource?
+    private var head: (hops: [String], bytes: [UInt8])?
+
+    package init(
+        from origin: BusAddress? = nil,
+        to destination: BusAddress,
+        by sender: EventSender,
+        canWait: Bool = false,
+        deliverer: DuplicateWindow.Sender? = nil,
+        bus: String? = nil
+    ) {
+        self.origin = origin
+        self.destination = destination
+        self.sender = sender
+        self.canWait = canWait
+        self.deliverer = deliverer
+        self.bus = bus ?? destination.arn
+    }
+
+    /// Counts an event with so many targets for the account, until ``endArrival()``. Returns why the account may not store it.
+    ///
+    /// An event that the account's own rule sends counts already, so only further copies need room.
+    package func beginArrival(of bytes: Int, targets: Int) -> QuotaExcess? {
+        guard let usage else { return nil }
+        let added = bytes * (forwarder == destination.account ? targets - 1 : targets)
+        if let excess = usage.excess(storing: added) { return excess }
+        if forwarder == nil, let excess = usage.excess(writing: bytes) { return excess }
+        usage.store(added)
+        // Each further target becomes a delivery in memory, which counts as 1 KB at least.
+        let unwritten = bytes + (targets - 1) << 10
+        usage.write(unwritten)
+        arriving = (arriving.stored + added, arriving.unwritten + unwritten)
+        return nil
+    }
+
+    /// Whether forwarded events must wait before they become several deliveries each. Buses that forward to each other multiply
+    /// their numbers of targets, and forwarding is exempt from `unwrittenMegabytes`, which it would otherwise never free.
+    package var delaysFanOut: Bool { forwarder != nil && (usage?.unwrittenBytes ?? 0) > Self.maximumFanOutBytes }
+
+    /// Twice of what callers can bring in by default.
+    private static let maximumFanOutBytes: Int = 128 << 20
+
+    /// Ends the arrival of all events: their deliveries count now, or nothing was written.
+    package func endArrival() {
+        usage?.store(-arriving.stored)
+        usage?.write(-arriving.unwritten)
+        arriving = (0, 0)
+    }
+
+    /// Whether a caller of this cell puts the events.
+    package var isPut: Bool { !sender.isRule && deliverer == nil }
+
+    /// An event in its stored form, with the origin as its last hop.
+    ///
+    /// - Parameters:
+    ///   - content: the envelope.
+    ///   - hops: the buses before the origin, oldest first.
+    ///   - traceHeader: the trace header, or empty.
+    ///   - delivery: the delivery that brings the event.
+    /// - Returns: the event, with the stored head before the envelope.
+    package func event(
+        _ content: ArraySlice<UInt8>,
+        hops: [String],
+        traceHeader: String,
+        delivery: DeliveryID
+    ) -> ArrivingEvent {
+        var bytes: [UInt8] = []
+        if traceHeader.isEmpty, let head, head.hops == hops {
+            bytes.reserveCapacity(head.bytes.count + content.count)
+            bytes.append(contentsOf: head.bytes)
+        } else {
+            let path = origin.map { hops + [$0.arn] } ?? hops
+            bytes = StoredEvent.head(hops: path, traceHeader: traceHeader, envelopeBytes: content.count)
+            if traceHeader.isEmpty { head = (hops, Array(bytes)) }
+        }
+        let start = bytes.count
+        bytes.append(contentsOf: content)
+        return ArrivingEvent(bytes: bytes, start: start, hops: hops, delivery: delivery)
+    }
+
+}

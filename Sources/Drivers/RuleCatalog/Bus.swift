@@ -1,0 +1,133 @@
+import EventModel
+import SansIO
+
+/// An event bus as its owner described it. Members that echo requests are kept as JSON.
+public struct Bus: Sendable, Equatable {
+    /// When the bus was created.
+    public var created: Timestamp
+    /// When the bus was last changed.
+    public var modified: Timestamp
+    /// The owner's description.
+    public var description: String?
+    /// The key identifier as given. The key ring has the key that it named.
+    public var kmsKeyIdentifier: String?
+    /// `DeadLetterConfig` as given.
+    public var deadLetterConfig: JSONObject?
+    /// `LogConfig` as given.
+    public var logConfig: JSONObject?
+    /// The resource policy, byte for byte, or nil.
+    public var policy: String?
+    /// Tags in the order in which they were set.
+    public var tags: [Tag] = []
+
+    /// Creates a bus without optional members.
+    public init(created: Timestamp) {
+        self.created = created
+        modified = created
+    }
+}
+
+/// A rule of a bus.
+public struct Rule: Sendable, Equatable {
+    /// Whether a rule takes events.
+    public enum State: String, Sendable {
+        /// The rule takes events.
+        case enabled = "ENABLED"
+        /// The rule takes no events.
+        case disabled = "DISABLED"
+        /// The rule takes events, read-only management events included.
+        case enabledWithAllManagementEvents = "ENABLED_WITH_ALL_CLOUDTRAIL_MANAGEMENT_EVENTS"
+    }
+
+    /// The rule's name, unique on its bus.
+    public var name: String
+    /// The event pattern, byte for byte.
+    public var pattern: String?
+    /// The schedule expression, as given.
+    public var schedule: String?
+    /// Whether the rule takes events.
+    public var state: State = .enabled
+    /// The owner's description.
+    public var description: String?
+    /// `RoleArn` of the rule, kept as given.
+    public var roleARN: String?
+    /// The account that created the rule.
+    public var createdBy: AccountID
+    /// The service that made the rule and alone may change it; nil for the owner's rules.
+    public var managedBy: String?
+    /// Tags in the order in which they were set.
+    public var tags: [Tag] = []
+    /// Targets in the order in which they were put.
+    public var targets: [Target] = []
+
+    /// Creates a rule without targets.
+    public init(name: String, createdBy: AccountID) {
+        self.name = name
+        self.createdBy = createdBy
+    }
+}
+
+/// A target of a rule. A change makes a new revision with a new key; deliveries keep their revision (spec: patterns §5.1).
+public struct Target: Sendable, Equatable {
+    /// The revision's key.
+    public var key: UInt64
+    /// The target's id, unique in its rule.
+    public var id: String
+    /// The ARN that events go to.
+    public var arn: String
+    /// The target exactly as it was put.
+    public var definition: JSONObject
+
+    package init(key: UInt64, id: String, arn: String, definition: JSONObject) {
+        self.key = key
+        self.id = id
+        self.arn = arn
+        self.definition = definition
+    }
+
+    /// Compares the ARN and the definition byte by byte.
+    func isSame(arn: String, definition: JSONObject) -> Bool {
+        guard self.arn.utf8.elementsEqual(arn.utf8) else { return false }
+        return JSONValue.object(self.definition).bytes == JSONValue.object(definition).bytes
+    }
+}
+
+/// A target revision with its rule: all that a delivery needs, kept as long as deliveries wait.
+public struct TargetRevision: Sendable, Equatable {
+    /// The rule's bus.
+    public var bus: BusAddress
+    /// The rule's name.
+    public var rule: String
+    /// The target.
+    public var target: Target
+
+    package init(bus: BusAddress, rule: String, target: Target) {
+        self.bus = bus
+        self.rule = rule
+        self.target = target
+    }
+
+    /// The ARN of the rule, of the pipe, or of the group whose schedules have the target.
+    public var ruleARN: String {
+        guard let pipe else { return scheduleGroup.map { bus.groupARN($0) } ?? bus.ruleARN(rule) }
+        return ARN(service: "pipes", region: bus.region, account: "\(bus.account)", resource: "pipe/\(pipe)")
+            .description
+    }
+}
+
+extension TargetRevision {
+    /// The name of the rule of accepted invocations. No rule can have it.
+    package static let invocationRule: String = "lambda:Invoke"
+
+    /// Whether the deliveries are invocations that a caller of Invoke left to this cell, and not events of a rule.
+    package var isInvocation: Bool { rule == Self.invocationRule }
+
+    private static let pipePrefix: String = "pipes:"
+
+    /// The name of the pipe that has this target. Such a revision is not in the catalog.
+    package var pipe: String? {
+        rule.utf8.starts(with: Self.pipePrefix.utf8) ? String(rule.dropFirst(Self.pipePrefix.count)) : nil
+    }
+
+    package static func rule(ofPipe name: String) -> String { pipePrefix + name }
+}

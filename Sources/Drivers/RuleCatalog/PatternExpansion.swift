@@ -1,0 +1,27 @@
+import EventPattern
+
+/// The size of a compiled pattern. Each branch of `$or` has its own copy of the paths and operands of its fields, so 4 KB of text
+/// can become hundreds of megabytes.
+package struct PatternExpansion {
+    private static let maximumBytes: Int = 8 << 20
+    /// What a part of a path or an operand counts beside its text.
+    private static let itemBytes: Int = 32
+
+    let bytes: Int
+
+    package init(_ pattern: Pattern) {
+        let conditions = pattern.conditions.map { condition in
+            let operands = condition.alternatives.map(\.description).joined(separator: ",").utf8
+            let path = pattern.paths[condition.path]
+            let items = 2 + path.count { $0 == UInt8(ascii: ".") } + operands.count { $0 == UInt8(ascii: ",") }
+            return path.count + operands.count + items * Self.itemBytes
+        }
+        bytes = pattern.branches.reduce(0) { sum, branch in branch.conditions.reduce(sum) { $0 + conditions[Int($1)] } }
+    }
+
+    /// Why a new pattern of this size is refused; nil if it is not.
+    package var refusal: String? {
+        guard bytes > Self.maximumBytes else { return nil }
+        return "With $or expanded, the pattern exceeds the limit of \(Self.maximumBytes) bytes. Use fewer combinations."
+    }
+}

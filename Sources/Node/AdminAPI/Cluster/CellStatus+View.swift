@@ -1,0 +1,39 @@
+import Consensus
+import EventModel
+import Replication
+import SansIO
+
+extension CellStatus {
+    package var view: CellView {
+        var view = CellView(
+            node: node,
+            role: isActive ? .active : .standby,
+            active: active,
+            members: members.map(describe),
+            commitIndex: Int(commitIndex),
+            appliedIndex: Int(appliedIndex),
+            firstIndex: Int(firstIndex),
+            takeovers: Int(takeovers),
+            changesOfActive: Int(changesOfActive),
+            summary: summary
+        )
+        if case .active(let term) = role { view.term = Int(term) }
+        (view.obstacle, view.upgrade, view.spareMembers) = (obstacle, upgrade, spareMembers)
+        view.logSince = logSince.map { CivilTime($0).iso8601 }
+        return view
+    }
+
+    private func describe(_ status: MemberStatus) -> CellView.Member {
+        let (member, role): (CellMember, CellView.Role) = (status.member, status.isActive ? .active : .standby)
+        var view = CellView.Member(name: member.name, address: "\(member.endpoint)", votes: member.votes, role: role)
+        view.lastIndex = status.lastIndex.map { Int(clamping: $0) }
+        view.missingEntries = missingEntries(of: status).map { Int(clamping: $0) }
+        view.preferred = status.isPreferred ? true : nil
+        view.format = status.format.map { Int($0) }
+        view.silentSeconds = status.silence.map { Int($0.components.seconds) }
+        view.trouble = isActive ? trouble(of: status) : nil
+        view.unfit = status.problems?.map { .init(cause: $0.cause.rawValue, problem: $0.text, remedy: $0.cause.remedy) }
+        view.clockAheadMilliseconds = status.clockLead.map { Int($0.milliseconds) }
+        return view
+    }
+}

@@ -1,0 +1,48 @@
+import EventModel
+import NodeSupport
+import Queues
+import Router
+import SansIO
+import StorePorts
+
+/// `/dead-letters`, which `busbar dlq` asks: with an action, something happens to the next letters of a queue; without one, the
+/// answer has the dead-letter queues.
+struct DeadLetterEndpoints {
+    let router: EventRouter
+
+    func answer(_ input: LetterInput, _ reply: AdminReply<JSONObject>) throws {
+        guard let text = input.action else { return list(try AccountEndpoints.filter(input.account), reply) }
+        guard let action = LetterRequest.Action(rawValue: text),
+            let queue = input.queue.flatMap({ ARN($0) }).flatMap({ QueueKey($0) })
+        else { return reply.refuse("the action must be count, peek, plan, redrive or purge, and the queue an ARN") }
+        var page = LetterRequest(action, of: queue, limit: min(max(1, input.limit ?? 100), 100))
+        page.after = input.cursor
+        // The keys of another cell have their own end.
+        page.before = (router.deadLetters.isRemote(queue) ? input.remoteEnd : input.end).flatMap {
+            MessageKey(text: $0)
+        }
+        (page.choice.reason, page.choice.target, page.choice.rule) = (input.reason, input.target, input.rule)
+        page.choice.before = input.before.map { Timestamp(milliseconds: Int64($0)) }
+        router.deadLetters.page(page) { result in
+            switch result {
+            case .failure(let fault): reply.refuse(fault.text, status: 409)
+            case .success(let page): reply.send(page.json)
+            }
+        }
+    }
+
+    private func list(_ account: AccountID?, _ reply: AdminReply<JSONObject>) {
+        // Whatever comes into a queue from now on has a higher key.
+        let end = router.deadLetters.end
+        var remote: [String] = []
+        router.deadLetters.queues(of: account) { queues in
+            remote = queues.prefix(DeadLetters.mostQueues).map(\.description)
+        } completion: { queues in
+            let list = queues.prefix(DeadLetters.mostQueues).map { queue, size in
+                LetterQueues.Queue(queue: queue.description, messages: Int(clamping: size.count))
+            }
+            let isCut = queues.count > DeadLetters.mostQueues
+            reply.send(LetterQueues(queues: list, remoteQueues: remote, isCut: isCut, end: end.text).json)
+        }
+    }
+}

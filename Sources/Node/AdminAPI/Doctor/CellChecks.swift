@@ -1,0 +1,93 @@
+import Consensus
+import Replication
+import SansIO
+
+/// Checks what a member knows of its cell.
+package struct CellChecks {
+    package let status: CellStatus
+    package let cell: String
+
+    package init(status: CellStatus, cell: String) {
+        (self.status, self.cell) = (status, cell)
+    }
+
+    package var findings: [Finding] { ownFindings + (status.isActive ? leaderFindings : []) }
+
+    /// Compares `cell.members` of the file with the actual members.
+    package func check(configured: [String]?) -> [Finding] {
+        let actual = status.members.map(\.member).sorted { $0.name < $1.name }
+        guard let configured, actual.count > 1, configured != actual.map({ "\($0.name) \($0.endpoint)" }) else {
+            return []
+        }
+        let mapping = actual.map { "\($0.name): \"\($0.endpoint)\"" }.joined(separator: ", ")
+        let problem = "cell.members in its configuration does not name the present members"
+        return [Finding(.warning, "members", status.node, problem, remedy: "Write members: {\(mapping)}")]
+    }
+
+    private var ownFindings: [Finding] {
+        var findings = status.problems.map { Self.finding($0, of: status.node) }
+        guard status.members.contains(where: { $0.member.name == status.node }) else {
+            let problem = "it takes no part in the cell: \(status.obstacle ?? "it is starting, or was removed")"
+            let remedy =
+                "Start all members of a new cell. To add it to a running cell, see docs/operations/high-availability.md."
+            return findings + [Finding(.error, "member", status.node, problem, remedy: remedy)]
+        }
+        if status.active == nil {
+            let remedy = "Start a majority of the members, and check the network between them."
+            findings.append(
+                Finding(.error, "leader", status.node, "it knows no leader, so it cannot serve", remedy: remedy)
+            )
+        }
+        return findings
+    }
+
+    private var leaderFindings: [Finding] {
+        var findings: [Finding] = []
+        for other in status.members where !other.isActive {
+            let name = other.member.name
+            if !other.member.votes {
+                findings.append(
+                    Finding(
+                        .warning,
+                        "member",
+                        name,
+                        "it is joining, and does not vote yet",
+                        remedy: "Wait. `busbar cell status` shows its progress."
+                    )
+                )
+            } else if let trouble = status.trouble(of: other) {
+                findings.append(Finding(.error, "member", name, "it \(trouble)", remedy: Self.memberRemedy))
+            }
+        }
+        if let spare = status.spareMembers, spare <= 0 {
+            let isSmall = status.members.count { $0.member.votes } < 3
+            let remedy =
+                isSmall
+                ? "Add a member with `busbar cell invite`." : "Bring the other members back before any maintenance."
+            findings.append(
+                Finding(
+                    isSmall ? .warning : .error,
+                    "quorum",
+                    cell,
+                    "the cell cannot lose another member",
+                    remedy: remedy
+                )
+            )
+        }
+        return findings
+    }
+
+    package static let memberRemedy: String =
+        "Check its process, disk and network. If its machine is lost, replace it (docs/operations/high-availability.md)."
+
+    private static func finding(_ problem: MemberProblem, of node: String) -> Finding {
+        let cause = problem.cause
+        return Finding(
+            cause.isPlanned ? .warning : .error,
+            cause.rawValue,
+            node,
+            "it is unfit to lead: \(problem.text)",
+            remedy: cause.remedy
+        )
+    }
+}

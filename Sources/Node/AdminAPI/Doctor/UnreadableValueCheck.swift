@@ -1,0 +1,61 @@
+import AccessPolicy
+import Assembly
+import EventModel
+import IAM
+import Router
+import SansIO
+import ServiceKit
+
+/// Finds the stored policies of every kind that have a condition value which cannot be read.
+package final class UnreadableValueCheck {
+    /// Parsing all policies in one turn would stall the shard.
+    private static let policiesPerTurn: Int = 32
+    private static let maximumFindings: Int = 100
+    private static let remedy: String = "Correct the value, and set the policy again."
+
+    private let node: AssembledNode
+    private var router: EventRouter { node.router }
+    private let cell: String
+    private var accounts: [AccountID]
+    private var pending: [NamedPolicy]
+    private var found: Set<Finding> = []
+
+    package init(_ node: AssembledNode, cell: String) {
+        self.node = node
+        self.cell = cell
+        accounts = Array(node.router.catalog.state.accounts)
+        pending = node.router.storedPolicies.map { Self.policy(of: $0.resourceARN(), $0.text) }
+    }
+
+    package func run(completion: @escaping ([Finding]) -> Void) {
+        for _ in 0..<Self.policiesPerTurn {
+            if let policy = pending.popLast() {
+                check(policy)
+                continue
+            }
+            guard let account = accounts.popLast() else { return completion(findings) }
+            pending = node.iam.namedPolicies(of: account)
+        }
+        router.context.clock.yield { [self] in run(completion: completion) }
+    }
+
+    private static func policy(of arn: String, _ text: String) -> NamedPolicy {
+        NamedPolicy(arn: arn, name: "its policy", text: text, attachment: .resource)
+    }
+
+    private func check(_ policy: NamedPolicy) {
+        let values = PolicyDocument(stored: policy.text, attachment: policy.attachment)?.unreadableValues ?? []
+        guard let first = values.first else { return }
+        let problem = "\(policy.name), \(first)" + (values.count > 1 ? " (and \(values.count - 1) more)" : "")
+        found.insert(Finding(.warning, "policyValue", policy.arn, problem, remedy: Self.remedy))
+    }
+
+    private var findings: [Finding] {
+        let listed = Array(
+            found.sorted { ($0.subject, $0.problem) < ($1.subject, $1.problem) }.prefix(Self.maximumFindings)
+        )
+        guard found.count > listed.count else { return listed }
+        let problem = "further policies with a value that cannot be read: \(found.count - listed.count)"
+        return listed + [Finding(.warning, "policyValue", cell, problem, remedy: Self.remedy)]
+    }
+}

@@ -1,0 +1,173 @@
+import NodeCluster
+import Router
+import SansIO
+import StorePorts
+
+/// Asks the other members of a cell for what their histories have on events. Belongs to the shard.
+///
+/// Each member writes down only what happens while it is active, so the history of an event can be in several places.
+package final class MemberHistories {
+    /// A member as it is when a question comes.
+    package struct Other {
+        package var name: String
+        package var address: PeerAddress
+        /// Whether it has not answered for so long that nobody should wait for it.
+        package var isAway = false
+
+        package init(name: String, address: PeerAddress, isAway: Bool = false) {
+            (self.name, self.address, self.isAway) = (name, address, isAway)
+        }
+    }
+
+    package static let path = "/cell/v1/history"
+    /// How long a member may take. One that has just handed over begins anew, which takes a moment.
+    package static let patience = Duration.seconds(2)
+    private static let pause = Duration.milliseconds(200)
+    /// How long a member that did not answer is not asked again. One question of a user becomes several here.
+    private static let rest = Duration.seconds(2)
+
+    /// Decrypts the blocks of a response. Standbys have no key.
+    package var decrypt: (HistoryFindings, @escaping (HistoryFindings) -> Void) -> Void = { $1($0) }
+    private let links: any PeerLinkPort
+    private let clock: any ClockPort
+    private let others: () -> [Other]
+    /// Until when members are not asked, as the uptime in milliseconds.
+    private var resting: [String: Int64] = [:]
+
+    package init(links: any PeerLinkPort, clock: any ClockPort, others: @escaping () -> [Other]) {
+        self.links = links
+        self.clock = clock
+        self.others = others
+    }
+
+    private var now: Int64 { clock.uptime.milliseconds }
+
+    /// Adds what the other members have to what this one has found.
+    package func complete(
+        _ own: HistoryFindings,
+        _ question: MemberHistoryQuestion,
+        completion: @escaping (HistoryFindings) -> Void
+    ) {
+        let others = others()
+        guard !others.isEmpty else { return completion(own) }
+        var (findings, missing) = (own, others.count)
+        for other in others {
+            ask(other, question, until: now + Self.patience.milliseconds) { answer in
+                if let answer { findings.add(answer) } else { findings.missing.append(other.name) }
+                missing -= 1
+                guard missing == 0 else { return }
+                findings.blocks = HistoryKey.inOrder(findings.blocks)
+                findings.missing.sort()
+                completion(findings)
+            }
+        }
+    }
+
+    private func ask(
+        _ other: Other,
+        _ question: MemberHistoryQuestion,
+        until limit: Int64,
+        completion: @escaping (HistoryFindings?) -> Void
+    ) {
+        let left = limit - now
+        guard !other.isAway, left > 0, resting[other.name].map({ $0 <= now }) ?? true else {
+            if left <= 0 { resting[other.name] = now + Self.rest.milliseconds }
+            return completion(nil)
+        }
+        links.exchange(
+            question.encoded,
+            path: Self.path,
+            with: other.address,
+            timeout: .milliseconds(left)
+        ) { [weak self] result in
+            guard let self else { return completion(nil) }
+            if case .success(let reply) = result, reply.status == 200,
+                let findings = HistoryFindings(decoding: reply.body)
+            {
+                resting[other.name] = nil
+                return decrypt(findings, completion)
+            }
+            _ = clock.schedule(after: Self.pause) { [weak self] in
+                guard let self else { return completion(nil) }
+                ask(other, question, until: limit, completion: completion)
+            }
+        }
+    }
+}
+
+/// What a member asks the histories of the others: the part (one byte) and the keys (4 bytes each).
+package struct MemberHistoryQuestion: Sendable, Equatable {
+    package var keys: Set<UInt32>
+    package var part: HistoryPart
+    private static let mostKeys = 100_000
+
+    package init(_ keys: Set<UInt32>, in part: HistoryPart) {
+        (self.keys, self.part) = (keys, part)
+    }
+
+    var encoded: [UInt8] {
+        var bytes = [UInt8(part.rawValue)]
+        for key in keys.sorted() { bytes.appendInteger(key) }
+        return bytes
+    }
+
+    /// Nil for bytes that are no question.
+    package init?(decoding bytes: [UInt8]) {
+        var reader = ByteReader(bytes)
+        guard let part = reader.byte().flatMap({ HistoryPart(rawValue: Int($0)) }), reader.remaining % 4 == 0,
+            reader.remaining / 4 <= Self.mostKeys
+        else { return nil }
+        self.part = part
+        keys = []
+        while let key = reader.integer(UInt32.self) { keys.insert(key) }
+    }
+}
+
+/// The answer of a member: whether it is cut (1) and whether older facts were removed (2) in one byte, the damaged blocks (4 bytes), the time of the oldest facts (8 bytes), and the
+/// blocks, each after its length (4 bytes).
+extension HistoryFindings {
+    /// The most bytes of blocks in an answer.
+    static let mostAnswered = 8 << 20
+
+    /// The newest blocks that have room in an answer.
+    package var encoded: [UInt8] {
+        var (first, size) = (blocks.endIndex, 0)
+        while first > 0, size + blocks[first - 1].count <= Self.mostAnswered {
+            first -= 1
+            size += blocks[first].count
+        }
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(size + 4 * blocks.count + 16)
+        bytes.append((isCut || first > 0 ? 1 : 0) | (isTrimmed ? 2 : 0))
+        bytes.appendInteger(UInt32(clamping: damaged))
+        bytes.appendInteger(since ?? .max)
+        for block in blocks[first...] {
+            bytes.appendInteger(UInt32(block.count))
+            bytes.append(contentsOf: block)
+        }
+        return bytes
+    }
+
+    /// Nil for bytes that are no answer.
+    init?(decoding bytes: [UInt8]) {
+        self.init()
+        var reader = ByteReader(bytes)
+        guard let flags = reader.byte(), let damaged = reader.integer(UInt32.self),
+            let since = reader.integer(Int64.self)
+        else { return nil }
+        (isCut, isTrimmed) = (flags & 1 != 0, flags & 2 != 0)
+        (self.damaged, self.since) = (Int(damaged), since == .max ? nil : since)
+        while reader.remaining > 0 {
+            guard let count = reader.integer(UInt32.self), let range = reader.range(Int(count)) else { return nil }
+            blocks.append(Array(bytes[range]))
+        }
+    }
+
+    /// Adds what another member has found.
+    fileprivate mutating func add(_ other: HistoryFindings) {
+        blocks += other.blocks
+        damaged += other.damaged
+        isCut = isCut || other.isCut
+        addReach(of: other)
+    }
+}

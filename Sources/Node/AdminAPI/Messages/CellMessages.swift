@@ -1,0 +1,89 @@
+import NodeSupport
+
+/// What a member knows of its cell.
+package struct CellView: AdminView {
+    package enum Role: String, Decodable, Sendable { case active, standby }
+
+    package struct Problem: JSONFields {
+        package var cause, problem, remedy: String
+    }
+
+    package struct Member: JSONFields {
+        package var name, address: String
+        package var votes: Bool
+        package var role: Role
+        package var lastIndex, missingEntries: Int?
+        package var preferred: Bool?
+        var format, silentSeconds: Int?
+        package var trouble: String?
+        package var unfit: [Problem]?
+        var clockAheadMilliseconds: Int?
+    }
+
+    package var node: String
+    package var role: Role
+    @Nullable package var active: String?
+    package var members: [Member]
+    var commitIndex, appliedIndex, firstIndex, takeovers, changesOfActive: Int
+    package var summary: String
+    package var term: Int?
+    package var obstacle, logSince, upgrade: String?
+    /// Nil if the member cannot tell.
+    package var spareMembers: Int?
+    package var draining, serving: Bool?
+}
+
+package struct CellStateView: AdminView {
+    package var node: String
+    @Nullable package var revision: Int?
+    package var differences: [String]
+
+    package init(node: String, revision: Int? = nil, differences: [String]) {
+        (self.node, self.revision, self.differences) = (node, revision, differences)
+    }
+}
+
+package struct MembersInput: AdminBody {
+    package struct Member: JSONFields {
+        package var name, address: String
+    }
+
+    package static let usage: String = usage(#"{"add": {"name": NAME, "address": HOST:PORT}} or {"remove": NAME}"#)
+    package static let isClosed: Bool = true
+    package var add: Member?
+    package var remove: String?
+}
+
+package struct HandOverInput: AdminBody {
+    package static let usage: String = usage(#"{"to": NAME} or {}"#)
+    package static let isClosed: Bool = true
+    package var to: String?
+}
+
+package struct ChangeView: AdminView {
+    package var done: Bool
+    package var text: String
+
+    package init(done: Bool, text: String) {
+        (self.done, self.text) = (done, text)
+    }
+}
+
+package struct InviteInput: AdminBody {
+    package static let usage: String = usage(#"{"seconds": 1 to 86400}, optionally with "node": NAME"#)
+    package static let isClosed: Bool = true
+    package var seconds: Int
+    package var node: String?
+}
+
+package struct InviteView: AdminView {
+    package var token, id: String
+    /// The name of an edge.
+    package var name: String?
+    package var expires: String
+
+    package init(token: String, id: String, name: String? = nil, expires: String) {
+        (self.token, self.id, self.name) = (token, id, name)
+        self.expires = expires
+    }
+}

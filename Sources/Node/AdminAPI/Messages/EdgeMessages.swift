@@ -1,0 +1,54 @@
+import NodeSupport
+
+/// The response to `GET /edges`: the edges that a cell has enrolled, and all others that dial it.
+package struct EdgeListing: AdminOutput, JSONRecord {
+    package enum State: String, Codable, CaseIterable, Sendable {
+        case connected, away, expired, revoked
+    }
+
+    /// Times are milliseconds since 1970.
+    package struct Edge: Codable, Sendable {
+        package var name: String
+        package var node: String
+        package var accounts: [String]
+        package var state: State
+        /// Whether this cell issues its certificates.
+        package var isEnrolled: Bool
+        package var version: String?
+        /// The events that waited on the edge at its last contact, and those that wait here for it.
+        package var backlog: Int?
+        package var waiting: Int
+        package var lastContact: Int64?
+        package var expires: Int64?
+    }
+
+    package var time: Int64
+    package var edges: [Edge]
+}
+
+package struct EdgeInput: AdminBody {
+    package static let usage: String =
+        usage(#"{"accounts": [ID], "seconds": 1 to 604800}, optionally with "name", "organization" and "seeds""#)
+    package static let isClosed: Bool = true
+    package var accounts: [String]
+    package var seconds: Int
+    package var seeds: [String]?
+    package var name, organization: String?
+}
+
+package struct RevokeInput: AdminBody {
+    package static let usage: String = usage(#"{"name": EDGE}"#)
+    package static let isClosed: Bool = true
+    package var name: String
+}
+
+package struct RevokeView: AdminView {
+    var name: String
+    package var wasEnrolled: Bool
+    package var tokens: Int
+    package var warnings: [String]
+}
+
+package struct RevocationsView: AdminView {
+    package var lists: [String]
+}

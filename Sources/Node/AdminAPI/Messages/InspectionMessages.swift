@@ -1,0 +1,99 @@
+import Authorization
+import EventModel
+import Explain
+import NodeSupport
+import Router
+import SansIO
+import StorePorts
+
+package struct MapView: AdminView {
+    package var map: JSONValue
+    package var lines: [String]
+}
+
+/// A question changes nothing, so it may have any content type.
+package protocol PolicyQuestion: AdminBody {}
+
+extension PolicyQuestion {
+    package static var usage: String { "the body must be a JSON object" }
+    package static func object(in request: HTTPRequest) -> JSONObject? { try? JSONValue(parsing: request.body).object }
+}
+
+package struct AccessInput: PolicyQuestion {
+    package var principal, action, resource, sessionToken: String?
+    package var context: JSONValue?
+}
+
+package struct AccessView: AdminView {
+    struct Statement: JSONFields {
+        var policy: String
+        var policyIndex, statementIndex: Int
+        var sid: String?
+    }
+
+    package var allowed, open: Bool
+    package var message: String?
+    var statement: Statement?
+    package var lines: [String]
+
+    package init(_ explanation: AccessExplanation) {
+        (allowed, open, lines) = (
+            explanation.verdict.isAllowed && !explanation.isOpen, explanation.isOpen, explanation.lines
+        )
+        if case .denied(let text) = explanation.verdict { message = text }
+        statement = explanation.statement.map {
+            Statement(policy: $0.policy, policyIndex: $0.policyIndex, statementIndex: $0.index, sid: $0.sid)
+        }
+    }
+}
+
+package struct WalkInput: PolicyQuestion {
+    package var event: JSONValue?
+    package var from, bus: String?
+}
+
+package struct WalkView: AdminView {
+    package var walk: JSONValue
+    package var lines: [String]
+}
+
+package struct OverviewInput: AdminBody {
+    package static func object(in request: HTTPRequest) -> JSONObject? { request.jsonBody ?? [:] }
+    package var account: String?
+}
+
+/// Begins a tail, or continues the one that it names.
+package struct TailInput: AdminBody {
+    package var bus, pattern, account, region, tail: String?
+    package var wait: Int?
+
+    var id: UInt64? { tail.flatMap { UInt64($0) } }
+}
+
+package struct TailView: AdminView {
+    package var tail, bus: String?
+    package var events: [String]?
+    package var lost: Int?
+}
+
+package struct LetterInput: AdminBody {
+    package var account, action, queue, reason, target, rule, after, end, remoteEnd: String?
+    package var before, limit: Int?
+
+    var cursor: MessageKey? { after.flatMap { MessageKey(text: $0) } }
+    var isChange: Bool { action == "redrive" || action == "purge" }
+    var beginsToPeek: Bool { action == "peek" && cursor == nil }
+}
+
+/// The response to a request without an action.
+package struct LetterQueues: JSONFields {
+    package struct Queue: JSONFields {
+        package var queue: String
+        package var messages: Int
+    }
+
+    package var queues: [Queue]
+    package var remoteQueues: [String]
+    package var isCut: Bool
+    package var end: String
+}

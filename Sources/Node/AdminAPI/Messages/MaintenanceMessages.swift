@@ -1,0 +1,109 @@
+import EventModel
+import NodeSupport
+import SansIO
+
+package struct DrainInput: AdminBody {
+    package static let usage: String = usage(#"{"drain": true} or {"drain": false}"#)
+    package var drain: Bool
+}
+
+package struct DrainView: AdminView {
+    package enum Scope: String, Decodable, Sendable { case node, cell }
+
+    package var draining, done: Bool
+    package var deliveries: UInt64
+    var targets: [JSONValue] = []
+    var messages: [JSONValue] = []
+    package var lines: [String]
+    /// Nil for a lone node.
+    package var scope: Scope?
+    package var survivesFailover: Bool?
+    package var node: String?
+
+    package init(
+        draining: Bool,
+        done: Bool,
+        deliveries: UInt64,
+        targets: [JSONValue] = [],
+        messages: [JSONValue] = [],
+        lines: [String],
+        scope: Scope? = nil,
+        survivesFailover: Bool? = nil,
+        node: String? = nil
+    ) {
+        (self.draining, self.done, self.deliveries) = (draining, done, deliveries)
+        (self.targets, self.messages, self.lines) = (targets, messages, lines)
+        (self.scope, self.survivesFailover, self.node) = (scope, survivesFailover, node)
+    }
+}
+
+package struct BackupInput: AdminBody {
+    package static let usage: String = usage(#"{"directory": PATH}"#)
+    package var directory: String
+}
+
+package struct BackupView: AdminView {
+    package enum State: String, Decodable, Sendable { case none, running, complete, failed }
+
+    package var id: Int?
+    package var directory, leader: String?
+    package var state: State
+    package var rootKey, time: String?
+    package var files, bytes: Int?
+    package var error: String?
+}
+
+package struct ScrubInput: AdminBody {
+    package static let usage: String = usage("{}")
+    package static let isClosed: Bool = true
+}
+
+package struct StoreView: AdminView {
+    package struct Corruption: JSONFields {
+        package var file, detail: String
+    }
+
+    package var corruption: [Corruption]
+    package var run: String
+    package var lastScrub: Int
+    package var scrubError: String?
+    /// The number of the scrub that the request has started.
+    package var scrub: Int?
+}
+
+package struct ForceInput: AdminBody {
+    package static let usage: String = usage(#"{} or {"force": true}"#)
+    package static let isClosed: Bool = true
+    package var force: Bool?
+}
+
+package struct EncryptionView: AdminView {
+    package var state: String
+    package var convertedRows, completedSteps, totalSteps: Int
+    package var obstacle, rootKey, rootKeySince, rootKeyError: String?
+    package var needsRotation: Bool?
+}
+
+package struct ReloadInput: AdminBody {
+    package static let usage: String = "a reload is a POST with application/json"
+    /// The name of the member whose files replace the state of the cell.
+    package var overwriteFrom: JSONValue?
+
+    package static func object(in request: HTTPRequest) -> JSONObject? {
+        request.header("content-type") == "application/json" ? request.jsonBody ?? [:] : nil
+    }
+}
+
+package struct ReloadView: AdminView {
+    package struct Refusal: JSONFields {
+        var file: String
+        @Nullable var line: Int?
+        @Nullable var entry: String?
+        var reason: String
+    }
+
+    var time: String
+    var applied: [String]
+    package var refused: [Refusal]
+    package var needsRestart, lines, notes: [String]
+}

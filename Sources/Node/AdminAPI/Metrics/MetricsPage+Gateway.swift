@@ -1,0 +1,23 @@
+import Gateway
+import NodeCluster
+
+extension MetricsPage {
+    mutating func add(_ gateway: NodeGateway) {
+        single("busbar_gateway_requests_received_total", gateway.host.statistics.requests)
+        single("busbar_gateway_rejections_total", gateway.host.statistics.rejections)
+        guard let statistics = gateway.entrance?.driver.statistics else { return }
+        single("busbar_gateway_relayed_total", statistics.relayed)
+        family("busbar_gateway_failures_total")
+        for failure in GatewayFailure.allCases {
+            sample("busbar_gateway_failures_total", [("reason", failure.rawValue)], statistics.failures[failure] ?? 0)
+        }
+        single("busbar_gateway_requests_open", statistics.openRequests)
+        single("busbar_gateway_requests_held", statistics.heldRequests)
+        single("busbar_gateway_memory_bytes", statistics.usedBytes)
+        single("busbar_gateway_channels", statistics.channels)
+        family("busbar_gateway_key_proofs_total")
+        sample("busbar_gateway_key_proofs_total", [("result", "accepted")], statistics.acceptedProofs)
+        sample("busbar_gateway_key_proofs_total", [("result", "rejected")], statistics.rejectedProofs)
+        single("busbar_gateway_key_list_fetches_total", statistics.keyListFetches)
+    }
+}

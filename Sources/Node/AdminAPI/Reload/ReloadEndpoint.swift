@@ -1,0 +1,27 @@
+import EventModel
+import NodeSupport
+import SansIO
+
+/// `POST /config/reload`: reads the files of the node again, as SIGHUP does, and answers with what came of it.
+package final class ReloadEndpoint {
+    /// Starts a reload, and calls the completion on the shard; false when too many wait. Nil for a node without a file.
+    package var start: ((_ completion: @escaping (ReloadReport) -> Void) -> Bool)?
+    /// The report of the last reload; nil before the first.
+    package var last: ReloadReport?
+    private let side: SideWork
+
+    package init(side: SideWork) { self.side = side }
+
+    package static let busy: AdminRefusal = AdminRefusal("too many reloads wait, or the node is stopping", status: 503)
+
+    func serve(_ routes: AdminDispatcher) {
+        routes.refuse(below: \.reload, ReloadInput.usage, status: 400)
+        routes.serve(\.reload) { [self] _, reply in
+            guard let start else {
+                return reply.refuse("this node has no configuration file that it could read again", status: 404)
+            }
+            // With many users, the report has a line for each.
+            guard start({ [side] report in reply.send(on: side) { report.view } }) else { throw Self.busy }
+        }
+    }
+}

@@ -1,0 +1,120 @@
+import AdminAPI
+import Enrollment
+import Gateway
+import NIOCore
+import NodeRuntime
+import NodeSupport
+import PeerProtocol
+import Replication
+import SansIO
+import StorePorts
+import Transport
+
+/// Answers on the peer listener: members of the cell always, other cells while this member is active. Belongs to the shard.
+final class CellPeerHandler: HTTPStreamHandler {
+    /// The part of the node that other cells talk to; nil unless the member is active.
+    var node: (any HTTPRequestHandler)?
+    /// What this member remembers of events; nil if it has no history.
+    var history: NodeHistory?
+    var operations: MemberOperations?
+    var state: CellStateEndpoints?
+    /// Tells other nodes who the members are.
+    var rosters: (any HTTPRequestHandler)?
+
+    private let setup: CellSetup
+    private let driver: NIOLoopBound<CellDriver>
+    private let requests: RelayedRequests
+    private let checkpoints: CheckpointSource
+    private let channels: PeerChannelHandler
+
+    init(
+        _ setup: CellSetup,
+        _ driver: NIOLoopBound<CellDriver>,
+        _ requests: RelayedRequests,
+        _ checkpoints: CheckpointSource,
+        clock: any ClockPort
+    ) {
+        self.setup = setup
+        self.driver = driver
+        self.requests = requests
+        self.checkpoints = checkpoints
+        let callers = CellCallers(setup.member) { member, channel in
+            ShardCaller(member, channel, shard: setup.shard)
+        } deliver: { event, caller in
+            setup.cellLoop.execute { driver.value.channels.handle(event, from: caller) }
+        }
+        channels = PeerChannelHandler(
+            paths: [CellChannels.path],
+            acceptor: callers,
+            limits: .cell,
+            otherwise: NoPeers(),
+            clock: clock
+        )
+    }
+
+    func takesInParts(method: String, target: String) -> Bool {
+        method == "POST"
+            && (target == CellChannels.path || target == PeerPath.uplink || target == GatewayProtocol.channelPath)
+    }
+
+    func handle(_ head: HTTPRequest, _ stream: any HTTPServerStream) {
+        if head.target == CellChannels.path { return channels.handle(head, stream) }
+        guard let node = node as? any HTTPStreamHandler else {
+            return stream.respond(HTTPResponse(status: 503, body: Array("this member is not the leader".utf8)))
+        }
+        node.handle(head, stream)
+    }
+
+    func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
+        if request.target == PeerPath.roster, let rosters { return rosters.handle(request, reply) }
+        guard request.target.hasPrefix("/cell/") else {
+            guard let node else { return reply.send(Self.notServing) }
+            return node.handle(request, reply)
+        }
+        if request.target.hasPrefix(JoinRequest.path), let operations { return operations.join(request, reply) }
+        guard let name = setup.identities.member(request.connection.clientIdentity) else {
+            let text = "the certificate names no other node of this cell\n"
+            return reply.send(HTTPResponse(status: 403, body: Array(text.utf8)))
+        }
+        let path = request.target.prefix { $0 != "?" }
+        // A node that was removed still has its certificate. One that waits to be added only asks who is there.
+        guard path == CellGreeting.path || setup.board.hasMember(name) else {
+            return reply.send(HTTPResponse(status: 403, body: Array("\(name) is not a member of this cell\n".utf8)))
+        }
+        switch path {
+        case RelayedRequests.path: requests.answer(request, reply)
+        case StateRequest.listsPath: state?.acceptLists(request, reply)
+        case StateRequest.path: state?.answer(request, from: name, reply)
+        case MemberDoctor.path: operations?.doctor.report(reply)
+        case RootKeyVerification.path: RootKeyVerification.respond(to: request.body, reply, setup: setup)
+        case CellGreeting.path: ask(reply) { $0.greeting?.encoded }
+        case CellCheckpointEnd.path: ask(reply) { [body = request.body] in $0.checkpointEnd(for: body) }
+        case MemberHistories.path:
+            guard let history else { return reply.send(HTTPResponse(status: 200, body: HistoryFindings().encoded)) }
+            history.answer(request, reply)
+        case let path where path.hasPrefix(CheckpointSource.path): checkpoints.answer(request, reply)
+        default: reply.send(HTTPResponse(status: 404))
+        }
+    }
+
+    /// Answers with what the event loop of the cell knows.
+    private func ask(_ reply: any HTTPReply, _ question: @escaping @Sendable (CellDriver) -> [UInt8]?) {
+        let reply = NIOLoopBound(reply, eventLoop: setup.shard)
+        setup.cellLoop.execute { [driver, shard = setup.shard] in
+            let answer = question(driver.value)
+            shard.execute {
+                let type = HTTPField("content-type", "application/json")
+                reply.value.send(
+                    answer.map { HTTPResponse(status: 200, headers: [type], body: $0) } ?? HTTPResponse(status: 409)
+                )
+            }
+        }
+    }
+
+    /// Other cells then try the next node of this one.
+    private static var notServing: HTTPResponse {
+        let verdict = VerdictFrame(status: .notServing, message: "another node of the cell is the leader")
+        let type = HTTPField("content-type", "application/octet-stream")
+        return HTTPResponse(status: 503, headers: [type], body: verdict.encoded())
+    }
+}

@@ -1,0 +1,205 @@
+import AWSWire
+import AdminAPI
+import Consensus
+import EmbeddedStore
+import Enrollment
+import EventModel
+import Foundation
+import Logging
+import NodeRuntime
+import NodeSettings
+import NodeSupport
+import Replication
+import Router
+import SansIO
+import StorePorts
+import TLS
+
+/// The leader's part of joining: it issues tokens, redeems them, and adds each node once it runs. Belongs to the shard.
+final class JoinService {
+    private let setup: CellSetup
+    private let core: NodeCore
+    private let control: any CellControl
+    private let file: String?
+    private var invitations: Invitations
+    /// The nodes that are being added.
+    private var adding: Set<String> = []
+    /// Why the last attempt to add each node failed.
+    private var obstacles: [String: String] = [:]
+    /// The members at the last look.
+    private var known: Set<String> = []
+
+    private static let lifetimes: ClosedRange<Int> = 1...86_400
+    private static let interval: Duration = .milliseconds(500)
+
+    /// `entries` are those of the store with ``Invitations/prefix``.
+    init(_ setup: CellSetup, _ core: NodeCore, _ control: any CellControl, file: String?, entries: [ConfigurationEntry])
+    {
+        (self.setup, self.core, self.control, self.file) = (setup, core, control, file)
+        invitations = Invitations(entries, members: control.status.members.map(\.member.id))
+        addPending()
+    }
+
+    private var members: [CellMember] { control.status.members.map(\.member) }
+
+    private var addresses: [String: String] {
+        Dictionary(members.map { ($0.name, "\($0.endpoint)") }) { first, _ in first }
+    }
+
+    /// The nodes that have used a token and cannot be added, each with the reason.
+    var awaited: [(node: String, obstacle: String)] {
+        invitations.pending(now: core.router.now).compactMap { _, use in obstacles[use.node].map { (use.node, $0) } }
+    }
+
+    func invite(_ input: InviteInput, _ reply: AdminReply<InviteView>) throws {
+        let (name, seconds) = (input.node, input.seconds)
+        guard Self.lifetimes.contains(seconds) else { return reply.refuse(InviteInput.usage) }
+        if let name, setup.identities.uri(of: name) == nil {
+            return reply.refuse("'\(name)' is not a valid node name")
+        }
+        var random = SystemRandomNumberGenerator()
+        let expires = core.router.now + .seconds(seconds)
+        let roots = setup.certificates.authorities.map(\.fingerprint)
+        let token = JoinToken(
+            cellOf: setup.identities.own,
+            members: addresses,
+            roots: roots,
+            expires: expires,
+            using: &random
+        )
+        try checkRoom(for: name, at: nil)
+        let text = try token.text()
+        let invitation = Invitation(
+            tokenDigest: JoinToken.digest(text),
+            expires: token.expires,
+            issuers: members.map(\.id),
+            invitedBy: reply.user,
+            node: name
+        )
+        core.store.configure(try invitations.add(invitation, id: token.id, now: core.router.now)) { result in
+            if case .failure(let error) = result {
+                return reply.refuse("the invitation cannot be stored: \(error)", status: 503)
+            }
+            reply.send(InviteView(token: text, id: token.id, expires: CivilTime(expires).iso8601))
+        }
+    }
+
+    /// Answers a ``JoinRequest`` of the node that a verified certificate of this cell names. A refusal does not spend the token.
+    func redeem(_ request: HTTPRequest, from node: String, _ reply: any HTTPReply) {
+        let join = try? JSONDecoder().decode(JoinRequest.self, from: Data(request.body))
+        let respond = audited(request, token: join?.token, node: node, reply)
+        let refuse = { (error: any Error) in respond(AdminResponse.text(JoinRequest.refusedStatus, "\(error)")) }
+        guard let join else { return refuse(JoinFailure("the request is malformed")) }
+        guard let file else { return refuse(JoinFailure("the leader has no configuration file")) }
+        do { _ = try admit(join, node, request.connection) } catch { return refuse(error) }
+        SideWork(eventLoop: setup.shard).run {
+            Result { try JoinBundle(file: file, environment: ProcessInfo.processInfo.environment) }
+        } then: { [self] result in
+            do {
+                var bundle = try result.get()
+                // Another node may have come while the files were read.
+                let address = "\(try admit(join, node, request.connection))"
+                bundle.members = addresses.merging([node: address]) { $1 }
+                bundle.callerHost = Self.host(of: request.connection)
+                let body = [UInt8](try JSONEncoder().encode(bundle))
+                core.store.configure(try invitations.redeem(join, from: node, at: address, now: core.router.now)) {
+                    guard case .failure(let error) = $0 else { return respond(HTTPResponse(status: 200, body: body)) }
+                    respond(AdminResponse.text(503, "the use of the token cannot be stored: \(error)"))
+                }
+            } catch {
+                refuse(error)
+            }
+        }
+    }
+
+    /// Checks the token and the node, and returns the node's address.
+    private func admit(_ join: JoinRequest, _ node: String, _ connection: HTTPConnectionInfo) throws -> NodeEndpoint {
+        _ = try invitations.check(join, from: node, now: core.router.now)
+        let caller = NodeEndpoint(host: Self.host(of: connection), port: setup.member.own.endpoint.port)
+        guard let address = NodeEndpoint(text: join.address ?? "\(caller)"), !["0.0.0.0", "::"].contains(address.host)
+        else {
+            throw JoinFailure("--address must be one that the members can reach, like 10.0.0.4:7401")
+        }
+        try checkRoom(for: node, at: address)
+        let scope = connection.clientIdentity.map { AccountScope($0, trustDomain: setup.identities.trustDomain) }
+        if let account = core.router.catalog.state.accounts.filter({ scope?.covers($0) != true }).min() {
+            throw JoinFailure("the certificate of \(node) does not cover account \(account), which the cell hosts")
+        }
+        return address
+    }
+
+    /// A listener on `::` sees IPv4 callers as mapped addresses.
+    private static func host(of connection: HTTPConnectionInfo) -> String {
+        let host = connection.remoteAddress
+        return host.contains(".") ? String(host.trimmingPrefix("::ffff:")) : host
+    }
+
+    private func checkRoom(for node: String?, at address: NodeEndpoint?) throws {
+        if let member = members.first(where: { $0.name == node || $0.endpoint == address }) {
+            let typo = member.name == node ? "" : "check --address, or "
+            throw JoinFailure(
+                "\(member.name) at \(member.endpoint) is a member; \(typo)to replace it, first run `busbar cell remove \(member.name)`"
+            )
+        }
+        guard Set(members.map(\.name)).union(adding).subtracting([node ?? ""]).count < CellReader.mostMembers else {
+            throw JoinFailure("a cell has at most \(CellReader.mostMembers) members; remove one first")
+        }
+    }
+
+    /// Returns a function that records a response in the audit log, and then sends it.
+    private func audited(_ request: HTTPRequest, token: String?, node: String, _ reply: any HTTPReply) -> (HTTPResponse)
+        -> Void
+    {
+        guard let changes = core.admin.changes else { return reply.send }
+        let id = token.flatMap { try? JoinToken(text: $0) }?.id
+        var parameters: JSONObject = ["node": .string(node)]
+        parameters["invitation"] = id.map(JSONValue.string)
+        parameters["invitedBy"] = id.flatMap { invitations[$0]?.invitedBy }.map(JSONValue.string)
+        var record = AuditRecord(time: changes.clock.wall, source: AuditRecord.nodeSource, name: "JoinCell")
+        (record.address, record.parameters) = (request.connection.remoteAddress, parameters)
+        return { response in
+            guard response.status != 200 else { return changes.trail.keep(record) { reply.send(response) } }
+            record.actor = .unknown(accessKeyID: nil)
+            record.error = (String(response.status), String(decoding: response.body, as: UTF8.self))
+            changes.trail.keepAdminRefusal(record)
+            reply.send(response)
+        }
+    }
+
+    private func addPending() {
+        _ = core.router.clock.schedule(after: Self.interval) { [weak self] in self?.addPending() }
+        let names = Set(members.map(\.name))
+        // The status lists a node a moment before the log accepts it, so one look is not enough.
+        let settled = known.intersection(names)
+        known = names
+        for (_, use) in invitations.pending(now: core.router.now) {
+            if settled.contains(use.node) {
+                close(use.node)
+            } else if !names.contains(use.node), !adding.contains(use.node),
+                let endpoint = NodeEndpoint(text: use.address)
+            {
+                add(CellSettings.Member(name: use.node, endpoint: endpoint))
+            }
+        }
+    }
+
+    private func add(_ member: CellSettings.Member) {
+        do { try checkRoom(for: member.name, at: member.endpoint) } catch { return obstacles[member.name] = "\(error)" }
+        adding.insert(member.name)
+        control.add(member) { [weak self] obstacle in
+            guard let self else { return }
+            adding.remove(member.name)
+            if let obstacle { obstacles[member.name] = obstacle } else { close(member.name) }
+        }
+    }
+
+    private func close(_ node: String) {
+        obstacles[node] = nil
+        guard let changes = try? invitations.close(for: node), !changes.isEmpty else { return }
+        setup.log.notice("an invited node was added to the cell", metadata: ["member": "\(node)"])
+        core.store.configure(changes) { [log = setup.log] result in
+            guard case .failure(let error) = result else { return }
+            log.warning("an invitation cannot be closed; the next leader does it", metadata: ["error": "\(error)"])
+        }
+    }
+}

@@ -1,0 +1,84 @@
+import AdminAPI
+import Consensus
+import EmbeddedStore
+import Logging
+import NodeRuntime
+import NodeSettings
+import NodeSupport
+import Replication
+import Router
+import SansIO
+import StorePorts
+
+/// Runs the ``ReturnPolicy`` on a leader, and stores its record. Belongs to the shard.
+final class LeaderReturn {
+    static let key: String = "leader/return"
+
+    private let setup: CellSetup
+    private let core: NodeCore
+    private let control: CellNodeControl
+    private var policy: ReturnPolicy
+    /// Why the preferred member does not lead; nil if it does, or if there is none.
+    private(set) var obstacle: String?
+
+    init(_ setup: CellSetup, _ core: NodeCore, _ control: CellNodeControl, entry: ConfigurationEntry?) {
+        (self.setup, self.core, self.control) = (setup, core, control)
+        let record = entry.flatMap { ReturnPolicy.Record(json: $0.value) } ?? ReturnPolicy.Record()
+        policy = ReturnPolicy(setup.member.members, record: record)
+        control.leaderReturn = self
+        guard let preferred = setup.member.members.preferredLeader else { return }
+        if preferred != setup.configuration.node {
+            tick()
+        } else if record.isHeld {
+            policy.record.isHeld = false
+            save {}
+        }
+    }
+
+    /// Notes that an operator chooses the next leader.
+    func hold(completion: @escaping () -> Void) {
+        guard setup.member.members.preferredLeader != nil else { return completion() }
+        policy.record.isHeld = true
+        save(completion: completion)
+    }
+
+    var findings: [Finding] {
+        guard let obstacle, let preferred = setup.member.members.preferredLeader else { return [] }
+        let problem = "\(setup.configuration.node) leads instead of \(preferred): \(obstacle)"
+        let remedy = "Run `busbar cell hand-over \(preferred)` when that member is ready."
+        return [Finding(.warning, "leader", setup.configuration.cell, problem, remedy: remedy)]
+    }
+
+    /// What a handover would interrupt.
+    private var activity: String? {
+        if core.router.isDraining { return "the cell is drained" }
+        if core.admin.backup?.isRunning == true { return "a backup is running" }
+        return core.router.catalog.state.paused.isEmpty ? nil : "an account is moving"
+    }
+
+    private func tick() {
+        _ = core.router.clock.schedule(after: .milliseconds(500)) { [weak self] in self?.tick() }
+        switch policy.check(control.status, activity: activity, now: core.router.now) {
+        case .wait(let reason): obstacle = reason
+        case .handOver(let name):
+            save { [self] in
+                guard !policy.record.isHeld else { return }
+                setup.log.notice("handing over to the preferred leader", metadata: ["member": "\(name)"])
+                control.beginHandOver(to: name) { [self] in obstacle = $0 ?? obstacle }
+            }
+        }
+    }
+
+    /// A full disk must not prevent a handover.
+    private func save(completion: @escaping () -> Void) {
+        core.store.configure([ConfigurationChange(key: Self.key, value: policy.record.jsonBytes)]) {
+            [log = setup.log] result in
+            if case .failure(let error) = result {
+                log.warning("the choice of the leader cannot be stored", metadata: ["error": "\(error)"])
+            }
+            completion()
+        }
+    }
+}
+
+extension ReturnPolicy.Record: JSONRecord {}

@@ -1,0 +1,98 @@
+import AdminAPI
+import Consensus
+import EmbeddedStore
+import Enrollment
+import EventModel
+import NIOCore
+import NodeRuntime
+import NodeSettings
+import NodeSupport
+import Replication
+import SansIO
+import StorePorts
+
+/// Routes draining, joining and the doctor on a member. Belongs to the shard.
+///
+/// It is the first handler of the admin listener. Relayed requests bypass it, so what it answers is about the member that the
+/// operator has addressed.
+final class MemberOperations: HTTPRequestHandler {
+    let doctor: MemberDoctor
+    var members: () -> [AdvertisedMember] = { [] }
+
+    private let setup: CellSetup
+    private let front: CellFront
+    private let control: CellNodeControl
+    private let routes: AdminDispatcher = AdminDispatcher()
+    private let file: String?
+    /// Nil unless this member leads.
+    private var leading: (core: NodeCore, joins: JoinService, placement: LeaderReturn)? {
+        didSet { doctor.leading = leading }
+    }
+
+    init(
+        _ setup: CellSetup,
+        _ driver: NIOLoopBound<CellDriver>,
+        front: CellFront,
+        control: CellNodeControl,
+        doctor: MemberDoctor,
+        file: String?
+    ) {
+        (self.setup, self.front, self.control) = (setup, front, control)
+        (self.doctor, self.file) = (doctor, file)
+        routes.audit = { [weak self] in self?.leading?.core.admin.changes }
+        routes.serve(\.doctor, doctor.answer)
+        MemberDrain(setup, driver).serve(routes) { control.status.isActive && !front.isHolding }
+    }
+
+    func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
+        let reply = MemberHeader.Reply(reply, member: "\(setup.configuration.cell)/\(setup.configuration.node)")
+        if !routes.answer(request, reply) { front.handle(request, reply) }
+    }
+
+    /// Answers a request for one of the paths of ``JoinRequest``.
+    func join(_ request: HTTPRequest, _ reply: any HTTPReply) {
+        // The leader's own name passes, so that the refusal can say that it is taken.
+        let (certificate, own) = (request.connection.clientIdentity, setup.identities.own)
+        guard let node = certificate?.uris == [own.uri] ? own.node : setup.identities.member(certificate) else {
+            return reply.send(
+                AdminResponse.text(JoinRequest.refusedStatus, "the certificate names no node of this cell")
+            )
+        }
+        guard let leading, front.isServing else { return reply.send(AdminResponse.text(503, "it is not the leader")) }
+        guard request.target == JoinRequest.progressPath else {
+            return leading.joins.redeem(request, from: node, reply)
+        }
+        let status = control.status
+        let hasCaughtUp = status.members.contains {
+            $0.member.name == node && $0.member.votes && status.trouble(of: $0) == nil
+        }
+        reply.send(HTTPResponse(status: hasCaughtUp ? 200 : 409))
+    }
+
+    /// Continues the drain and the invitations of the former leader. The node must not serve before this is done.
+    func lead(_ core: NodeCore) -> EventLoopFuture<Void> {
+        let read = { [setup] (prefix: String) -> EventLoopFuture<[ConfigurationEntry]> in
+            let entries = setup.shard.makePromise(of: [ConfigurationEntry].self)
+            core.store.configuration(prefix: prefix) { entries.completeWith($0.mapError { $0 }) }
+            return entries.futureResult
+        }
+        let fleet = core.serveFleet(file: file, on: setup.shard, members: members)
+        let reads = [StoredDrain.key, Invitations.prefix, LeaderReturn.key].map(read)
+        return EventLoopFuture.whenAllSucceed(reads, on: setup.shard).and(fleet).assumeIsolated().map {
+            [self] found, _ in
+            let (drains, invitations, returns) = (found[0], found[1], found[2])
+            let stored = StoredDrain(drains.first, store: core.store) { [control] in
+                control.status.members.map(\.member.id)
+            }
+            core.admin.drain?.resume(stored)
+            let joins = JoinService(setup, core, control, file: file, entries: invitations)
+            core.admin.routes.serve(\.invite) { [weak joins] in try joins?.invite($0, $1) }
+            // A standby of an earlier version relays this request.
+            core.admin.routes.serve(\.doctor, doctor.answer)
+            leading = (core, joins, LeaderReturn(setup, core, control, entry: returns.first))
+        }.nonisolated()
+    }
+
+    /// This member does not lead any more.
+    func withdraw() { leading = nil }
+}

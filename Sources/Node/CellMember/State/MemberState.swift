@@ -1,0 +1,220 @@
+import AdminAPI
+import Consensus
+import EventModel
+import Logging
+import NodeRuntime
+import NodeSettings
+import Replication
+import SansIO
+import StorePorts
+import TLS
+import Transport
+
+/// A member's copy of the cell state, and its files. Its methods block, and run on the thread of ``CellStateService``.
+final class MemberState {
+    /// Why the files were read, which decides what is submitted.
+    enum Occasion: Comparable, Sendable {
+        /// Nothing is submitted.
+        case idle
+        /// A start or a takeover submits edits of the identity file and the key ring, and proposes those of the configuration file.
+        case start
+        /// A reload submits all edits.
+        case reload
+        /// Also submits every difference between the configuration file and the cell.
+        case overwrite
+    }
+
+    /// The committed state; nil until the member has heard from a leader.
+    var state: CellState?
+    var version: StateVersion?
+    var leader: StateLeader?
+    /// What the leader's own files have changed, while the store does not accept it. It is in force on this member only.
+    var uncommitted: CellState?
+    var files: StateFiles
+    let board: CellBoard
+    let id: UInt64
+    let log: Logger
+    private(set) var local: MemberReload
+    private var due: Occasion = .start
+    /// What every request repeats.
+    private(set) var standing: StateSubmission = StateSubmission()
+    /// The files that cannot be kept up to date.
+    private(set) var writeFailures: [String] = []
+    /// Revocation lists of a standby that cannot reach the leader, until the cell has them.
+    private var relayedLists: [String: String] = [:]
+    private var lastResolved: CellConfiguration?
+    private var fingerprint: [Int] = []
+    /// When to look again whether a problem is solved; nil without a problem.
+    private var nextCheck: ContinuousClock.Instant?
+    private let report: @Sendable (UnfitCause, String?) -> Void
+
+    init(
+        _ local: MemberReload,
+        member: MemberSetup,
+        log: Logger,
+        report: @escaping @Sendable (UnfitCause, String?) -> Void
+    ) throws {
+        (self.local, board, id, self.log, self.report) = (local, member.board, member.own.id, log, report)
+        files = try StateFiles(local.lastGood)
+    }
+
+    /// Applies the node's own settings, and reads what the next submission will have.
+    func reload(for occasion: Occasion) throws -> (report: ReloadReport, plan: CellChange.Plan?) {
+        var report = ReloadReport(time: .system)
+        let reading = local.run(&report)
+        files.configuration = local.configuration
+        due = max(due, occasion)
+        try refresh()
+        report.refused += files.errors.filter { !report.refused.contains($0) }
+        if occasion >= .reload, let refusal = files.outdatedCopy.take() { report.refused.append(refusal) }
+        if state == nil {
+            report.refused += (reading?.problems ?? []).map { .init(file: files.file, reason: $0.description) }
+        }
+        if occasion == .overwrite, !report.refused.isEmpty {
+            due = .reload
+            report.refused.append(
+                .init(file: files.file, reason: "files with errors do not overwrite the cell's settings")
+            )
+        }
+        return (report, reading.flatMap { leader?.node.plan(for: $0) })
+    }
+
+    /// Applies the node's own settings alone.
+    func reloadOwnSettings() {
+        var report = ReloadReport(time: .system)
+        _ = local.run(&report)
+        ReloadLog.writeChanges(report, to: log)
+    }
+
+    /// An overwrite that has failed is not repeated later, when the cell may have changed.
+    func cancelOverwrite() { due = min(due, .reload) }
+
+    /// Under a leader of version 0.1.0, operators edit all files and expect the next leader to use them. Its members propose nothing.
+    func noteEarlierRelease() { due = max(due, .reload) }
+
+    /// The revocation lists in this member's files that the cell lacks.
+    var unsharedLists: [String: String] {
+        local.revocationLists.filter { SharedRevocations.isNewer($0.value, than: state?.entries[$0.key]) }
+    }
+
+    /// Offers the revocation lists of another standby to the leader.
+    func relay(_ lists: [String: String]) throws {
+        let new = lists.filter { key, list in
+            EntryKind(key: key) == .crl
+                && SharedRevocations.isNewer(list, than: relayedLists[key] ?? state?.entries[key])
+        }
+        guard !new.isEmpty else { return }
+        relayedLists.merge(new) { $1 }
+        try refresh()
+    }
+
+    func nextRequest() throws -> StateRequest {
+        guard let state else { return StateRequest(submission: standing) }
+        if fingerprint != presentFingerprint || nextCheck.map({ $0 <= .now }) == true { try refresh() }
+        var submission = standing
+        let direct = due == .idle ? [] : files.edits.filter { !EntryKind.isConfigured($0.key) }
+        switch due {
+        case .idle: break
+        case .start:
+            standing.proposals = files.edits.filter { EntryKind.isConfigured($0.key) } + files.initialProposals
+            (submission.edits, submission.proposals) = (direct, standing.proposals)
+        case .reload: submission.edits = files.edits
+        case .overwrite:
+            submission.edits = direct + files.overwriting(state)
+            for index in direct.indices where direct[index].key == EntryKind.ringKey {
+                submission.edits[index].since = nil
+            }
+            submission.dropsUnusedLists = true
+        }
+        return StateRequest(version: version, submission: submission)
+    }
+
+    /// Takes the leader's response to a request of this member.
+    func receive(_ response: StateResponse, to request: StateRequest) throws {
+        if request.version != nil { due = .idle }
+        let (submission, verdict) = (request.submission, response.verdict)
+        let settled =
+            submission.edits.filter { verdict.invalid[$0.key] == nil }
+            + submission.proposals.filter { verdict.stale.contains($0.key) }
+        files.settle(settled)
+        if let update = response.update {
+            var entries = update.isComplete ? [:] : state?.entries ?? [:]
+            for (key, value) in update.entries { entries[key] = value }
+            state = CellState(entries: entries, history: update.history)
+        }
+        version = response.version
+        if response.update != nil || !settled.isEmpty { try refresh() }
+    }
+
+    /// The edits that the leader has not applied.
+    func refusals(in verdict: StateVerdict) -> [ReloadRefusal] {
+        let stale = verdict.stale.map { key in
+            let advice =
+                EntryKind(key: key) != .identity ? "; `busbar config reload --overwrite` applies it anyway" : ""
+            return (key: key, value: "the cell has changed or removed this since the file was edited" + advice)
+        }
+        return (stale + verdict.invalid.sorted { $0.key < $1.key }).map { key, reason in
+            let file = EntryKind(key: key) == .identity ? files.configuration.identities?.file : nil
+            return ReloadRefusal(file: file ?? files.file, entry: StateChanges.subject(of: key), reason: reason)
+        }
+    }
+
+    /// Compares the files with the state, updates them, and puts the state in force.
+    func refresh() throws {
+        guard let state else { return }
+        fingerprint = presentFingerprint
+        nextCheck = .now + .seconds(2)
+        local.noteRenewedCertificates()
+        try local.useRevocationLists(of: state)
+        let wasOutdated = files.outdatedCopy != nil
+        try files.read(against: state)
+        if !wasOutdated, let refusal = files.outdatedCopy {
+            log.warning("the identity file is restored", metadata: ["reason": "\(refusal)"])
+        }
+        let lists = local.revocationLists
+        standing.offers = try files.offers(
+            to: state,
+            revocationLists: lists.merging(relayedLists) { SharedRevocations.isNewer($1, than: $0) ? $1 : $0 }
+        )
+        relayedLists = relayedLists.filter { standing.offers[$0.key] == $0.value }
+        (standing.traits, standing.revocationLists) = (files.traits, Array(lists.keys))
+        let open = Dictionary((files.edits + files.initialProposals).map { ($0.key, $0.value) }) { $1 }
+        standing.proposals.removeAll { open[$0.key] != .some($0.value) }
+
+        let isInitialized = StateMerge.isInitialized(state, members: memberIDs)
+        let failures = isInitialized ? files.write(state) : []
+        for failure in failures where !writeFailures.contains(failure) {
+            log.warning("a file of this member does not follow the cell", metadata: ["reason": "\(failure)"])
+        }
+        writeFailures = failures
+        guard isInitialized || uncommitted != nil else { return }
+        let inForce = uncommitted ?? state
+        let resolved = try resolve(inForce)
+        try leader?.apply(resolved.node, of: inForce)
+        reportFitness(resolved)
+        if resolved.problems.isEmpty, failures.isEmpty { nextCheck = nil }
+    }
+
+    func resolve(_ state: CellState) throws -> CellConfiguration {
+        let resolved = try CellConfiguration(state, files: files, after: lastResolved, covers: local.coverage)
+        lastResolved = resolved
+        return resolved
+    }
+
+    func reportFitness(_ resolved: CellConfiguration) {
+        var problems = resolved.problems
+        if let leader, leader.needsHandOver, let setting = leader.needsRestart.first {
+            problems[.settings] = "it leads with an earlier value of \(setting)"
+        }
+        if resolved.node.gateway != nil, !local.hasGatewayCertificate {
+            problems[.settings] = "the cell is a gateway, but its certificate lacks the name gateway.role"
+        }
+        for cause in [UnfitCause.sealingKey, .certificateCoverage, .settings] { report(cause, problems[cause]) }
+    }
+
+    var memberIDs: [UInt64] { Array(Set(board.status.members.map(\.member.id) + [id])) }
+
+    var differences: [String] { state.map(files.differences) ?? [] }
+
+    private var presentFingerprint: [Int] { files.fingerprint + [local.certificateReloads] }
+}

@@ -1,0 +1,125 @@
+import Cluster
+import EventModel
+import Logging
+import Membership
+import NodeCluster
+import NodeSettings
+import NodeSupport
+import Router
+import SansIO
+import TLS
+import Transport
+
+/// Keeps the certificate, roots and revocation lists of an enrolled edge up to date. Belongs to the shard.
+package final class CertificateRenewal {
+    package let registrar: NodeConfiguration.Registrar
+    /// Why the last attempt has failed.
+    package private(set) var problem: String?
+
+    private let cluster: ClusterNode
+    private let side: SideWork
+    /// For the enrollment listeners, which do not ask for the certificate.
+    private let links: any PeerLinkPort
+    private var isBusy: Bool = false
+    /// The ticks since the edge last had an uplink to its registrar.
+    private var ticksOffline: Int = 0
+    /// The ticks to skip after a failure that is unlikely to pass.
+    private var pause: Int = 0
+
+    private static let ticksPerAttempt: Int = 6
+
+    init(_ registrar: NodeConfiguration.Registrar, _ cluster: ClusterNode, links: any PeerLinkPort, side: SideWork) {
+        (self.registrar, self.cluster, self.links, self.side) = (registrar, cluster, links, side)
+    }
+
+    /// Takes the registrar's response to a report.
+    func reported(to leader: PeerAddress, hasCredentials: Bool) {
+        guard hasCredentials else { return problem = nil }
+        renew(at: [leader], over: cluster.links)
+    }
+
+    /// Without an uplink, asks the enrollment listeners: at once if the certificate has expired, and otherwise now and then, which
+    /// also tells a revoked edge why it is refused.
+    func tick(isConnected: Bool) {
+        pause = max(0, pause - 1)
+        ticksOffline = isConnected ? 0 : ticksOffline + 1
+        let isExpired = cluster.certificates.ownChain.contains { $0.notAfter < .system }
+        guard !isConnected, isExpired || ticksOffline % Self.ticksPerAttempt == 0 else { return }
+        // The members may have been replaced since the configuration was written.
+        let members = cluster.follower.cells.filter { "\($0.identity)" == registrar.cell }.flatMap(\.members)
+        let learned = members.map { NodeEndpoint(host: $0.endpoint.host, port: registrar.addresses[0].port) }
+        let endpoints = registrar.addresses + Set(learned).subtracting(registrar.addresses).sorted()
+        renew(at: endpoints.map { PeerAddress(endpoint: $0, uri: nil) }, over: links)
+    }
+
+    private func renew(at peers: [PeerAddress], over links: any PeerLinkPort) {
+        guard !isBusy, pause == 0 else { return }
+        isBusy = true
+        side.run { [certificates = cluster.certificates] in
+            Result {
+                let proof = try SigningRequest.make(key: TextFile.read(certificates.files.privateKeyFile ?? ""))
+                return EnrollmentRequest(signingRequest: proof, certificate: certificates.ownChain.first?.pem).jsonBytes
+            }
+        } then: { [self] result in
+            do { ask(peers[...], try result.get(), over: links) } catch { finish("\(error)") }
+        }
+    }
+
+    private func ask(
+        _ peers: ArraySlice<PeerAddress>,
+        _ body: [UInt8],
+        over links: any PeerLinkPort,
+        failures: [String] = []
+    ) {
+        guard let peer = peers.first else { return finish(failures.joined(separator: "; ")) }
+        links.exchange(body, path: EnrollmentRequest.path, with: peer, timeout: .seconds(120)) { [self] result in
+            let failure: String
+            switch result {
+            case .failure(let error): failure = error.message
+            case .success(let reply) where !isRegistrar(reply.identity):
+                failure = "it is not a node of \(registrar.cell)"
+            case .success(let reply):
+                if reply.status == 200, let credentials = EdgeCredentials(json: reply.body) {
+                    return install(credentials)
+                }
+                failure = String(decoding: reply.body.prefix(512), as: UTF8.self)
+                if reply.status == JoinRequest.refusedStatus {
+                    pause = Self.ticksPerAttempt
+                    return finish(failure)
+                }
+            }
+            ask(peers.dropFirst(), body, over: links, failures: failures + ["\(peer.endpoint): \(failure)"])
+        }
+    }
+
+    func isRegistrar(_ certificate: CertificateIdentity) -> Bool {
+        NodeIdentity(certificate, trustDomain: cluster.configuration.trustDomain).map { "\(CellIdentity(of: $0))" }
+            == registrar.cell
+    }
+
+    private func install(_ credentials: EdgeCredentials) {
+        side.run { [certificates = cluster.certificates] in
+            Result {
+                try credentials.install(in: certificates.files)
+                return certificates.reload()
+            }
+        } then: { [self] result in
+            do {
+                for event in try result.get() { event.write(to: cluster.log) }
+                cluster.certificatesReloaded()
+                cluster.links.reconnectSoon()
+                finish(nil)
+            } catch {
+                pause = Self.ticksPerAttempt
+                finish("\(error)")
+            }
+        }
+    }
+
+    private func finish(_ failure: String?) {
+        if let failure, failure != problem {
+            cluster.log.warning("the certificate cannot be renewed", metadata: ["reason": "\(failure)"])
+        }
+        (problem, isBusy) = (failure, false)
+    }
+}

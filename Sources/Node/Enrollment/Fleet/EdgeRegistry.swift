@@ -1,0 +1,98 @@
+import EventModel
+import NodeSettings
+import NodeSupport
+import SansIO
+import StorePorts
+import TLS
+
+/// What an edge has said in its last report.
+package struct EdgeContact: Codable, Equatable, Sendable {
+    /// Milliseconds since 1970.
+    package var time: Int64
+    package var version: String
+    package var backlog: Int
+    package var expires: Int64
+}
+
+/// An enrolled edge, as its cell stores it. Times are milliseconds since 1970.
+package struct EdgeRecord: JSONRecord, Sendable {
+    package var uri: String
+    var dnsNames: [String]
+    /// See ``EdgeSerial/keyID(_:)``. An edge keeps its key until it enrolls again.
+    var key: String
+    /// Its latest certificate, as PEM text.
+    var certificate: String = ""
+    var fingerprint: String = ""
+    package var issued: Int64 = 0
+    package var expires: Int64 = 0
+    /// Of its certificates that may still be valid.
+    var serials: [EdgeSerial] = []
+    /// Until when it has a certificate of an earlier edge CA, which the present one cannot revoke.
+    var formerAuthorityUntil: Int64?
+    package var revoked: Int64?
+    package var contact: EdgeContact?
+
+    var names: CertificateIdentity { CertificateIdentity(uris: [uri], dnsNames: dnsNames) }
+
+    package var accounts: [String] { dnsNames.map { String($0.prefix { $0 != "." }) }.filter { AccountID($0) != nil } }
+
+    /// Makes a certificate the latest one.
+    mutating func note(_ leaf: X509Certificate, issued time: Timestamp) {
+        (certificate, fingerprint) = (leaf.pem, leaf.fingerprint)
+        (issued, expires) = (time.milliseconds, leaf.notAfter.milliseconds)
+        // Nodes tolerate a clock skew of up to an hour.
+        serials = serials.filter { $0.end + 3_600 >= time.seconds } + [EdgeSerial(leaf.serial)].compactMap { $0 }
+    }
+
+    /// After a third of the lifetime, well before any alarm, or if the clock was far ahead when it was issued.
+    func isDue(at now: Timestamp, lifetime: Duration) -> Bool {
+        let age = now.milliseconds - issued
+        return age >= min(expires - issued, lifetime.milliseconds) / 3 || age < -3_600_000
+    }
+}
+
+/// The edges that a cell has enrolled, by name. As with ``Invitations``, a change applies here before it is stored.
+package struct EdgeRegistry: Sendable {
+    static let prefix: String = "edge/"
+    static let maximumCount: Int = 65_536
+
+    package private(set) var records: [String: EdgeRecord] = [:]
+    /// The edge that is not revoked for each account.
+    private var holders: [String: String] = [:]
+
+    /// Reads the entries with ``prefix``.
+    init(_ entries: [ConfigurationEntry] = []) throws(JoinFailure) {
+        for entry in entries {
+            guard let record = EdgeRecord(json: entry.value) else {
+                throw JoinFailure("the stored entry \(entry.key) is malformed")
+            }
+            put(record, as: String(entry.key.dropFirst(Self.prefix.count)))
+        }
+    }
+
+    /// Checks that a name and accounts are free, or belong to a key already.
+    func checkRoom(for name: String, accounts: [String], key: String?) throws(JoinFailure) {
+        if let record = records[name], record.revoked == nil, record.key != key {
+            throw JoinFailure("\(name) is enrolled already; to replace it, first run `busbar edge revoke \(name)`")
+        }
+        for account in accounts {
+            guard let holder = holders[account], holder != name else { continue }
+            throw JoinFailure("account \(account) belongs to the edge \(holder); revoke that edge first")
+        }
+        guard records[name] != nil || records.count < Self.maximumCount else {
+            throw JoinFailure("a cell enrolls at most \(Self.maximumCount) edges")
+        }
+    }
+
+    /// Replaces or removes a record.
+    mutating func set(_ record: EdgeRecord?, as name: String) -> ConfigurationChange {
+        put(record, as: name)
+        return ConfigurationChange(key: Self.prefix + name, value: record?.jsonBytes)
+    }
+
+    private mutating func put(_ record: EdgeRecord?, as name: String) {
+        for account in records[name]?.accounts ?? [] where holders[account] == name { holders[account] = nil }
+        records[name] = record
+        for account in record?.accounts ?? [] where record?.revoked == nil { holders[account] = name }
+    }
+}

@@ -1,0 +1,36 @@
+import NodeSettings
+import NodeSupport
+import SansIO
+import TLS
+
+/// What an edge regularly posts to each cell that it dials.
+struct EdgeReport: JSONRecord, Sendable {
+    struct Response: JSONRecord {
+        /// The digests of the cell's ``RevocationSet``.
+        var revocations: [String]
+        /// Whether an ``EnrollmentRequest`` would bring the edge something new.
+        var hasCredentials: Bool
+    }
+
+    var version: String = Release.version
+    /// The events that wait on the edge for other cells.
+    var backlog: Int
+    /// When its certificate expires, in milliseconds since 1970.
+    var expires: Int64
+    /// The fingerprint of its certificate.
+    var certificate: String
+    /// The ``digest(of:lists:)`` of its CA, roots and list files.
+    var trust: String
+
+    static let path: String = "/peer/v1/edge-report"
+    static let maximumBytes: Int = 4_096
+
+    var isPlausible: Bool { version.utf8.count <= 64 && backlog >= 0 && (0..<1 << 48).contains(expires) }
+
+    static func digest(of authorities: [X509Certificate], lists: [RevocationList]) -> String {
+        let parts =
+            authorities.map(\.fingerprint)
+            + lists.map { "\($0.id) \($0.number) \($0.thisUpdate.seconds) \($0.pem.utf8.count)" }
+        return String(JoinToken.digest(Set(parts).sorted().joined()).prefix(32))
+    }
+}

@@ -1,0 +1,86 @@
+import Cluster
+import EventModel
+import Membership
+import NodeCluster
+import NodeSettings
+import NodeSupport
+import Router
+import SansIO
+import TLS
+import Transport
+
+/// Sends an edge's reports over the connections of its uplinks, and fetches what the responses announce. Belongs to the shard.
+package final class EdgeReporter {
+    /// Nil for an edge with a certificate from an outside CA.
+    package let renewal: CertificateRenewal?
+
+    private let cluster: ClusterNode
+    private let relay: RevocationRelay
+    private var busy: Set<CellIdentity> = []
+    /// The ticks to skip for a cell with which the lists did not converge, because each attempt transfers one.
+    private var pauses: [CellIdentity: Int] = [:]
+    /// The last report, and the certificate store's number of reloads at that time.
+    private var cached: (reloads: UInt64, report: EdgeReport)?
+
+    init(_ cluster: ClusterNode, _ relay: RevocationRelay, renewal: CertificateRenewal?) {
+        (self.cluster, self.relay, self.renewal) = (cluster, relay, renewal)
+    }
+
+    func tick() {
+        let leaders = leaders
+        pauses = pauses.mapValues { $0 - 1 }.filter { $0.value > 0 }
+        renewal?.tick(isConnected: leaders.keys.contains { "\($0)" == renewal?.registrar.cell })
+        for (cell, address) in leaders where busy.insert(cell).inserted {
+            send(to: address, of: cell) { [self] in busy.remove(cell) }
+        }
+    }
+
+    private func send(to address: PeerAddress, of cell: CellIdentity, completion: @escaping () -> Void) {
+        cluster.links.exchange(makeReport().jsonBytes, path: EdgeReport.path, with: address, timeout: .seconds(60)) {
+            [self] in
+            // The uplink reports a broken link, and an earlier release takes no reports.
+            guard let reply = try? $0.get(), reply.status == 200, let response = EdgeReport.Response(json: reply.body)
+            else {
+                return completion()
+            }
+            if let renewal, renewal.isRegistrar(reply.identity) {
+                renewal.reported(to: address, hasCredentials: response.hasCredentials)
+            }
+            guard response.revocations != relay.set.digests, pauses[cell] == nil else { return completion() }
+            relay.synchronize(with: address, over: cluster.links) { [self] problem in
+                if problem != nil { pauses[cell] = 6 }
+                completion()
+            }
+        }
+    }
+
+    /// The address of the uplink to each cell.
+    private var leaders: [CellIdentity: PeerAddress] {
+        cluster.dialled.reduce(into: [:]) { leaders, status in
+            guard status.isUp, let node = status.peer else { return }
+            let cell = CellIdentity(of: node)
+            if leaders[cell] == nil || cluster.follower[cell]?.leader?.identity == node {
+                leaders[cell] = status.address
+            }
+        }
+    }
+
+    private func makeReport() -> EdgeReport {
+        let certificates = cluster.certificates
+        let (reloads, chain) = (certificates.status.reloads, certificates.ownChain)
+        var report =
+            cached.flatMap { $0.reloads == reloads ? $0.report : nil }
+            ?? EdgeReport(
+                backlog: 0,
+                expires: chain.map(\.notAfter.milliseconds).min() ?? 0,
+                certificate: chain.first?.fingerprint ?? "",
+                trust: EdgeReport.digest(
+                    of: chain.dropFirst() + certificates.authorities,
+                    lists: certificates.ownRevocationLists
+                )
+            )
+        cached = (reloads, report)
+        report.backlog = Int(clamping: cluster.router.eventsWaitingForOtherCells.values.reduce(0, +))
+        return report
+    }
+}

@@ -1,0 +1,30 @@
+import NodeSupport
+import SansIO
+import Transport
+
+/// The handler of the enrollment listener, whose clients have no certificate. It serves one path.
+package final class EnrollmentListener: HTTPRequestHandler {
+    package static var limits: HTTPServerConfiguration {
+        var limits = HTTPServerConfiguration()
+        limits.maximumConnections = 1_024
+        limits.maximumBodyBytes = EnrollmentRequest.maximumBytes
+        (limits.maximumClientBufferedBytes, limits.maximumLoopBufferedBytes) = (1 << 20, 16 << 20)
+        limits.idleTimeout = .seconds(10)
+        return limits
+    }
+
+    /// Nil on a standby.
+    private let fleet: () -> FleetNode?
+
+    package init(fleet: @escaping () -> FleetNode?) { self.fleet = fleet }
+
+    package func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
+        guard request.method == "POST", request.target == EnrollmentRequest.path else {
+            return reply.send(HTTPResponse(status: 404))
+        }
+        guard let enrollment = fleet()?.enrollment else {
+            return reply.send(AdminResponse.text(503, fleet()?.enrollmentObstacle ?? "it is not the leader"))
+        }
+        enrollment.answer(request, reply)
+    }
+}

@@ -1,0 +1,159 @@
+import AWSWire
+import Cluster
+import EventModel
+import Logging
+import NIOCore
+import NodeCluster
+import NodeSettings
+import NodeSupport
+import Router
+import SansIO
+import StorePorts
+import TLS
+import Transport
+
+/// A node's part in the fleet of edges: every node relays revocations, an edge reports and renews, and a cell with an edge CA
+/// enrolls. Belongs to the shard.
+package final class FleetNode {
+    package let cluster: ClusterNode
+    package let relay: RevocationRelay
+    package let spreader: RevocationSpreader
+    package let side: SideWork
+    /// Nil unless this node is an edge.
+    package let reporter: EdgeReporter?
+    /// Nil without `enrollment`, and until the registry is loaded.
+    package private(set) var enrollment: EnrollmentService?
+    /// The last report of each edge, by its URI.
+    package private(set) var contacts: [String: EdgeContact] = [:]
+    package private(set) var members: () -> [AdvertisedMember] = { [] }
+
+    private let store: any StorePort
+    /// Failed attempts on these links do not delay the reconnects for events.
+    private let links: PeerLinks
+    private var timer: TimerToken?
+
+    private static let longestInterval: Duration = .seconds(30)
+    /// How long the report of an absent edge stays in memory, in milliseconds.
+    private static let contactRetention: Int64 = 7 * 86_400_000
+
+    package init(_ cluster: ClusterNode, store: any StorePort, proxy: ProxySettings, eventLoop: any EventLoop) throws {
+        let tls = try cluster.certificates.makeContext(
+            role: .client,
+            verification: .required,
+            minimumVersion: .tls13,
+            applicationProtocols: .http2
+        )
+        let (side, uplink) = (SideWork(eventLoop: eventLoop), cluster.configuration.uplink)
+        let selector = uplink == nil ? nil : proxy.forConfiguredServers
+        let links = PeerLinks(
+            eventLoop: eventLoop,
+            tls: tls,
+            settings: .rosters,
+            seed: .random(in: .min ... .max),
+            proxy: selector
+        )
+        (self.cluster, self.store, self.side, self.links) = (cluster, store, side, links)
+        relay = RevocationRelay(certificates: cluster.certificates, store: store, side: side, log: cluster.log)
+        spreader = RevocationSpreader(cluster, relay, links: links)
+        let renewal = uplink?.registrar.map { CertificateRenewal($0, cluster, links: links, side: side) }
+        reporter = uplink == nil ? nil : EdgeReporter(cluster, relay, renewal: renewal)
+        relay.onChange = { [weak self] in
+            self?.cluster.certificatesReloaded()
+            self?.spreader.spread()
+        }
+        cluster.routes[RevocationRelay.path] = relay.answer
+        cluster.routes[EdgeReport.path] = { [weak self] in self?.takeReport($0, $1) }
+        cluster.routes[EnrollmentRequest.path] = EnrollmentListener { [weak self] in self }.handle
+    }
+
+    /// Puts the stored revocations in force. The node must not accept peers before.
+    package func loadRevocations() -> EventLoopFuture<Void> {
+        read(RevocationRelay.prefix).assumeIsolated().flatMapThrowing { [relay] in try relay.load($0) }.nonisolated()
+    }
+
+    /// Begins the regular work. A large registry takes long to decode, so a failover does not wait for it.
+    package func start(members: @escaping () -> [AdvertisedMember], audit: AuditTrail?) -> EventLoopFuture<Void> {
+        self.members = members
+        schedule(after: .seconds(1))
+        guard let settings = cluster.configuration.enrollment else { return side.eventLoop.makeSucceededVoidFuture() }
+        let ids = members().map(\.id)
+        return read(EdgeRegistry.prefix).and(read(Invitations.Kind.edge.prefix)).assumeIsolated().map {
+            [self] edges, tokens in
+            side.run {
+                Result { (try EdgeRegistry(edges), Invitations(tokens, members: ids, kind: .edge)) }
+            } then: { [self] result in
+                do {
+                    let (registry, invitations) = try result.get()
+                    enrollment = EnrollmentService(
+                        settings,
+                        cluster,
+                        relay,
+                        registry: registry,
+                        invitations: invitations,
+                        store: store,
+                        side: side
+                    )
+                    enrollment?.audit = audit
+                    enrollment?.refresh()
+                } catch {
+                    cluster.log.error("the enrolled edges cannot be read", metadata: ["error": "\(error)"])
+                }
+            }
+        }.nonisolated()
+    }
+
+    package func stop() {
+        if let timer { cluster.router.clock.cancel(timer) }
+        _ = links.close(within: .zero)
+    }
+
+    private func read(_ prefix: String) -> EventLoopFuture<[ConfigurationEntry]> {
+        let entries = side.eventLoop.makePromise(of: [ConfigurationEntry].self)
+        store.configuration(prefix: prefix) { entries.completeWith($0.mapError { $0 }) }
+        return entries.futureResult
+    }
+
+    private func schedule(after delay: Duration) {
+        timer = cluster.router.clock.schedule(after: delay) { [weak self] in self?.tick() }
+    }
+
+    private func tick() {
+        schedule(after: min(cluster.configuration.peers.reloadInterval, Self.longestInterval))
+        reporter?.tick()
+        spreader.tick()
+        // A failed write is repeated here, and the doctor reports it meanwhile.
+        if relay.isUnsaved { relay.update({ _ in }, completion: { _ in }) }
+        enrollment?.refresh()
+        enrollment?.maintain(contacts: contacts)
+        let oldest = cluster.router.clock.wall.milliseconds - Self.contactRetention
+        for (uri, contact) in contacts where contact.time < oldest { contacts[uri] = nil }
+    }
+
+    private func takeReport(_ request: HTTPRequest, _ reply: any HTTPReply) {
+        guard let certificate = request.connection.clientIdentity,
+            let node = NodeIdentity(certificate, trustDomain: cluster.configuration.trustDomain),
+            request.body.count <= EdgeReport.maximumBytes, let report = EdgeReport(json: request.body),
+            report.isPlausible
+        else { return reply.send(HTTPResponse(status: 400)) }
+        if contacts.count < EdgeRegistry.maximumCount || contacts[node.uri] != nil {
+            let now = cluster.router.clock.wall.milliseconds
+            contacts[node.uri] = EdgeContact(
+                time: now,
+                version: report.version,
+                backlog: report.backlog,
+                expires: report.expires
+            )
+        }
+        // Without enrollment, the request of an enrolled edge fails, so that it can tell its operator why.
+        let hasCredentials = enrollment?.hasCredentials(for: node, report) ?? (cluster.configuration.enrollment == nil)
+        let response = EdgeReport.Response(revocations: relay.set.digests, hasCredentials: hasCredentials)
+        reply.send(HTTPResponse(status: 200, body: response.jsonBytes))
+    }
+
+    /// Why ``enrollment`` is nil.
+    package var enrollmentObstacle: String {
+        cluster.configuration.enrollment == nil
+            ? "the configuration of \(cluster.identity.node) has no `enrollment` (docs/operations/edge-enrollment.md)"
+            : "\(cluster.identity.node) has not loaded its edges; if this lasts, see its log"
+    }
+}

@@ -1,0 +1,19 @@
+import NodeSettings
+import NodeSupport
+
+/// An edge's request for a certificate, at the enrollment listener or over its uplink.
+///
+/// The response has status 200 and `EdgeCredentials`, or otherwise is as for a ``JoinRequest``.
+struct EnrollmentRequest: JSONRecord, Sendable {
+    /// PEM text, which proves that the edge has the key.
+    var signingRequest: String
+    /// For the first certificate.
+    var token: String?
+    /// For a renewal: the present certificate as PEM text, which may have expired.
+    var certificate: String?
+
+    static let path: String = "/peer/v1/enroll"
+    static let maximumBytes: Int = 128 << 10
+}
+
+extension EdgeCredentials: JSONRecord {}

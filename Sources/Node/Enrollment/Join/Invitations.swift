@@ -1,0 +1,167 @@
+import EventModel
+import Foundation
+import NodeSettings
+import SansIO
+import StorePorts
+
+/// An invitation as the cell stores it. It contains no secret.
+package struct Invitation: Codable, Equatable, Sendable {
+    package struct Use: Codable, Equatable, Sendable {
+        package var node: String
+        package var address: String
+        var claimDigest: String
+        /// Whether the node was added, or has used a later invitation. A node that is removed must not be added again.
+        var isClosed: Bool = false
+    }
+
+    package var tokenDigest: String
+    /// Milliseconds since 1970.
+    package var expires: Int64
+    /// The ids of the members when it was issued. A cell that is restored from a backup has none of them.
+    package var issuers: [UInt64]
+    /// The admin user who asked for it.
+    package var invitedBy: String?
+    /// The only node that may use it; nil for any.
+    package var node: String?
+    var use: Use?
+    /// True if an operator has revoked it before its use.
+    var isRevoked: Bool?
+
+    package init(
+        tokenDigest: String,
+        expires: Int64,
+        issuers: [UInt64],
+        invitedBy: String? = nil,
+        node: String? = nil,
+        use: Use? = nil,
+        isRevoked: Bool? = nil
+    ) {
+        (self.tokenDigest, self.expires, self.issuers) = (tokenDigest, expires, issuers)
+        (self.invitedBy, self.node, self.use) = (invitedBy, node, use)
+        self.isRevoked = isRevoked
+    }
+}
+
+/// The invitations of a cell, as its leader knows them.
+///
+/// A change applies here at once, so that of two concurrent uses only the first succeeds. The caller responds only when the returned
+/// changes are replicated.
+package struct Invitations {
+    /// Each kind has its own entries, so that a token of one is unknown to the other.
+    package struct Kind {
+        let prefix: String
+        let maximumCount: Int
+        let command: String
+
+        static let member: Kind = Kind(
+            prefix: Invitations.prefix,
+            maximumCount: Invitations.maximumCount,
+            command: "cell invite"
+        )
+        static let edge: Kind = Kind(prefix: "edge-invitation/", maximumCount: 10_000, command: "edge invite")
+    }
+
+    package static let prefix: String = "invitation/"
+    static let maximumCount: Int = 100
+    /// How long after the token's expiry the leader still adds the node that has used it.
+    static let grace: Duration = .seconds(3_600)
+
+    private let kind: Kind
+    private var all: [String: Invitation] = [:]
+    /// The ids of entries that the next change deletes.
+    private var void: [String] = []
+
+    /// Reads the entries with the prefix of a kind. `members` are the ids of the present members.
+    package init(_ entries: [ConfigurationEntry], members: [UInt64], kind: Kind = .member) {
+        self.kind = kind
+        for entry in entries {
+            let id = String(entry.key.dropFirst(kind.prefix.count))
+            let invitation = try? JSONDecoder().decode(Invitation.self, from: Data(entry.value))
+            if invitation?.issuers.contains(where: members.contains) == true {
+                all[id] = invitation
+            } else {
+                void.append(id)
+            }
+        }
+    }
+
+    package subscript(id: String) -> Invitation? { all[id] }
+
+    /// Adds an invitation, and forgets those that have no effect any more.
+    package mutating func add(_ invitation: Invitation, id: String, now: Timestamp) throws -> [ConfigurationChange] {
+        let awaited = Set(pending(now: now).map(\.id))
+        let over = all.filter { $0.value.expires <= now.milliseconds && !awaited.contains($0.key) }.keys.sorted()
+        guard all.count - over.count < kind.maximumCount else {
+            throw JoinFailure("the cell has \(kind.maximumCount) invitations; wait until some have expired")
+        }
+        for id in over { all[id] = nil }
+        let deletions = (void + over).map { ConfigurationChange(key: kind.prefix + $0, value: nil) }
+        void = []
+        all[id] = invitation
+        return deletions + (try changes(of: [id]))
+    }
+
+    /// Checks that a node may use a token, and returns the id of the invitation.
+    package func check(_ request: JoinRequest, from node: String, now: Timestamp) throws(JoinFailure) -> String {
+        let token = try JoinToken(text: request.token)
+        let advice = "`busbar \(kind.command)` prints a new one"
+        let expired = JoinFailure("the token has expired; \(advice)")
+        guard let invitation = all[token.id] else {
+            if token.expires <= now.milliseconds { throw expired }
+            throw JoinFailure("the token is unknown: it was altered, or the cell was restored since; \(advice)")
+        }
+        // Digests are compared, so the time taken reveals nothing about a secret.
+        guard JoinToken.digest(request.token) == invitation.tokenDigest else {
+            throw JoinFailure("the token was altered; copy it again")
+        }
+        guard invitation.isRevoked != true else { throw JoinFailure("the token was revoked; \(advice)") }
+        if let use = invitation.use,
+            use.isClosed || use.node != node || use.claimDigest != JoinToken.digest(request.claim)
+        {
+            throw JoinFailure("the token was already used by \(use.node); \(advice)")
+        }
+        guard now.milliseconds < invitation.expires else { throw expired }
+        if let invited = invitation.node, invited != node {
+            throw JoinFailure("the token is for \(invited), but the certificate is that of \(node)")
+        }
+        return token.id
+    }
+
+    /// Spends a token. It replaces earlier invitations that the node has used.
+    package mutating func redeem(_ request: JoinRequest, from node: String, at address: String, now: Timestamp) throws
+        -> [ConfigurationChange]
+    {
+        let id = try check(request, from: node, now: now)
+        let earlier = try close(for: node).filter { $0.key != kind.prefix + id }
+        all[id]?.use = Invitation.Use(node: node, address: address, claimDigest: JoinToken.digest(request.claim))
+        return earlier + (try changes(of: [id]))
+    }
+
+    /// Revokes the unused tokens for a node, with one change each. A repetition returns them again, in case a write has failed.
+    package mutating func revoke(for node: String, now: Timestamp) throws -> [ConfigurationChange] {
+        let ids = all.filter { $1.node == node && $1.use == nil && now.milliseconds < $1.expires }.keys.sorted()
+        for id in ids { all[id]?.isRevoked = true }
+        return try changes(of: ids)
+    }
+
+    /// Stops waiting for a node.
+    package mutating func close(for node: String) throws -> [ConfigurationChange] {
+        let ids = all.filter { $0.value.use?.node == node && $0.value.use?.isClosed == false }.keys.sorted()
+        for id in ids { all[id]?.use?.isClosed = true }
+        return try changes(of: ids)
+    }
+
+    /// The nodes that have used a token, and are not added yet.
+    package func pending(now: Timestamp) -> [(id: String, use: Invitation.Use)] {
+        all.compactMap { id, invitation -> (id: String, use: Invitation.Use)? in
+            guard let use = invitation.use, !use.isClosed,
+                now < Timestamp(milliseconds: invitation.expires) + Self.grace
+            else { return nil }
+            return (id, use)
+        }.sorted { $0.id < $1.id }
+    }
+
+    private func changes(of ids: [String]) throws -> [ConfigurationChange] {
+        try ids.map { ConfigurationChange(key: kind.prefix + $0, value: [UInt8](try JSONEncoder().encode(all[$0]))) }
+    }
+}

@@ -1,0 +1,115 @@
+import NodeSettings
+import SansIO
+import TLS
+
+/// A revocation list of an edge CA, with the certificate of that CA. Any node can verify it, so any node may pass it on.
+package struct EdgeRevocations: Sendable {
+    /// Both as PEM text, as they are sent and stored.
+    let text: String
+    let digest: String
+    let issuer: X509Certificate
+    let issuerKey: String
+    let list: RevocationList
+    let serials: Set<EdgeSerial>
+    package let keys: Set<String>
+
+    static let maximumBytes: Int = 2 << 20
+
+    /// Parses the text, and verifies the signature of the list.
+    init(_ pem: String) throws {
+        guard pem.utf8.count <= Self.maximumBytes else {
+            throw JoinFailure("the revocation list exceeds \(Self.maximumBytes >> 20) MB; replace the edge CA")
+        }
+        issuer = try X509Certificate.parse(pem, name: "an edge CA")[0]
+        list = try RevocationList.parse(pem, name: "the list of an edge CA")[0]
+        let parsed = list.serials.map(EdgeSerial.init)
+        guard issuer.isAuthority, !issuer.permittedNames.uriHosts.isEmpty, !parsed.contains(nil),
+            (1..<Int64.max).contains(list.number), list.isSigned(by: issuer)
+        else { throw JoinFailure("the list of \(list.issuer) is not signed by an edge CA") }
+        text = issuer.pem + list.pem
+        digest = Hexadecimal.text(OpenSSLDigest.sha256(Array(text.utf8)).prefix(16))
+        issuerKey = EdgeSerial.keyID(issuer.publicKeyDER)
+        serials = Set(parsed.compactMap { $0 })
+        keys = Set(serials.map(\.key))
+    }
+
+    func precedes(_ other: EdgeRevocations) -> Bool { (list.number, digest) < (other.list.number, other.digest) }
+
+    /// Whether this is a later list of the same CA that takes no revocation back.
+    func replaces(_ other: EdgeRevocations) -> Bool {
+        let time = list.thisUpdate
+        return issuerKey == other.issuerKey && other.precedes(self)
+            && other.serials.allSatisfy { serials.contains($0) || $0.isObsolete(at: time) }
+    }
+}
+
+/// The lists of all edge CAs that a node knows.
+///
+/// A CA normally has one. A cell that was restored from a backup may sign one that lacks revocations. Nodes then keep and pass on
+/// both, until that cell has received the other one and signed their union.
+package struct RevocationSet: Sendable {
+    /// In the order of their arrival.
+    package private(set) var lists: [EdgeRevocations] = []
+
+    private static let maximumVersions: Int = 4
+    private static let maximumLists: Int = 256
+    private static let validity: Duration = .seconds(30 * 86_400)
+    private static let refresh: Duration = .seconds(7 * 86_400)
+    /// A node whose clock is behind must not see a list from the future, with which it would refuse every edge.
+    private static let backdating: Duration = .seconds(-3_600)
+
+    var digests: [String] { lists.map(\.digest).sorted() }
+
+    /// OpenSSL uses one list for each CA. It is the one that came first, so that no revoked edge is accepted again.
+    package var inForce: [RevocationList] {
+        var seen: Set<String> = []
+        return lists.filter { seen.insert($0.issuerKey).inserted }.map(\.list)
+    }
+
+    /// Adds a list that is trusted, unless it is outdated or there is no room.
+    mutating func insert(_ new: EdgeRevocations) {
+        guard !lists.contains(where: { $0.digest == new.digest || $0.replaces(new) }) else { return }
+        var kept = lists.filter { !new.replaces($0) }
+        guard kept.count < Self.maximumLists,
+            kept.count(where: { $0.issuerKey == new.issuerKey }) < Self.maximumVersions
+        else { return }
+        kept.insert(new, at: lists.firstIndex(where: new.replaces) ?? kept.count)
+        lists = kept
+    }
+
+    /// Adds a list from another node.
+    mutating func receive(_ text: String, roots: [X509Certificate], now: Timestamp) throws {
+        let new = try EdgeRevocations(text)
+        // A CA further down could take the name of another one, and displace its list.
+        guard roots.contains(where: new.issuer.isSigned) else {
+            throw JoinFailure("no root of this node has signed \(new.issuer.subject)")
+        }
+        guard new.list.thisUpdate <= now else {
+            throw JoinFailure("the list of \(new.issuer.subject) is not valid yet; check the clocks")
+        }
+        insert(new)
+    }
+
+    /// Signs a new list if there is something to add or to merge, or if the present one is due.
+    mutating func sign(
+        adding added: [EdgeSerial],
+        by issuer: CertificateIssuer,
+        roots: [X509Certificate],
+        now: Timestamp
+    )
+        throws
+    {
+        let key = EdgeSerial.keyID(issuer.certificate.publicKeyDER)
+        let own = lists.filter { $0.issuerKey == key }
+        if own.count == 1, own[0].serials.isSuperset(of: added), roots.contains(where: own[0].issuer.isSigned),
+            (.zero..<Self.refresh).contains(now - own[0].list.thisUpdate)
+        {
+            return
+        }
+        let start = own.map(\.list.thisUpdate).filter { $0 <= now }.reduce(now + Self.backdating, max)
+        let serials = own.reduce(Set(added)) { $0.union($1.serials) }.filter { !$0.isObsolete(at: start) }
+        let number = (own.map(\.list.number).max() ?? 0) + 1
+        let list = try issuer.revoke(serials.map(\.bytes), number: number, validity: start...(now + Self.validity))
+        lists = lists.filter { $0.issuerKey != key } + [try EdgeRevocations(issuer.certificate.pem + list)]
+    }
+}

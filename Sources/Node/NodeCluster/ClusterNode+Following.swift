@@ -1,0 +1,70 @@
+import Cluster
+import EventModel
+import Logging
+import Membership
+import NodeSettings
+import Router
+import SansIO
+import Transport
+
+/// Following the leaders of other cells.
+extension ClusterNode {
+    /// Follows the cells that the configuration names, beginning with what the cache remembers of them.
+    func startFollowing() {
+        follower.onChange = { [weak self] in self?.cellChanged($0, from: $1) }
+        forwarder.mayBeAway = { [weak self] in self?.mayBeAway($0) ?? true }
+        follower.use(seeds: seeds, remembering: cache.load())
+        cache.save(follower.cells)
+    }
+
+    private func mayBeAway(_ account: AccountID) -> Bool {
+        if keeper != nil, !dialled.contains(where: \.isUp) { return true }
+        guard let driver = gossip?.driver else { return false }
+        return driver.members.contains { $0.state != .ejected && $0.description.accounts.contains(account) }
+            || driver.edgeViews.contains { $0.accounts.contains(account) }
+    }
+
+    /// All addresses of other nodes in the configuration.
+    var seeds: [PeerAddress] {
+        let open = (uplinkSeeds + (configuration.gossip?.seeds ?? [])).map { PeerAddress(endpoint: $0, uri: nil) }
+        return open + configuredCells.flatMap(\.nodes).map { PeerAddress(endpoint: $0.endpoint, uri: $0.identity.uri) }
+    }
+
+    private func cellChanged(_ identity: CellIdentity, from former: RemoteCell?) {
+        let cell = follower[identity]
+        if let cell, let leader = cell.leader, leader != former?.leader {
+            let metadata: Logger.Metadata = ["peer": "\(leader.identity)", "address": "\(leader.endpoint)"]
+            log.notice("following the leader of another cell", metadata: metadata)
+            let aliases = (cell.seeds + cell.members).filter { $0.identity == leader.identity }
+            links.reconnectSoon(to: Set(aliases.map(\.endpoint) + [leader.endpoint]))
+            gossip?.driver.meet(leader.identity, at: leader.endpoint)
+            // Gossip and uplinks report their own accounts.
+            let configured = configuredCells.filter { $0.nodes.contains { CellIdentity(of: $0.identity) == identity } }
+            router.retryForwards(to: configured.flatMap(\.accounts))
+        }
+        forwarder.cellChanged(identity)
+        keeper?.follow(follower.cells)
+        if cell?.members != former?.members || cell?.seeds != former?.seeds { cache.save(follower.cells) }
+    }
+}
+
+extension PeerLinkSettings {
+    /// For a ``CellFollower``, which paces its own attempts, and limits its own addresses.
+    package static var rosters: PeerLinkSettings {
+        var settings = PeerLinkSettings()
+        settings.reconnectCap = settings.reconnectBase
+        // A lone node is not asked again for minutes.
+        settings.idleTimeout = .seconds(2)
+        settings.maximumPeers = 16_384
+        settings.sweepInterval = .milliseconds(500)
+        return settings
+    }
+}
+
+extension RemoteCell {
+    /// The cell in `GET /cluster`.
+    package var view: ClusterView.Remote {
+        let all = members.map { ClusterView.Remote.Member(node: $0.identity.uri, address: $0.endpoint.description) }
+        return .init(cell: identity.description, leader: leader?.identity.uri, members: all)
+    }
+}

@@ -1,0 +1,55 @@
+import Cluster
+import EventModel
+import Membership
+import NodeSettings
+import ServiceKit
+
+extension ClusterNode {
+    /// Another cell that hosts an account. One that is down counts, because it still has the data.
+    package func otherCell(hosting account: AccountID) -> String? {
+        [cell(hosting: account), gossip?.driver.host(of: account)?.entry.cell].compactMap { $0 }
+            .first { $0 != CellIdentity(of: identity) }?.cell
+    }
+
+    /// The node of another cell that accepts connections.
+    package func node(ofCell name: String) -> Result<PeerNode, MoveFault> {
+        guard name != identity.cell else { return .failure(MoveFault("\(name) is this cell")) }
+        var nodes = dialledAccounts.hostingNodes
+        nodes += configuredCells.flatMap(\.nodes).map { PeerNode(identity: $0.identity, endpoint: $0.endpoint) }
+        for member in gossip?.driver.members ?? [] where [.alive, .suspect].contains(member.state) {
+            nodes.append(PeerNode(identity: member.identity, endpoint: member.description.peer))
+        }
+        nodes.removeAll { !$0.identity.isNode(of: name) }
+        guard let node = nodes.last else {
+            let text = "no node of cell \(name) is known that accepts connections; `busbar cluster members` shows them"
+            return .failure(MoveFault(text))
+        }
+        guard Set(nodes.map { CellIdentity(of: $0.identity) }).count == 1 else {
+            let names = Set(nodes.map { CellIdentity(of: $0.identity).description }).sorted()
+            return .failure(MoveFault("several cells have the name \(name): \(names.joined(separator: " and "))"))
+        }
+        return .success(follower[CellIdentity(of: node.identity)]?.leader ?? node)
+    }
+
+    /// What an operator has to do after a move to the named cell: without a relay, edges reach only the cells that they dial.
+    package func advice(afterMoveTo cell: String) -> [String] {
+        let attached = Set(uplinks.nodes.map(\.node))
+        let missing = (gossip?.driver.edgeViews ?? []).filter { edge in
+            attached.contains(edge.identity) && !edge.sponsors.contains { $0.isNode(of: cell) }
+        }
+        guard !missing.isEmpty, !tunnels.relay.settings.isEnabled else { return [] }
+        let names = missing.prefix(8).map(\.identity.node).joined(separator: ", ")
+        let more = missing.count > 8 ? " and \(missing.count - 8) more" : ""
+        return [
+            "These edges dial this cell, and are not known to dial cell \(cell): \(names)\(more). Events between them and the "
+                + "account wait until `uplink.seeds` of the edge names a node of cell \(cell), or this cell sets `relay.enabled`."
+        ]
+    }
+}
+
+extension NodeIdentity {
+    /// Whether the node belongs to the cell that an operator has named, with or without the authority.
+    fileprivate func isNode(of name: String) -> Bool {
+        cell == name || CellIdentity(of: self).description == name
+    }
+}

@@ -1,0 +1,381 @@
+import Assembly
+import Cluster
+import Delivery
+import EventModel
+import Gateway
+import Logging
+import Membership
+import NIOCore
+import NodeSettings
+import NodeSupport
+import PeerProtocol
+import Queues
+import Router
+import SansIO
+import TLS
+import Transport
+
+/// The part of a node in the cluster: it sends events to remote cells and receives theirs, on the shard of the node.
+///
+/// It is created and used only on that event loop.
+package final class ClusterNode {
+    package let configuration: NodeConfiguration.Cluster
+    package let certificates: CertificateStore
+    package let links: PeerLinks
+    package let forwarder: PeerForwarder
+    /// The uplinks from edges to this node.
+    package let uplinks: UplinkRegistry
+    package let receiver: PeerReceiver
+    package let follower: CellFollower
+    package let tunnels: TunnelNode
+    /// Accepts the channels of gateways.
+    private(set) lazy var gateways: GatewayHost = GatewayHost(
+        trustDomain: configuration.trustDomain,
+        acceptsGateways: configuration.peers.acceptsGateways,
+        clock: router.clock
+    )
+    /// Keeps what the follower learns across restarts.
+    let cache: RemoteCellCache
+    /// Further handlers for the requests of other nodes, by path.
+    package var routes: [String: (HTTPRequest, any HTTPReply) -> Void] = [:]
+    /// The follower's requests stay open, so they have links that can close without waiting for them.
+    private let rosterLinks: PeerLinks
+    /// The part of the node in gossip; nil until the socket is open, and without gossip.
+    package private(set) var gossip: GossipNode?
+
+    package let identity: NodeIdentity
+    package let router: EventRouter
+    /// The wall clock, for gossip.
+    private let clock: any ClockPort
+    package let log: Logger
+    private var clockWatch: ClockWatch?
+    private let learned: GossipDirectory
+    private let cells: StaticDirectory
+    /// The cells that are known without gossip, as the last reload has left them.
+    package private(set) var configuredCells: [NodeConfiguration.Cell]
+    /// The accounts of the cells that this node dials, if it is an edge.
+    package let dialledAccounts: UplinkRoutes
+    private(set) var keeper: UplinkKeeper?
+    private(set) var uplinkSeeds: [NodeEndpoint]
+    /// The claim that this node announces in gossip if it is an edge.
+    private var claim: EdgeClaim?
+    /// Announces the edges whose uplinks end here.
+    private var sponsor: EdgeSponsor?
+    private var random: SeededGenerator
+
+    /// Creates the drivers; nothing is sent before ``start()``.
+    ///
+    /// - Throws: the error of the TLS stack about the certificates.
+    package init(
+        _ ports: ClusterPorts,
+        router: EventRouter,
+        peers: AssembledNode.Peers,
+        cache: RemoteCellCache,
+        clock: any ClockPort,
+        log: Logger
+    ) throws {
+        (configuration, certificates, identity) = (ports.configuration, ports.certificates, ports.identity)
+        (links, rosterLinks) = (ports.links, ports.rosterLinks)
+        (cells, dialledAccounts, learned) = (ports.configured, ports.dialled, ports.learned)
+        (forwarder, receiver, uplinks) = (peers.forwarder, peers.receiver, peers.uplinks)
+        (self.router, self.cache, self.clock, self.log) = (router, cache, clock, log)
+        random = SeededGenerator(seed: .random(in: .min ... .max))
+        follower = CellFollower(
+            own: CellIdentity(of: identity),
+            trustDomain: configuration.trustDomain,
+            links: rosterLinks,
+            clock: router.clock,
+            seed: random.next()
+        )
+        uplinkSeeds = configuration.uplink?.seeds ?? []
+        configuredCells = configuration.cells
+        forwarder.follower = follower
+        tunnels = try .make(identity, forwarder, router, certificates, ports.tls)
+        observeUplinks()
+        try makeKeeper()
+    }
+
+    private func observeUplinks() {
+        uplinks.onChange = { [weak self, log, router] change in
+            switch change {
+            case .up(let node, let accounts):
+                router.retryForwards(to: accounts)
+                let names = Self.some(accounts)
+                log.notice("an uplink ends here", metadata: ["peer": "\(node)", "newAccounts": "\(names)"])
+            case .presented(let node, let presence): self?.sponsor?.present(node, presence)
+            case .down(let node):
+                self?.sponsor?.withdraw(node)
+                log.warning("an uplink that ended here is gone", metadata: ["peer": "\(node)"])
+            }
+        }
+    }
+
+    /// The first accounts of a list, and the number of the others.
+    private static func some(_ accounts: [AccountID]) -> String {
+        let names = accounts.prefix(8).map(\.description).joined(separator: " ")
+        return accounts.count > 8 ? "\(names) and \(accounts.count - 8) more" : names
+    }
+
+    private func makeKeeper() throws {
+        guard let uplink = configuration.uplink else { return }
+        let keeper = UplinkKeeper(
+            to: uplink.seeds.map { PeerAddress(endpoint: $0, uri: nil) },
+            trustDomain: configuration.trustDomain,
+            links: links,
+            clock: router.clock,
+            seed: random.next(),
+            handler: receiver,
+            routes: dialledAccounts,
+            accounts: { [router] in router.catalog.state.accounts.sorted() }
+        )
+        keeper.onHosted = { [log, router] accounts in
+            router.retryForwards(to: accounts)
+            log.notice("a dialled cell hosts accounts", metadata: ["newAccounts": "\(Self.some(accounts))"])
+        }
+        keeper.onChange = { [weak self, log] change in
+            switch change {
+            case .up(let address):
+                // The uplink is up again, and so are all cells that are reached through it.
+                if let self {
+                    self.links.reconnectSoon()
+                    self.follower.refresh(address.endpoint)
+                    self.router.retryForwards(to: self.knownAccounts)
+                }
+                log.notice("the uplink is up", metadata: ["address": "\(address.endpoint)"])
+            case .down(let address, let reason):
+                self?.follower.refresh(address.endpoint)
+                log.warning(
+                    "the uplink is down",
+                    metadata: ["address": "\(address.endpoint)", "reason": "\(reason)"]
+                )
+            }
+        }
+        self.keeper = keeper
+        tunnels.use(keeper)
+        // A node that takes part in gossip announces itself.
+        guard configuration.gossip == nil else { return }
+        let claim = try EdgeClaim(
+            identity,
+            trustDomain: configuration.trustDomain,
+            certificates: certificates,
+            clock: clock,
+            seed: random.next(),
+            log: log
+        )
+        claim.greet(with: keeper) { [router] in router.catalog.state.accounts.sorted() }
+        self.claim = claim
+    }
+
+    package func start() {
+        tunnels.relay.settings = configuration.relay
+        keeper?.start()
+        startFollowing()
+        clockWatch = watchClocks()
+    }
+
+    /// Takes part in gossip through an open socket.
+    ///
+    /// - Throws: what is wrong with the certificate, the key ring or the node's description of itself.
+    package func startGossip(_ settings: NodeConfiguration.Gossip, through socket: UDPPort, peerPort: Int?) throws {
+        let gossip = try GossipNode(
+            GossipNode.Place(identity: identity, cluster: configuration, settings: settings, peerPort: peerPort),
+            socket: socket,
+            links: links,
+            certificates: certificates,
+            clock: clock,
+            seed: random.next(),
+            log: log
+        )
+        gossip.accounts = router.catalog.state.accounts.sorted()
+        gossip.pressure = { [receiver] in receiver.pressure }
+        gossip.onReturn = { [weak self] in self?.isBack($0) }
+        gossip.onRoute = { [router] in router.retryForwards(to: $0) }
+        learned.gossip = gossip
+        tunnels.locateSponsors { [weak gossip] in gossip?.driver.endpoint(of: $0) }
+        self.gossip = gossip
+        gossip.start()
+        let sponsor = EdgeSponsor(gossip.driver, clock: router.clock)
+        sponsor.onRefusal = { [log] node in
+            // Events still reach the edge through its uplink.
+            let text = "what an edge says of itself is not believed, so other cells do not hear of it"
+            log.warning("\(text)", metadata: ["peer": "\(node)"])
+        }
+        sponsor.onHeldClaim = { [uplinks] node, held in uplinks.tell(node, held: held) }
+        for (node, presence) in uplinks.presences { sponsor.present(node, presence) }
+        self.sponsor = sponsor
+    }
+
+    /// Handles a node that can be reached again according to gossip, at its announced address or at a configured one.
+    private func isBack(_ member: Member) {
+        var endpoints: Set = [member.description.peer]
+        for account in member.description.accounts {
+            for node in cells.route(to: account)?.nodes ?? [] where node.identity == member.identity {
+                endpoints.insert(node.endpoint)
+            }
+        }
+        links.reconnectSoon(to: endpoints)
+        endpoints.sorted().forEach(follower.refresh)
+    }
+
+    /// The request handler of the peer listener on this event loop.
+    package func peerHandler() -> any HTTPRequestHandler {
+        PeerChannelHandler(
+            paths: [PeerPath.uplink],
+            acceptor: uplinks,
+            otherwise: PeerChannelHandler(
+                paths: [GatewayProtocol.channelPath],
+                acceptor: gateways,
+                otherwise: PeerEndpoints(cluster: self),
+                clock: clock
+            ),
+            clock: clock
+        )
+    }
+
+    package func accountsChanged() {
+        gossip?.accounts = router.catalog.state.accounts.sorted()
+        keeper?.announce()
+        uplinks.announce()
+        tunnels.announce()
+    }
+
+    package func certificatesReloaded() {
+        gossip?.certificatesReloaded()
+        claim?.certificatesReloaded()
+    }
+
+    /// Replaces the cells that are known without gossip. Events that wait for an account with another route are retried.
+    package func use(_ cells: [NodeConfiguration.Cell]) {
+        var changed = configuration
+        changed.cells = cells
+        configuredCells = cells
+        let former = self.cells.routes
+        self.cells.routes = changed.routes
+        follower.use(seeds: seeds)
+        router.retryForwards(to: changed.routes.filter { former[$0.key] != $0.value }.keys.sorted())
+    }
+
+    /// Replaces the addresses that this edge dials.
+    package func dial(_ seeds: [NodeEndpoint]) {
+        keeper?.use(seeds.map { PeerAddress(endpoint: $0, uri: nil) })
+        uplinkSeeds = seeds
+        follower.use(seeds: self.seeds)
+    }
+
+    /// Tells the other nodes that this node leaves; completes when they know, or after a short time.
+    package func leave(completion: @escaping () -> Void) {
+        guard let gossip else { return completion() }
+        gossip.leave(completion: completion)
+    }
+
+    package func stop(within limit: Duration) -> EventLoopFuture<Void> {
+        tunnels.stop()
+        keeper?.stop()
+        gossip?.stop()
+        follower.onChange = { _, _ in }
+        return links.close(within: limit).and(rosterLinks.close(within: .zero)).map { _ in }
+    }
+}
+
+extension ClusterNode {
+    /// The addresses to which this node, if it is an edge, holds uplinks.
+    package var dialled: [UplinkKeeper.Status] { keeper?.states ?? [] }
+
+    var dialledClocks: [NodeIdentity: ClockSample] { keeper?.clocks ?? [:] }
+}
+
+extension ClusterNode: AccountLinks {
+    package var ownCell: String? { identity.cell }
+
+    package var knownAccounts: [AccountID] {
+        var accounts = router.catalog.state.accounts
+        accounts.formUnion(cells.routes.keys)
+        accounts.formUnion(dialledAccounts.accounts)
+        accounts.formUnion(tunnels.accounts)
+        for (_, hosted) in uplinks.nodes { accounts.formUnion(hosted) }
+        accounts.formUnion(gossip?.directoryAccounts ?? [])
+        return accounts.sorted()
+    }
+
+    /// The remote cell that receives the events of an account.
+    package func cell(hosting account: AccountID) -> CellIdentity? {
+        uplinks.cell(hosting: account) ?? (configuredOrDialled(account) ?? gossip?.route(to: account))?.cell
+            ?? tunnels.status(of: account).map { CellIdentity(of: $0.peer) }
+    }
+
+    func configuredOrDialled(_ account: AccountID) -> AccountRoute? {
+        cells.route(to: account) ?? dialledAccounts.route(to: account)
+    }
+
+    package func link(to account: AccountID) -> AccountLink {
+        if router.catalog.state.accounts.contains(account) { return .local }
+        if let cell = uplinks.cell(hosting: account) {
+            return .remote(cell: cell.cell, nodes: uplinks.nodes(of: cell).map { "\($0.node) through its uplink" })
+        }
+        if let route = configuredOrDialled(account) {
+            return .remote(cell: route.cell.cell, nodes: route.nodes.map { "\($0.identity.node) \($0.endpoint)" })
+        }
+        return tunnels.status(of: account)?.link ?? gossip?.link(to: account) ?? .unknown
+    }
+}
+
+/// Answers the requests of other nodes that do not open channels.
+private final class PeerEndpoints: HTTPRequestHandler {
+    private let cluster: ClusterNode
+
+    init(cluster: ClusterNode) {
+        self.cluster = cluster
+    }
+
+    func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
+        // A member of a cell serves this path before the request gets here.
+        if request.target == PeerPath.roster { return reply.send(HTTPResponse(status: 204)) }
+        if let handler = cluster.routes[request.target] { return handler(request, reply) }
+        if request.target == GatewayProtocol.preflightPath { return cluster.gateways.handle(request, reply) }
+        if let gossip = cluster.gossip, gossip.answer(request, reply) { return }
+        cluster.receiver.handle(request, reply)
+    }
+}
+
+extension NodeConfiguration.Cluster {
+    var routes: [AccountID: AccountRoute] {
+        var routes: [AccountID: AccountRoute] = [:]
+        for cell in cells {
+            guard let name = cell.nodes.first.map({ CellIdentity(of: $0.identity) }) else { continue }
+            let nodes = cell.nodes.map { PeerNode(identity: $0.identity, endpoint: $0.endpoint) }
+            for account in cell.accounts { routes[account] = AccountRoute(cell: name, nodes: nodes) }
+        }
+        return routes
+    }
+
+    var forwarderSettings: ForwarderSettings {
+        var settings = ForwarderSettings(trustDomain: trustDomain)
+        settings.compression = uplink?.queues.compression ?? peers.queues.compression ?? .auto
+        return settings
+    }
+
+    package var peerSettings: PeerSettings {
+        var settings = PeerSettings(trustDomain: trustDomain)
+        settings.retention = peers.retention
+        settings.putTimeout = peers.putTimeout
+        settings.newAccountTime = peers.newAccountTime
+        settings.accountRate = peers.accountEventsPerSecond.map { Double($0) }
+        let (own, common) = (uplink?.queues, peers.queues)
+        let events = own?.queueEvents ?? common.queueEvents ?? uplink.map { _ in NodeConfiguration.Uplink.queueEvents }
+        let megabytes =
+            own?.queueMegabytes ?? common.queueMegabytes ?? uplink.map { _ in NodeConfiguration.Uplink.queueMegabytes }
+        let rate =
+            own?.drainEventsPerSecond ?? common.drainEventsPerSecond
+            ?? uplink.map { _ in NodeConfiguration.Uplink.drainEventsPerSecond }
+        settings.queues.maximumDeliveries = events.map { UInt64($0) }
+        settings.queues.maximumBytes = megabytes.map { UInt64($0) << 20 }
+        settings.queues.overflow =
+            switch own?.whenFull ?? common.whenFull ?? .refuseNew {
+            case .refuseNew: .refuseNew
+            case .dropOldest: .dropOldest
+            case .dropNewest: .dropNewest
+            }
+        settings.queues.drainRate = rate.map { Double($0) }
+        return settings
+    }
+}

@@ -1,0 +1,64 @@
+import AWSWire
+import Assembly
+import EventModel
+import Gateway
+import SansIO
+import ServiceHosting
+import SigV4
+
+/// Responds to the requests that a gateway cannot relay. The client is not authenticated, so the messages name no cell.
+final class GatewayErrors {
+    private let front: APIFront
+    private let refusals: APIRefusals = APIRefusals(AssembledNode.outlines)
+    private var generator: SeededGenerator
+
+    init(front: APIFront, seed: UInt64) {
+        self.front = front
+        generator = SeededGenerator(seed: seed)
+    }
+
+    func refuse(_ request: HTTPRequest, _ reply: any HTTPReply, because failure: GatewayFailure) {
+        guard let error = error(failure, request) else { return front.handle(request, reply) }
+        reply.send(refusals.response(error, to: request, requestID: EventID.make(using: &generator)))
+    }
+
+    /// Nil if this cell's own API gives the right error, and records it in the audit log.
+    private func error(_ failure: GatewayFailure, _ request: HTTPRequest) -> AWSError? {
+        switch failure {
+        case .unknown: nil
+        case .wrongSecret: front.error(.wrongSignature, for: request)
+        case .lookupUnsupported:
+            AWSError(
+                front.error(.unknownAccessKey, for: request).kind,
+                "The access key is invalid, or its cell runs a release that does not support gateways. "
+                    + "In that case, call the cell directly until it is upgraded."
+            )
+        case .unsupported:
+            AWSError(
+                AWSErrorKind("NotImplemented", status: 501, fault: .receiver),
+                "The cell that hosts the account runs a release that does not support gateways. "
+                    + "Call the cell directly until it is upgraded."
+            )
+        case .rejected:
+            AWSError(
+                AWSErrorKind("AccessDeniedException", status: 403),
+                "The cell that hosts the account does not accept requests from this gateway."
+            )
+        case .lookupIncomplete: Self.unavailable("The access key is invalid, or belongs to a cell that is unreachable.")
+        case .uncovered:
+            Self.unavailable("The route to the account leads to a cell whose certificate does not cover it.")
+        case .unreachable: Self.unavailable("The gateway cannot reach the cell that hosts the account.")
+        case .moving: Self.unavailable("The account is moving, or has left the cell that the gateway knows.")
+        case .busy: Self.unavailable("Too many requests of this account or address are open at the gateway.")
+        case .outcomeUnknown:
+            AWSError(
+                .outcomeUnknown,
+                "The gateway has no response from the cell that hosts the account. The request may have taken effect."
+            )
+        }
+    }
+
+    private static func unavailable(_ reason: String) -> AWSError {
+        AWSError(.serviceUnavailable, "\(reason) The request had no effect. Try again later.")
+    }
+}

@@ -1,0 +1,101 @@
+import AWSWire
+import Cluster
+import EventModel
+import Gateway
+import Logging
+import Membership
+import NIOCore
+import NodeSettings
+import NodeSupport
+import PeerProtocol
+import Router
+import SansIO
+import TLS
+import Transport
+
+/// Both gateway roles of a node in a cluster. It runs the requests that gateways relay, and is a gateway itself if so configured.
+package final class NodeGateway {
+    package let api: CellAPI
+    package let host: GatewayHost
+    /// Nil unless this node is a gateway.
+    package private(set) var entrance: GatewayEntrance?
+    private var links: PeerLinks?
+
+    package init?(_ configuration: NodeConfiguration, cluster: ClusterNode?, front: APIFront, eventLoop: any EventLoop)
+        throws
+    {
+        guard let cluster else { return nil }
+        api = CellAPI(
+            front: front,
+            router: cluster.router,
+            limits: configuration.apiLimits,
+            isMember: configuration.cellMembers != nil
+        )
+        host = cluster.gateways
+        host.api = api
+        host.side = SideWork(eventLoop: eventLoop)
+        cluster.tunnels.acceptors[GatewayProtocol.channelPath] = host
+        guard let settings = configuration.gateway else { return }
+        let tls = try cluster.certificates.makeContext(
+            role: .client,
+            verification: .required,
+            minimumVersion: .tls13,
+            applicationProtocols: .http2
+        )
+        var random = SystemRandomNumberGenerator()
+        let (trustDomain, clock) = (cluster.configuration.trustDomain, cluster.router.clock)
+        let links = PeerLinks(eventLoop: eventLoop, tls: tls, settings: .gateway, seed: random.next())
+        let own = CellIdentity(of: cluster.identity)
+        let follower = CellFollower(own: own, trustDomain: trustDomain, links: links, clock: clock, seed: random.next())
+        let dialer = PeerDialer(links: links, follower: follower) { account, completion in
+            cluster.tunnels.openChannel(path: GatewayProtocol.channelPath, to: account) {
+                completion($0.mapError(DialFailure.init))
+            }
+        }
+        let driver = GatewayDriver(
+            directory: ClusterDirectory(cluster),
+            dialer: dialer,
+            trustDomain: trustDomain,
+            clock: clock,
+            settings: settings
+        )
+        driver.side = host.side
+        driver.onDialFailure = { [log = cluster.log] cell, error in
+            log.warning(
+                "the gateway cannot relay to a cell",
+                metadata: ["cell": "\(cell)", "reason": "\(error.detail)"]
+            )
+        }
+        self.links = links
+        entrance = GatewayEntrance(driver, api: api, seed: random.next())
+    }
+
+    package func start() { entrance?.driver.start() }
+
+    package func stop() {
+        host.api = nil
+        entrance?.driver.stop()
+        _ = links?.close(within: .zero)
+    }
+}
+
+extension DialFailure {
+    fileprivate init(_ end: TunnelEnd) {
+        switch end.code {
+        case .unsupported: self.init(.unsupported, end.reason)
+        case .untrusted: self.init(.rejected, end.reason)
+        case .noRoute, .disabled, .unreachable, .quota: self.init(.unreachable, end.reason)
+        }
+    }
+}
+
+extension PeerLinkSettings {
+    /// A gateway has its own connections, so that calls do not queue behind forwarded events. It paces its own attempts.
+    fileprivate static var gateway: PeerLinkSettings {
+        var settings = PeerLinkSettings()
+        settings.reconnectCap = settings.reconnectBase
+        settings.maximumPeers = 16_384
+        settings.channelTimeout = .seconds(5)
+        return settings
+    }
+}

@@ -1,3 +1,0 @@
-struct StartFailure: Error, CustomStringConvertible {
-    let description: String
-}

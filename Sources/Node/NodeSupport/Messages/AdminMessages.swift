@@ -1,0 +1,104 @@
+import EventModel
+import SansIO
+
+/// The request of an admin route, as the node reads it and a command sends it.
+package protocol AdminInput: Sendable {
+    /// `rest` is the path after the fixed part of the route. Throws an ``AdminRefusal``.
+    init(_ request: HTTPRequest, rest: String) throws
+    /// What follows the fixed part of the route in the target.
+    var targetSuffix: String { get }
+    var payload: (type: String, bytes: [UInt8])? { get }
+    /// The parameters of an audit record.
+    var parameters: JSONObject? { get }
+}
+
+extension AdminInput {
+    package var targetSuffix: String { "" }
+    package var payload: (type: String, bytes: [UInt8])? { nil }
+    package var parameters: JSONObject? { nil }
+}
+
+package struct NoInput: AdminInput {
+    package init() {}
+    package init(_ request: HTTPRequest, rest: String) {}
+}
+
+extension String: AdminInput {
+    package init(_ request: HTTPRequest, rest: String) { self = rest }
+    package var targetSuffix: String { self }
+}
+
+extension AccountID: AdminInput {
+    package init(_ request: HTTPRequest, rest: String) throws {
+        guard let account = AccountID(rest) else { throw AdminRefusal("the path must end with twelve digits") }
+        self = account
+    }
+
+    package var targetSuffix: String { description }
+}
+
+/// A request that is a JSON object.
+package protocol AdminBody: AdminInput, JSONFields {
+    /// The error for a malformed request.
+    static var usage: String { get }
+    /// Whether unknown, repeated and mistyped fields are refused.
+    static var isClosed: Bool { get }
+    static func object(in request: HTTPRequest) -> JSONObject?
+}
+
+extension AdminBody {
+    package static var usage: String { usage("a JSON object") }
+    package static var isClosed: Bool { false }
+    package static func object(in request: HTTPRequest) -> JSONObject? { request.jsonBody }
+    package static func usage(_ form: String) -> String { "the body must be \(form), sent as application/json" }
+
+    package init(_ request: HTTPRequest, rest: String) throws {
+        guard let object = Self.object(in: request),
+            let body = try? Self(from: JSONTree(value: .object(object), fillsGaps: false)),
+            !Self.isClosed || body.json.members.count == object.members.count(where: { !$0.value.isNull })
+        else { throw AdminRefusal(Self.usage) }
+        self = body
+    }
+
+    package var payload: (type: String, bytes: [UInt8])? { ("application/json", JSONValue.object(json).bytes) }
+    package var parameters: JSONObject? { json }
+}
+
+/// The response of an admin route, as the node sends it and a command reads it.
+package protocol AdminOutput: Sendable {
+    init(response: HTTPResponse) throws
+    var response: HTTPResponse { get }
+}
+
+/// A response that is a JSON object.
+package protocol AdminView: AdminOutput, JSONFields {}
+
+extension AdminView {
+    package init(response: HTTPResponse) throws { try self.init(json: JSONObject(response: response)) }
+    package var response: HTTPResponse { AdminResponse.json(json) }
+}
+
+extension AdminOutput where Self: JSONRecord {
+    package init(response: HTTPResponse) throws {
+        guard let record = Self(json: response.body) else { throw JSONTree.Mismatch() }
+        self = record
+    }
+
+    package var response: HTTPResponse {
+        HTTPResponse(status: 200, headers: [HTTPField("content-type", "application/json")], body: jsonBytes)
+    }
+}
+
+extension JSONObject: AdminOutput {
+    package init(response: HTTPResponse) throws {
+        guard let object = try JSONValue(parsing: response.body).object else { throw JSONTree.Mismatch() }
+        self = object
+    }
+
+    package var response: HTTPResponse { AdminResponse.json(self) }
+}
+
+extension HTTPResponse: AdminOutput {
+    package init(response: HTTPResponse) { self = response }
+    package var response: HTTPResponse { self }
+}

@@ -1,0 +1,42 @@
+import Foundation
+
+/// The number of cores that this process can keep busy.
+///
+/// SwiftNIO's `System.coreCount` ignores the CPU affinity, and the quota of a nested cgroup such as that of a systemd unit.
+package enum UsableCores {
+    /// The least of the online cores, the CPU affinity, and the quotas of the cgroup and its ancestors, rounded up.
+    package static func count(
+        online: Int = sysconf(CInt(_SC_NPROCESSORS_ONLN)),
+        read: (String) -> String? = { try? String(contentsOfFile: $0, encoding: .utf8) }
+    ) -> Int {
+        var limits: [Int?] = [online, read("/proc/self/status").flatMap(affinity)]
+        for line in read("/proc/self/cgroup")?.split(separator: "\n") ?? [] {
+            let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
+            guard fields.count == 3 else { continue }
+            let names = fields[2].split(separator: "/")
+            for depth in 0...names.count {
+                let path = names.prefix(depth).map { "/\($0)" }.joined()
+                if fields[1].isEmpty {
+                    limits.append(read("/sys/fs/cgroup\(path)/cpu.max").flatMap(quota))
+                } else if fields[1].split(separator: ",").contains("cpu") {
+                    let parts = ["quota", "period"].compactMap { read("/sys/fs/cgroup/cpu\(path)/cpu.cfs_\($0)_us") }
+                    limits.append(quota(parts.joined(separator: " ")))
+                }
+            }
+        }
+        return limits.compactMap { $0 }.filter { $0 > 0 }.min() ?? 1
+    }
+
+    private static func affinity(in status: String) -> Int? {
+        let name = "Cpus_allowed:"
+        let mask = status.split(separator: "\n").first { $0.hasPrefix(name) }?.dropFirst(name.count)
+        return mask?.reduce(0) { $0 + ($1.hexDigitValue?.nonzeroBitCount ?? 0) }
+    }
+
+    /// Reads `QUOTA PERIOD`; nil for no limit, which is `max` or -1.
+    private static func quota(_ text: String) -> Int? {
+        let numbers = text.split(whereSeparator: \.isWhitespace).compactMap { Int($0) }
+        guard numbers.count == 2, numbers.allSatisfy({ $0 > 0 }) else { return nil }
+        return (numbers[0] - 1) / numbers[1] + 1
+    }
+}

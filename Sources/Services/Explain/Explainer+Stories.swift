@@ -1,0 +1,21 @@
+import Router
+
+extension Explainer {
+    /// Lets remote cells ask about policies, and what happened to the events that they sent here.
+    ///
+    /// - Returns: what annotates the verdicts on their questions.
+    package func answerRemoteCells() -> (ArrivingEvent, IntakePath) -> (any VerdictAnnotation)? {
+        answerPolicyChecks()
+        let responder = HopResponder(self)
+        router.calls.register(HopQuestion.method, handler: responder.respond)
+        return responder.annotation
+    }
+
+    /// Tells what became of an event in this cell, and in other cells as far as their policies allow. It completes within
+    /// ten seconds, and usually within one.
+    public func story(of id: String, completion: @escaping (EventStory) -> Void) {
+        LocalStory.collect(id.lowercased(), in: router) { [self] local in
+            HopFollower(explainer: self, budget: .whole, audience: []).complete(local) { story, _ in completion(story) }
+        }
+    }
+}

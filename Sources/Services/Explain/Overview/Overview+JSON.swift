@@ -1,0 +1,30 @@
+import EventModel
+import Polling
+import Router
+import SansIO
+
+extension TargetOverview {
+    package func json(_ router: EventRouter) -> JSONObject {
+        var members: JSONObject = [
+            "account": .string(account.description), "target": .string(target),
+            "rule": .string(rule), "waiting": .integer(waiting),
+            "isFailing": .bool(isFailing),
+        ]
+        members["oldest"] = oldest.map { .integer($0.milliseconds) }
+        if let trouble {
+            members["error"] = .string(trouble.text)
+            members["failures"] = .integer(trouble.failures)
+            members["failedAt"] = .integer(router.clock.wallTime(of: trouble.failedAt).milliseconds)
+        }
+        return members
+    }
+}
+
+extension Workload {
+    package var json: JSONObject {
+        [
+            "accepted": .integer(accepted), "delivered": .integer(delivered), "failed": .integer(failed),
+            "deadLettered": .integer(deadLettered), "lost": .integer(lost), "waiting": .integer(waiting),
+        ]
+    }
+}

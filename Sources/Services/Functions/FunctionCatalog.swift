@@ -1,0 +1,53 @@
+import Authorization
+import Router
+import ServiceKit
+
+/// The functions of a cell: their definitions, their code and their workers.
+public struct FunctionCatalog {
+    /// Hands invocations to the workers.
+    public let workers: FunctionWorkers
+    package let code: CodeStore
+    /// Lets other services invoke the functions.
+    package let port: any FunctionPort
+    let router: EventRouter
+    var catalog: Catalog { router.catalog }
+    var context: RouterContext { router.context }
+
+    /// Adds functions to a router.
+    package init(_ router: EventRouter, inspector: CodeInspector) {
+        self.router = router
+        let catalog = router.catalog
+        workers = FunctionWorkers(
+            clock: router.clock,
+            settings: WorkerSettings(),
+            catalog: catalog,
+            roleID: { [decider = router.decider] in decider.role($0)?.id },
+            isPaused: { catalog.state.paused.contains($0) }
+        )
+        code = CodeStore(router.context, inspector: inspector)
+        port = LocalFunctions(router.context, workers: workers)
+        catalog.register(FunctionRecord.self)
+        catalog.register(VersionRecord.self)
+        router.durableServices.add(code.manifests, code, FunctionData(router, workers))
+        router.roleSources.append { catalog.state.functionRoles(of: $0) }
+        router.registerPolicies { [unowned router] in Self.policies(in: router) }
+        router.inboxes["lambda"] = FunctionInbox(resources: router.resources, workers: workers)
+        router.register(RemoteFunctionTarget.self, backend: router.context)
+        router.register(FunctionTarget.self, backend: workers)
+    }
+
+    /// The policies of all functions and their qualifiers.
+    private static func policies(in router: EventRouter) -> [StoredPolicy] {
+        router.catalog.state.functions.flatMap { address, function in
+            function.policies.values.map { text in
+                StoredPolicy(of: address.arn, text: text) { edit, completion in
+                    router.updatePolicy(of: address.account, completion) { state in
+                        guard var function = state.functions[address] else { return [] }
+                        function.policies = function.policies.mapValues(edit)
+                        return [.function(address, function)]
+                    }
+                }
+            }
+        }
+    }
+}
