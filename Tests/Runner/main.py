@@ -7,10 +7,11 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import lint
+import processes
 from execution import Executor
 from options import Options, parse
 from results import Report, Result
@@ -18,6 +19,8 @@ from selection import END_TO_END, matching, plan, target_of
 
 ROOT: Path = Path(__file__).resolve().parents[2]
 TOOLS: Path = ROOT / ".build-tools"
+STEPS: Path = ROOT / "Tests/Runner/steps.sh"
+PROGRAM: list[str] = [f"{ROOT}/.build/debug/busbarPackageTests.xctest", "--testing-library", "swift-testing"]
 # The rolling upgrade starts from this commit.
 LAST_RELEASE: str = "60e2d3f"
 
@@ -30,41 +33,56 @@ class Run:
         self.environment: dict[str, str] = {**os.environ, "BUSBAR_LONG": "1" if options.long else "0"}
         self.environment.setdefault("SWIFT_BACKTRACE", "enable=yes,interactive=no,threads=all,symbolicate=fast")
         self.timeout: int = options.timeout or (3600 if options.long or options.filter or options.swift_arguments else 600)
+        self.is_building: bool = False
 
     @contextlib.contextmanager
     def phase(self, name: str) -> Iterator[None]:
         print(f"\n==> Phase: {name}")
         started = time.monotonic()
         try:
+            with self.attempt(name):
+                yield
+        finally:
+            self.report.phase_seconds[name] = time.monotonic() - started
+
+    @contextlib.contextmanager
+    def attempt(self, name: str) -> Iterator[None]:
+        try:
             yield
         except (OSError, subprocess.SubprocessError) as error:
             self.fail(name, str(error))
-        finally:
-            self.report.phase_seconds[name] = time.monotonic() - started
 
     def fail(self, name: str, reason: str) -> None:
         self.report.results.append(Result(name, "failed", reason))
 
     def command(self, name: str, *words: str | Path) -> bool:
-        status = subprocess.call(words)
+        if not self.is_building:
+            return self.succeeded(name, subprocess.call(words))
+        # In one piece, so that the lines of the build do not tear it apart.
+        with tempfile.TemporaryFile() as log:
+            status = subprocess.call(words, stdout=log, stderr=log)
+            log.seek(0)
+            print(log.read().decode(errors="replace"), end="")
+        return self.succeeded(name, status)
+
+    def succeeded(self, name: str, status: int) -> bool:
         if status:
             self.fail(name, f"exit status {status}")
         return status == 0
 
     def step(self, *words: str) -> bool:
         """Calls a function of steps.sh."""
-        return self.command(" ".join(words), ROOT / "Tests/Runner/steps.sh", *words)
+        return self.command(" ".join(words), STEPS, *words)
 
     def run(self) -> None:
         options = self.options
         if options.lint:
-            self.check_scripts()
+            with self.phase("script checks"):
+                self.check_scripts()
             return
         with self.phase("system packages"):
             if not self.step("install_system"):
                 return
-        if options.selects_everything:
-            self.check_scripts()
         with self.shifted_clock():
             if options.swift_arguments:
                 self.run_swift_test()
@@ -79,7 +97,7 @@ class Run:
             self.report.fail_skips(expected + options.allow_skip)
 
     def check_scripts(self) -> None:
-        with self.phase("script checks"):
+        with self.attempt("script checks"):
             checks = {"runner tests": [sys.executable, "-B", "-m", "unittest", "discover", "-b", "-s", "Tests/Runner"]}
             if self.step("install_python_tools", "lint"):
                 checks |= {name: [f"{TOOLS}/lint/bin/{name}", *words] for name, words in lint.commands(ROOT).items()}
@@ -94,25 +112,53 @@ class Run:
                 if self.command(name, *words):
                     self.report.results.append(Result(name, "passed"))
 
+    def build_beside(self, work: Callable[[], None]) -> bool:
+        """Builds the tests, and does other work meanwhile. Returns whether the build succeeded."""
+        if self.options.skip_build:
+            work()
+            return True
+        with subprocess.Popen([STEPS, "build", "debug", "--build-tests"]) as build:
+            try:
+                self.is_building = True
+                work()
+                return self.succeeded("build", build.wait())
+            finally:
+                self.is_building = False
+                if build.poll() is None:
+                    processes.signal_family(build.pid, signal.SIGKILL)
+
     def run_tests(self) -> None:
         options = self.options
-        program = [f"{ROOT}/.build/debug/busbarPackageTests.xctest", "--testing-library", "swift-testing"]
-        executor = Executor(program, self.environment, self.timeout)
+        executor = Executor(PROGRAM, self.environment, self.timeout)
+        # Which tests a pattern selects, and so which tools they need, is known only after the build.
+        has_patterns = bool(options.filter or options.skip)
+
+        def prepare() -> None:
+            if options.selects_everything:
+                self.check_scripts()
+            if not has_patterns:
+                self.install_tools(options.targets or [END_TO_END])
+
         tests: list[str] = []
-        with self.phase("build"):
-            if options.skip_build or self.step("build", "debug", "--build-tests"):
+        with self.phase("build, beside linters and tools" if options.selects_everything else "build"):
+            if self.build_beside(prepare):
                 built = [test for test in executor.list_tests() if not options.targets or target_of(test) in options.targets]
                 tests = matching(built, options.filter, options.skip)
                 if not tests:
                     self.fail("selection", "no test matches")
-        self.install_tools(tests)
+        if has_patterns:
+            with self.phase("test tools"):
+                self.install_tools(tests)
+        self.build_last_release(tests)
         for name, lanes in plan(tests).items():
             with self.phase(name):
                 self.report.results += executor.run_lanes(lanes)
 
     def run_swift_test(self) -> None:
         options = self.options
-        self.install_tools(options.targets or [END_TO_END, "RepositoryTests"])
+        with self.phase("test tools"):
+            self.install_tools(options.targets or [END_TO_END])
+        self.build_last_release(options.targets or [END_TO_END])
         arguments = [f"--filter={text}" for text in options.filter] + [f"--skip={text}" for text in options.skip]
         arguments += ["--skip-build"] if options.skip_build else []
         with self.phase("swift test"):
@@ -124,7 +170,7 @@ class Run:
         targets = set(map(target_of, tests))
         if not targets & {END_TO_END, "RepositoryTests"}:
             return
-        with self.phase("test tools"):
+        with self.attempt("test tools"):
             self.step("install_packages", "git")
             if END_TO_END not in targets:
                 return
@@ -138,6 +184,8 @@ class Run:
                 self.step("install_vault")
                 self.step("install_packages", "chromium")
             self.step("install_tinyproxy")
+
+    def build_last_release(self, tests: list[str]) -> None:
         upgrades = any(test == END_TO_END or "UpgradedFromTheLastRelease" in test for test in tests)
         if self.options.long and upgrades and not self.environment.get("BUSBAR_FORMER_BINARY"):
             with self.phase("build of the last release"):

@@ -8,6 +8,12 @@ from dataclasses import dataclass
 from pathlib import Path
 
 END_TO_END: str = "EndToEndTests"
+DURATIONS: Path = Path(__file__).with_name("durations.txt")
+# Tests that may get no CPU time for minutes, and do not delay the fsyncs of others: no time limit, real clock, socket or store.
+WITHOUT_DEADLINES: str = (
+    r"(AWSAPI|AccessPolicy|Accounting|Archiving|Cluster|Consensus|Delivery|Explain|Functions|Gateway|HTTPTargets|Membership"
+    r"|Peer|PeerProtocol|Queue|Replication|Repository|Router|Scheduler|Simulation)Tests\.(?!MembershipFuzzInputTests)"
+)
 
 
 class SelectionError(Exception):
@@ -61,6 +67,22 @@ class Lane:
 
     processes: int
     batches: list[list[str]]
+    # Whether the processes get only the CPU time that other lanes leave.
+    is_background: bool = False
+
+
+def suite_of(test: str) -> str:
+    return name_of(test).rpartition("/")[0]
+
+
+def longest_first(batches: list[list[str]]) -> list[list[str]]:
+    """Orders batches so that a phase does not end with a single busy process."""
+    lines = [line.split() for line in DURATIONS.read_text().splitlines() if line and not line.startswith("#")]
+
+    def seconds(batch: list[str]) -> int:
+        return sum(int(cost) for cost, prefix in lines if any(test.startswith(prefix) for test in batch))
+
+    return sorted(batches, key=seconds, reverse=True)
 
 
 def plan(tests: list[str]) -> dict[str, list[Lane]]:
@@ -68,24 +90,22 @@ def plan(tests: list[str]) -> dict[str, list[Lane]]:
     cores = len(os.sched_getaffinity(0))
     remaining = set(tests)
 
-    def take(prefix: str, processes: int, size: int, group: Callable[[str], str] = target_of) -> Lane:
-        taken = sorted(test for test in remaining if test.startswith(prefix))
+    def take(pattern: str, size: int, group: Callable[[str], str] = target_of) -> list[list[str]]:
+        taken = sorted(test for test in remaining if re.match(pattern, test))
         remaining.difference_update(taken)
         groups = [list(members) for _, members in itertools.groupby(taken, group)]
-        return Lane(processes, [each[start : start + size] for each in groups for start in range(0, len(each), size)])
+        return [each[start : start + size] for each in groups for start in range(0, len(each), size)]
 
-    def suite_of(test: str) -> str:
-        return name_of(test).rpartition("/")[0]
-
-    timed = [take(f"{END_TO_END}.{suite}/", 1, 10, suite_of) for suite in ("NodeTests", "LightNodeTests")]
-    untimed = take(f"{END_TO_END}.", min(2 * cores, 8), 4, suite_of)
+    timed = [Lane(1, take(rf"{END_TO_END}\.{suite}/", 10, suite_of)) for suite in ("NodeTests", "LightNodeTests")]
+    if any(lane.batches for lane in timed):
+        timed.append(Lane(cores, longest_first(take(WITHOUT_DEADLINES, 80)), is_background=True))
     # Deadlines on real sockets must not compete with simulations for the CPU.
-    transport = take("TransportTests.", min(2 * cores, 8), 60)
+    transport = take(r"TransportTests\.", 60)
+    others = take(rf"{END_TO_END}\.", 4, suite_of) + take("", 80)
     phases = {
-        "unit tests": [take("", cores + 1, 80)],
-        "transport tests": [transport],
-        "end-to-end tests": [untimed],
-        "end-to-end tests with deadlines": timed,
+        "end-to-end tests with deadlines, beside tests in memory": timed,
+        "transport tests": [Lane(min(2 * cores, 8), transport)],
+        "other tests": [Lane(max(min(2 * cores, 8), cores + 1), longest_first(others))],
     }
     return {name: lanes for name, lanes in phases.items() if any(lane.batches for lane in lanes)}
 

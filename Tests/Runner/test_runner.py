@@ -16,6 +16,7 @@ from execution import Executor
 from results import Report, Result
 
 FIRST, SECOND = "ATests.Suite/first()/A.swift:1:6", "ATests.Suite/second(x:)/A.swift:2:6"
+TIMED = ["EndToEndTests.NodeTests", "EndToEndTests.LightNodeTests"]
 
 
 def event(kind, test, time=0, text="", **fields):
@@ -53,6 +54,35 @@ class ExecutionTests(unittest.TestCase):
             results = execute("", "signal.pause()", timeout=0.1)
         stacks.assert_called_once()
         self.assertEqual({(r.status, r.reason) for r in results}, {("failed", "not run: the process hung for 0.1 s")})
+
+    def test_background_lanes_yield_until_the_others_end(self):
+        # The processes meet at a FIFO, and the one in the background then waits until it has its priority back.
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        for name in ("started", "restored"):
+            os.mkfifo(f"{folder}/{name}")
+        script = f"""
+import os, pathlib, sys
+os.chdir({folder!r})
+if "first" in sys.argv[-5]:
+    assert os.sched_getscheduler(0) == {os.sched_getscheduler(0)}
+    open("started").close()
+else:
+    open("started", "w").close()
+    open("restored").close()
+    assert os.sched_getscheduler(0) == os.SCHED_IDLE
+pathlib.Path(sys.argv[-3]).write_text({passes(FIRST) + passes(SECOND)!r})
+"""
+
+        def set_niceness(_, niceness):
+            changes.append(niceness)
+            if niceness == 0:
+                Path(folder, "restored").open("w").close()
+
+        changes = []
+        lanes = [selection.Lane(1, [[FIRST]]), selection.Lane(1, [[SECOND]], is_background=True)]
+        with mock.patch("processes.set_session_niceness", set_niceness):
+            results = Executor([sys.executable, "-c", script], dict(os.environ), 600).run_lanes(lanes)
+        self.assertEqual(([result.status for result in results], changes), (["passed", "passed"], [19, 0]))
 
     def test_a_skipped_suite_skips_its_tests(self):
         results = execute(event("testSkipped", "ATests.Suite", text='Suite Suite skipped: "needs root"'))
@@ -95,11 +125,34 @@ class SelectionTests(unittest.TestCase):
         self.assertEqual(selection.matching([FIRST, SECOND, "BTests.b()"], ["Suite", "none"], ["first"]), [SECOND])
 
     def test_each_test_runs_exactly_once(self):
-        suites = ["ATests.A", "TransportTests.A", "EndToEndTests.A", "EndToEndTests.NodeTests", "EndToEndTests.LightNodeTests"]
+        suites = ["ATests.A", "PeerTests.A", "TransportTests.A", "EndToEndTests.A", *TIMED]
         tests = [f"{suite}/test()/A.swift:1:{column}" for suite in suites for column in range(101)]
         batches = [batch for lanes in selection.plan(tests).values() for lane in lanes for batch in lane.batches]
         patterns = [re.compile(selection.filter_for(batch)) for batch in batches]
         self.assertCountEqual([test for pattern in patterns for test in tests if pattern.search(test)], tests)
+
+    def test_only_background_tests_run_beside_those_with_deadlines(self):
+        def first_phase(*suites):
+            lanes = next(iter(selection.plan([f"{suite}/test()" for suite in suites]).values()))
+            return [(selection.suite_of(batch[0]), lane.is_background) for lane in lanes for batch in lane.batches]
+
+        others = ["NewTests.A", "EmbeddedStoreTests.A", "TransportTests.A", "EndToEndTests.A"]
+        self.assertEqual(first_phase(*TIMED, "PeerTests.A", *others), [(TIMED[0], False), (TIMED[1], False), ("PeerTests.A", True)])
+        self.assertEqual(first_phase("PeerTests.A"), [("PeerTests.A", False)])
+
+    def test_background_tests_have_no_time_limits(self):
+        for file in Path(__file__).parents[1].glob("*Tests/**/*.swift"):
+            target = file.relative_to(Path(__file__).parents[1]).parts[0]
+            if re.match(selection.WITHOUT_DEADLINES, f"{target}.{file.stem}"):
+                found = re.search(r"\.timeLimit\(|import (EmbeddedStore|NIOPosix)$", file.read_text(), re.MULTILINE)
+                self.assertIsNone(found, f"exclude {file.stem} from WITHOUT_DEADLINES in selection.py")
+
+    def test_the_longest_batches_start_first(self):
+        durations = self.root / "durations.txt"
+        durations.write_text("# Seconds\n5 A.b\n4 A.c\n3 A.d\n")
+        with mock.patch("selection.DURATIONS", durations):
+            ordered = selection.longest_first([["A.a"], ["A.b1", "A.b2"], ["A.c", "A.d"]])
+        self.assertEqual(ordered, [["A.c", "A.d"], ["A.b1", "A.b2"], ["A.a"]])
 
     def test_linters_get_new_files_only(self):
         commands = lint.commands(self.root)
