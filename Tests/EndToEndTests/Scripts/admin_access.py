@@ -18,6 +18,7 @@ def user(name, role):
     return {"name": name, "role": role, "tokenFile": str(file)}
 
 
+cluster.Node.has_admin_token = False
 ANN, VIC = user("ann", "operator"), user("vic", "viewer")
 
 

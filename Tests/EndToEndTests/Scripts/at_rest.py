@@ -78,6 +78,7 @@ def await_progress(node, has_reached):
 
 for one in nodes:
     one.extra.update(SETTINGS)
+    one.has_root_key = False
 if not is_converted:
     configure_key()
 leader = start()

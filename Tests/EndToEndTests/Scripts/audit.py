@@ -77,7 +77,7 @@ def main(aws):
     command = [cluster.BUSBAR, "config", "reload", "--admin", node.admin_url]
     equal(subprocess.run(command, timeout=60, capture_output=True).returncode, 1)
     node.accounts.remove("777788889999")
-    equal(records("POST /config/reload")[0]["userIdentity"], {"type": "Operator"})
+    equal(records("POST /config/reload")[0]["userIdentity"], {"type": "Operator", "userName": "admin"})
     lines = records("Reload")[0]["responseElements"]
     check(any("777788889999" in line for kind in lines.values() for line in kind), lines)
     node.run("drain", "--cancel")

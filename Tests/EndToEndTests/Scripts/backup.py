@@ -68,15 +68,15 @@ for writer in writers:
 
 part("a backup under load")
 before = await_more(500)
-line = busbar(0, "backup", BACKUP, "--admin", shop.admin_url)
-check(line.startswith(BACKUP + ": ") and line.count("\n") == 1, line)
+line, reminder = busbar(0, "backup", BACKUP, "--admin", shop.admin_url).splitlines()
+check(line.startswith(BACKUP + ": ") and "useless without the root key" in reminder, line, reminder)
 await_more(100)
 check("is not empty" in busbar(1, "backup", BACKUP, "--admin", shop.admin_url))
 check("is in the data directory" in busbar(1, "backup", shop.directory + "/data/b", "--admin", shop.admin_url))
 stopped.set()
 for writer in writers:
     writer.join()
-equal(sorted(os.listdir(harness.WORK)), sorted(["backup", "books-1", "certs", "shop-1"]))
+equal(sorted(os.listdir(harness.WORK)), sorted(["backup", "books-1", "certs", "defaults", "shop-1"]))
 
 part("the node is lost, and restored from the backup")
 waiting = f'busbar_deliveries_waiting{{account="{SHOP}",region="{harness.REGION}",bus="default"}}'

@@ -88,6 +88,8 @@ for path, command in leaves(json.loads(busbar(None, "--experimental-dump-help"))
         check("Scope: " in str(command.get("discussion")), "no scope in the help of", path)
         check(any(" ".join(path[:n]) in documented for n in (1, 2, 3)), "docs/reference/admin-api.md lacks", path)
 
+# The doctor is to find that only one member has admin users.
+cluster.Node.has_admin_token = False
 cell = Cell().start()
 leader, standby, other = roles()
 

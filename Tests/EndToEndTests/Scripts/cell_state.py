@@ -100,6 +100,8 @@ def accepts_edge(member):
 webhook = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Webhook)
 threading.Thread(target=webhook.serve_forever, daemon=True).start()
 issue("shop", "shop-1", "777788889999")
+# The last part adds the first admin user.
+cluster.Node.has_admin_token = False
 cell = Cell()
 for one in cell.members:
     issue("west", one.name, "*")

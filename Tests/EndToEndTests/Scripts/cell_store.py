@@ -28,6 +28,9 @@ MESSAGE = "Größe: 日本. " * 2_000
 # Cannot be compressed by much.
 EVENT = base64.b85encode(random.Random(1).randbytes(8_000)).decode()
 
+# A kept store could not be opened again with a random key.
+cluster.Node.has_root_key = False
+
 
 def answers(member):
     """What the API says about buses, rules and targets."""

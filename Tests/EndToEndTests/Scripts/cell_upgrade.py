@@ -67,7 +67,7 @@ cell = Cell()
 key = pathlib.Path(harness.WORK, "identities.key")
 key.write_text("07" * 32)
 for member in cell.members:
-    member.program = FORMER
+    member.program, member.has_root_key, member.has_admin_token = FORMER, False, False
     member.extra = {"identities": {"file": os.path.join(member.data, "identities.json"), "sealingKeyFile": str(key)}}
 last = cell.start().await_active()
 first, second = cell.others(last)

@@ -58,7 +58,10 @@ def settle():
 
 
 hook = webhook.Webhook()
-second = cluster.Node("central", "central-1", [B], extra={"endpoints": webhook.ENDPOINTS, "archives": {"gatherSeconds": 0}}).start()
+second = cluster.Node("central", "central-1", [B], extra={"endpoints": webhook.ENDPOINTS, "archives": {"gatherSeconds": 0}})
+# The last release is to open its store.
+second.has_root_key = not os.environ.get("BUSBAR_FORMER_BINARY")
+second.start()
 first = cluster.Node("edge", "edge-1", [A], cells=[second.as_cell]).start()
 token = subprocess.check_output([cluster.BUSBAR, "key", "token"], env=webhook.credentials(A), text=True).strip()
 events, sqs = second.client("events", B), second.client("sqs", B)

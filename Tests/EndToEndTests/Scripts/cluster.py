@@ -14,6 +14,7 @@ import urllib.request
 
 import boto3
 
+import defaults
 import harness
 
 BUSBAR = os.environ["BUSBAR_BINARY"]
@@ -29,6 +30,10 @@ def _end_with_parent():
 
 class Node:
     """One node; `directory` holds its configuration, data and log."""
+
+    # As in a new installation. A script that is about a node without one of them turns it off, for one node or for the class.
+    has_root_key = True
+    has_admin_token = True
 
     def __init__(self, cell, name, accounts, peers=True, gossip=None, uplink=None, cells=None, extra=None):
         self.cell, self.name, self.accounts = cell, name, accounts
@@ -64,10 +69,16 @@ class Node:
                 for a in self.accounts
             ],
             "peers": peers,
+            # Small files make short tests fill and reuse segments, and fit on the small disks that tests mount.
             "store": {"journalSegmentMegabytes": 4, "journalLimitMegabytes": 64, "minimumFreeMegabytes": 16},
             "log": {"format": "json", "level": "info"},
             "stopTimeoutSeconds": 2,
         }
+        # Earlier releases may not know these settings.
+        if self.has_root_key and self.program == BUSBAR:
+            value["encryption"] = defaults.encryption(self.cell)
+        if self.has_admin_token and self.program == BUSBAR:
+            value["admin"]["users"] = defaults.admin_users()
         if self.gossip is not None:
             value["gossip"] = {
                 "host": "127.0.0.1", "port": self.ports["gossip"], "preset": self.gossip.get("preset", "local"),
@@ -90,6 +101,8 @@ class Node:
         file = os.path.join(self.directory, "busbar.yaml")
         with open(file, "w") as text:
             json.dump(self.configuration, text, indent=1)
+        if self.has_admin_token:
+            defaults.present_token_to(self)
         return file
 
     def reload(self):

@@ -26,6 +26,7 @@ def configure(node):
     for file, text in ((token, TOKEN), (sealing, "ab" * 32)):
         file.write_text(text)
         file.chmod(0o600)
+    node.has_admin_token = False
     node.extra[section] = {key: int(value)}
     node.extra["endpoints"] = {"sealingKeyFile": str(sealing)}
     node.extra["admin"] = {**node.configuration["admin"], "users": [{"name": "olga", "role": "operator", "tokenFile": str(token)}]}

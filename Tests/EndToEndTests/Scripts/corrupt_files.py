@@ -8,11 +8,11 @@ import cluster
 from harness import check, equal
 
 
-def send(sqs, url, numbers):
-    """Sends a message of 24 KB for each number, in batches of ten."""
+def send(sqs, url, numbers, random_bytes=12_000):
+    """Sends a message of random bytes, in hexadecimal, for each number, in batches of ten."""
     for first in numbers[::10]:
         entries = [
-            {"Id": str(n), "MessageBody": f"{n} {random.Random(n).randbytes(12_000).hex()}"}
+            {"Id": str(n), "MessageBody": f"{n} {random.Random(n).randbytes(random_bytes).hex()}"}
             for n in range(first, first + 10)
         ]
         check(not sqs.send_message_batch(QueueUrl=url, Entries=entries).get("Failed"))

@@ -22,17 +22,18 @@ from harness import (
 )
 
 node = Node(CELL, MEMBERS[0], [ACCOUNT]).start()
-data = f"{node.directory}/data"
+data, configuration = f"{node.directory}/data", f"{node.directory}/busbar.yaml"
 sqs = node.client("sqs", ACCOUNT)
 other, orders = (make_queue(sqs, ACCOUNT, name) for name in ("other", "orders"))
-send(sqs, orders, range(50))
+# Each message fills a block of the table, although an encrypted store compresses it.
+send(sqs, orders, range(50), random_bytes=24_000)
 node.stop()
 node.start()
 busbar(0, "intact", "store", "scrub", "--admin", node.admin_url)
 busbar(1, "Stop the node first", "store", "check", "--data", data)
 busbar(1, "has no store", "store", "repair", "--data", WORK)
 node.stop()
-busbar(0, "intact", "store", "check", "--config", f"{node.directory}/busbar.yaml")
+busbar(0, "intact", "store", "check", "--config", configuration)
 
 part("the corruption is an error, and other queues go on")
 table = largest(data, "rocksdb/*.sst")
@@ -50,14 +51,15 @@ node.kill()
 
 part("a repair keeps the rest")
 loss = f"Lost: 1 message of {queue_arn(ACCOUNT, 'orders')} (59 remain)"
-busbar(2, loss, "store", "check", "--data", data)
-busbar(0, loss, "store", "repair", "--data", data)
+busbar(1, "use --config", "store", "check", "--data", data)
+busbar(2, loss, "store", "check", "--config", configuration)
+busbar(0, loss, "store", "repair", "--config", configuration)
 check(loss in Path(data, "repair-1/report.txt").read_text())
 
 part("a node that cannot start names the repair")
 corrupt(largest(data, "rocksdb/MANIFEST-*"), "remove")
-busbar(1, "busbar store repair", "serve", "--config", f"{node.directory}/busbar.yaml")
-busbar(0, "No message or event is missing", "store", "repair", "--data", data)
+busbar(1, "busbar store repair", "serve", "--config", configuration)
+busbar(0, "No message or event is missing", "store", "repair", "--config", configuration)
 node.start()
 equal(node.metrics()["busbar_store_corrupt_files"], 0)
 node.run("backup", f"{WORK}/backup")

@@ -6,6 +6,9 @@ import cluster
 from harness import A, B, bus_arn, check, entry, equal, part, put, until
 from operator_commands import busbar, diagnose
 
+# For a warning that `--strict` fails on.
+cluster.Node.has_admin_token = False
+
 part("a sound deployment has no errors")
 shop = cluster.Node("shop", "shop-1", ["100000000001"]).start()
 west = cluster.Node("west", "west-1", [A], gossip={}, cells=[shop.as_cell]).start()

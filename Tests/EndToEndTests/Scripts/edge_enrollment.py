@@ -5,6 +5,7 @@ import by_hand  # noqa: F401, I001
 import base64
 import hashlib
 import json
+import os
 import pathlib
 import re
 import shutil
@@ -27,7 +28,9 @@ PORTS = _free_ports(HOST, 24)
 
 
 def busbar(*arguments, refusal=None):
-    done = subprocess.run([cluster.BUSBAR, *map(str, arguments)], capture_output=True, text=True, timeout=90, check=False)
+    # With a configuration, the command must find the token that it names.
+    variables = {k: v for k, v in os.environ.items() if k != "BUSBAR_ADMIN_TOKEN_FILE" or "--config" not in arguments}
+    done = subprocess.run([cluster.BUSBAR, *map(str, arguments)], env=variables, capture_output=True, text=True, timeout=90, check=False)
     check((done.returncode == 0) == (refusal is None) and (refusal or "") in done.stdout + done.stderr, done.stdout, done.stderr)
     return done.stdout
 

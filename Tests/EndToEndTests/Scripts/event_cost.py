@@ -10,7 +10,7 @@ import struct
 import subprocess
 from pathlib import Path
 
-from root_key_scene import ACCOUNT, WORK, new_key
+from root_key_scene import ACCOUNT, WORK
 
 # isort: split
 
@@ -24,7 +24,7 @@ BATCH = 10
 library, counts = WORK / "allocations.so", WORK / "counts"
 subprocess.run(["cc", "-O2", "-shared", "-fPIC", "-Wall", "-Werror", "-o", library, Path(__file__).with_name("allocations.c")], check=True)
 counts.write_bytes(bytes(16))
-node = cluster.Node("west", "west-1", [ACCOUNT], extra={"encryption": {"rootKey": new_key("root.key")}, "ioThreads": 0})
+node = cluster.Node("west", "west-1", [ACCOUNT], extra={"ioThreads": 0})
 with harness.variables(LD_PRELOAD=str(library), ALLOCATION_COUNTS=str(counts)):
     node.start()
 events, sqs = node.client("events", ACCOUNT), node.client("sqs", ACCOUNT)

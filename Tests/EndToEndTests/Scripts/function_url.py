@@ -9,6 +9,7 @@ import threading
 
 import boto3
 
+import defaults
 import harness
 from harness import A, REGION, check, entry, equal, put, until
 
@@ -41,6 +42,7 @@ work.mkdir()
 data: {work}/data
 listeners: [{{port: 0}}]
 admin: {{port: 0}}
+encryption: {json.dumps(defaults.encryption("main"))}
 accounts:
   - id: "{A}"
     keys: [{{id: AKIATESTACCOUNTA, secret: an-account-a-secret-of-forty-characters!}}]

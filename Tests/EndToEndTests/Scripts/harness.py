@@ -1,6 +1,7 @@
 """What the scripts of the end-to-end tests share: clients of a running node, and checks."""
 
 import contextlib
+import functools
 import json
 import os
 import signal
@@ -10,6 +11,7 @@ import urllib.request
 from collections.abc import Iterator
 
 import boto3
+import botocore.session
 from botocore.config import Config
 from botocore.exceptions import ClientError
 
@@ -24,6 +26,9 @@ LONG = os.environ.get("BUSBAR_LONG") == "1"
 for number in (signal.SIGHUP, signal.SIGINT):
     if signal.getsignal(number) == signal.SIG_IGN:
         signal.signal(number, signal.SIG_DFL)
+
+# Each session would parse the models of AWS's services again, which takes longer than most calls.
+botocore.session.create_loader = functools.cache(botocore.session.create_loader)
 
 _once = Config(retries={"total_max_attempts": 1}, connect_timeout=5, read_timeout=40)
 

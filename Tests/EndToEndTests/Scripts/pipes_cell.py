@@ -1,7 +1,7 @@
 """A pipe with a key of its own loses nothing and keeps FIFO order when the leader of its cell is killed."""
 
 import by_hand  # noqa: F401
-from root_key_scene import await_encrypted, new_key, use
+from root_key_scene import await_encrypted
 
 # isort: split
 from cell_members import Cell
@@ -14,9 +14,6 @@ def await_leader(members):
 
 
 cell = Cell()
-root_key = new_key("root.key")
-for member in cell.members:
-    use(member, root_key)
 leader = await_leader([cell.start().await_whole()])
 await_encrypted(leader)
 sqs = leader.service("sqs")

@@ -5,10 +5,8 @@
 
 import json
 import os
-import secrets
 import subprocess
 import sys
-from pathlib import Path
 
 import cluster
 import harness
@@ -16,11 +14,8 @@ from harness import A, check, equal, queue_arn, until
 
 make = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../certs/make-cluster-certs")
 subprocess.run([make, cluster.CERTS, f"home/home-1={A}"], check=True, stdout=subprocess.DEVNULL)
-is_encrypted = sys.argv[1:] == ["--encrypted"]
-key = Path(harness.WORK, "root.key")
-key.touch(0o600)
-key.write_text(secrets.token_hex(32))
-node = cluster.Node("home", "home-1", [A], extra={"encryption": {"rootKey": {"file": str(key)}}} if is_encrypted else {}).start()
+is_encrypted = cluster.Node.has_root_key = sys.argv[1:] == ["--encrypted"]
+node = cluster.Node("home", "home-1", [A]).start()
 events, sqs = node.client("events", A), node.client("sqs", A)
 url = harness.make_queue(sqs, A, "jobs", VisibilityTimeout="3600")
 cluster.route(events, A, "default", "jobs", queue_arn(A, "jobs"), '{"source":["shop"]}')

@@ -25,6 +25,7 @@ import harness
 from corrupt_files import corrupt, largest, number_of, send
 from harness import equal, part, until
 
+cluster.Node.has_root_key = False
 node = cluster.Node("west", "west-1", [ACCOUNT]).start()
 first, second = new_key("first.key"), new_key("second.key")
 

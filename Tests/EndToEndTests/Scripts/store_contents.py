@@ -16,6 +16,9 @@ TRACE = "Root=1-5759e988-bd862e3fe1be46a994272793"
 _REGIONS = ["us-east-1", "eu-west-1"]
 _SMALL = {"store": {"journalSegmentMegabytes": 1, "journalLimitMegabytes": 4, "minimumFreeMegabytes": 16}}
 
+# A kept store could not be opened again with a random key.
+cluster.Node.has_root_key = False
+
 
 def home(**options):
     """The node whose store holds one of everything."""

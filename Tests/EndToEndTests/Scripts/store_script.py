@@ -34,7 +34,10 @@ def make_node(**extra):
     """A node whose store has the default settings."""
     make = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../certs/make-cluster-certs")
     subprocess.run([make, cluster.CERTS, f"home/home-1={A}"], check=True, stdout=subprocess.DEVNULL)
-    return cluster.Node("home", "home-1", [A], extra={"store": {}, **extra})
+    node = cluster.Node("home", "home-1", [A], extra={"store": {}, **extra})
+    # A kept store could not be opened again with a random key.
+    node.has_root_key = False
+    return node
 
 
 def open_node(name, **extra):

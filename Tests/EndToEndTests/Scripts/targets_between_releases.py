@@ -28,7 +28,8 @@ TENANT = "222233334444"
 
 def start(cell, account, program, seeds):
     node = cluster.Node(cell, f"{cell}-1", [account], gossip={"seeds": seeds})
-    node.program = program
+    # An account does not move from an encrypted cell into that of the earlier release.
+    node.program, node.has_root_key = program, False
     os.makedirs(os.path.join(node.directory, "data"))
     files = {"file": "data/identities.json", "sealingKeyFile": "sealing"}
     node.extra = {"identities": {key: os.path.join(node.directory, name) for key, name in files.items()}}

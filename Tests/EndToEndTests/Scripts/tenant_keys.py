@@ -36,12 +36,12 @@ def start(cell, accounts, seeds, encrypted=True):
     (folder / "data").mkdir()
     node.extra["identities"] = {"file": str(folder / "data/identities.json"), "sealingKeyFile": str(folder / "sealing")}
     node.extra["partners"] = [{"domain": "example.com", "account": B}]
+    node.has_root_key = encrypted
     if encrypted:
-        (folder / "root.key").touch(0o600)
-        (folder / "root.key").write_text(secrets.token_hex(32))
-        node.extra["encryption"] = {"rootKey": {"file": str(folder / "root.key")}}
+        (folder / "secret").touch(0o600)
+        (folder / "secret").write_text(secrets.token_hex(32))
         node.extra["endpoints"] = {"allowedNetworks": ["127.0.0.0/8", "fd00::/8"]}
-        access = {"id": "K", "secretFile": str(folder / "root.key")}
+        access = {"id": "K", "secretFile": str(folder / "secret")}
         node.extra["services"] = [{"account": A, "services": ["sns"], "endpoint": "http://127.0.0.1:1", "key": access}]
     else:
         node.extra["regions"] = ["eu-west-1"]

@@ -2,7 +2,7 @@
 
 import json
 
-from root_key_scene import await_encrypted, new_key, use
+from root_key_scene import await_encrypted
 
 # isort: split
 
@@ -16,9 +16,6 @@ def await_leader(members):
 
 
 cell = Cell()
-root_key = new_key("root.key")
-for member in cell.members:
-    use(member, root_key)
 leader = await_leader([cell.start().await_whole()])
 await_encrypted(leader)
 

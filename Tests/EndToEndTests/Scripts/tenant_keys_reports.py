@@ -5,10 +5,6 @@ import json
 import subprocess
 import threading
 
-from root_key_scene import new_key
-
-# isort: split
-
 import cluster
 import session_tools as tools
 from harness import (
@@ -42,7 +38,7 @@ class Echo(http.server.BaseHTTPRequestHandler):
 
 
 def start(cell, accounts, seeds):
-    extra = {"encryption": {"rootKey": new_key(f"{cell}.key")}, "endpoints": {"allowedNetworks": ["127.0.0.0/8"]}}
+    extra = {"endpoints": {"allowedNetworks": ["127.0.0.0/8"]}}
     return cluster.Node(cell, f"{cell}-1", accounts, gossip={"seeds": seeds}, extra=extra).start()
 
 

@@ -1,0 +1,50 @@
+"""What a new installation has, like deploy/debian/main.yaml: encryption at rest, and an admin API that demands a token."""
+
+import functools
+import os
+import secrets
+import urllib.parse
+import urllib.request
+from pathlib import Path
+
+import harness
+
+# The nodes that demand the token, by name.
+_guarded = {}
+
+
+@functools.cache
+def _secret_file(name):
+    path = Path(harness.WORK, "defaults", name)
+    if not path.exists():
+        path.parent.mkdir(exist_ok=True)
+        path.touch(0o600)
+        path.write_text(secrets.token_hex(32))
+    return path
+
+
+def encryption(cell):
+    """The section `encryption`. Each cell has a root key of its own."""
+    return {"rootKey": {"file": str(_secret_file(f"{cell}.key"))}}
+
+
+def admin_users():
+    """The value of `admin.users`."""
+    return [{"name": "admin", "role": "operator", "tokenFile": str(_secret_file("admin.token"))}]
+
+
+def present_token_to(node):
+    """From now on, commands and `urllib` send the admin token to this node."""
+    _guarded[node.name] = node
+    os.environ["BUSBAR_ADMIN_TOKEN_FILE"] = str(_secret_file("admin.token"))
+
+
+class _Bearer(urllib.request.BaseHandler):
+    def http_request(self, request):
+        origin = f"http://{urllib.parse.urlsplit(request.full_url).netloc}"
+        if not request.has_header("Authorization") and any(node.admin_url == origin for node in list(_guarded.values())):
+            request.add_unredirected_header("Authorization", f"Bearer {_secret_file('admin.token').read_text()}")
+        return request
+
+
+urllib.request.install_opener(urllib.request.build_opener(_Bearer))
