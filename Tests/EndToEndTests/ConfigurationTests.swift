@@ -37,6 +37,7 @@ extension ClientTests {
                     keys:
                       - id: AKIATESTACCOUNTB
                         secretEnvironment: TEST_SECRET_B
+                \(try defaultEncryption(in: place))
                 limits:
                   rulesPerBus: 3
                 store:

@@ -77,6 +77,7 @@ private struct KeyRotation {
             listeners: [{port: 0}]
             admin: {port: 0}
             identities: {file: identities.json, sealingKeyFile: sealing.key}
+            \(try defaultEncryption(in: directory))
             """
         let file = directory.appendingPathComponent("node.yaml")
         try configuration.write(to: file, atomically: true, encoding: .utf8)

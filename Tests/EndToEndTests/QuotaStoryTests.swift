@@ -4,7 +4,7 @@ import Testing
 extension NodeTests {
     /// Two tenants of `busbar serve`, one of which wants everything.
     @Suite struct QuotaStoryTests {
-        private static func configuration(_ place: URL, quotas: String) -> String {
+        private static func configuration(_ place: URL, quotas: String) throws -> String {
             """
             data: \(place.path)/data
             listeners: [{port: 0}]
@@ -15,6 +15,7 @@ extension NodeTests {
                 quotas: \(quotas)
               - id: "444455556666"
                 keys: [{id: AKIATESTACCOUNTB, secret: an-account-b-secret-of-forty-characters!}]
+            \(try defaultEncryption(in: place))
             store: {minimumFreeMegabytes: 16}
             log: {format: json}
 
