@@ -1,5 +1,6 @@
 import Simulation
 import TestSupport
+import Testing
 
 /// Runs that once found a bug, with its description. All of them must now be without violations.
 enum KeptSeeds {
@@ -23,13 +24,13 @@ enum KeptSeeds {
             return options
         }
 
+        var isLarge: Bool { (nodes + edges) * minutes > 140 }
+
         var description: String { "\(options.summary): \(reason)" }
     }
 
-    /// All runs with `deploy/test --long`, otherwise the small ones. A shortened run would not reach its bug.
-    static func selected(from runs: [Kept]) -> [Kept] {
-        runs.filter { TestScale.isLong || ($0.nodes + $0.edges) * $0.minutes <= 140 }
-    }
+    /// A shortened run would not reach its bug, so large runs have tests of their own, which the default run reports as skipped.
+    static let longOnly: ConditionTrait = .enabled(if: TestScale.isLong, "runs with deploy/test --long")
 
     /// The first kinds of faults, and the two that were added next.
     static let firstKinds: [FaultKind] = [

@@ -16,7 +16,10 @@ import Testing
         }.run()
     }
 
-    @Test(arguments: KeptSeeds.selected(from: KeptSeeds.membership)) func keptRunIsClean(kept: KeptSeeds.Kept) {
+    @Test(KeptSeeds.longOnly, arguments: KeptSeeds.membership.filter { $0.isLarge })
+    func largeKeptRunIsClean(kept: KeptSeeds.Kept) { keptRunIsClean(kept: kept) }
+
+    @Test(arguments: KeptSeeds.membership.filter { !$0.isLarge }) func keptRunIsClean(kept: KeptSeeds.Kept) {
         let report = run(kept.options)
         #expect(report.violations == [], "\(kept)")
         #expect(report.settlings > 1)

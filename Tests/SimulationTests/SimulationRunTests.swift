@@ -50,9 +50,11 @@ import Testing
         #expect(node == nil)
     }
 
-    @Test(arguments: KeptSeeds.selected(from: KeptSeeds.forwarding)) func keptRunOfForwardingIsClean(
-        kept: KeptSeeds.Kept
-    ) {
+    @Test(KeptSeeds.longOnly, arguments: KeptSeeds.forwarding.filter { $0.isLarge })
+    func largeKeptRunOfForwardingIsClean(kept: KeptSeeds.Kept) { keptRunOfForwardingIsClean(kept: kept) }
+
+    @Test(arguments: KeptSeeds.forwarding.filter { !$0.isLarge })
+    func keptRunOfForwardingIsClean(kept: KeptSeeds.Kept) {
         let report = SimulationRun(kept.options) { Scenario.forwarding(in: $0, cells: kept.nodes) }.run()
         #expect(report.violations == [], "\(kept)")
     }
