@@ -34,7 +34,7 @@ public final class EventHistory {
     /// The most targets whose last failure is known.
     private static let maximumFailures = 1_000
 
-    /// Creates a history. Give it to ``EventRouter/history`` before the start.
+    /// Creates a history.
     public init(_ port: any HistoryPort, clock: any ClockPort) {
         self.port = port
         self.clock = clock
