@@ -1,3 +1,5 @@
+import EventModel
+import Explain
 import Foundation
 import SansIO
 import TLS
@@ -12,7 +14,7 @@ import Testing
         let folder: String
         var settings: NodeConfiguration.Enrollment
         let peers: CertificateStore
-        let signer: EdgeSigner
+        private(set) var signer: EdgeSigner
         let proof = Result { try SigningRequest(pem: SigningRequest.make(key: SigningRequest.makeKey())) }
 
         init() throws {
@@ -41,14 +43,42 @@ import Testing
             )
         }
 
+        /// Runs scripts of `certs`, which is `$0`, and loads what they have written.
+        mutating func change(_ script: String) throws {
+            try #require(
+                Subprocess.run(["bash", "-c", script, TestNodeFiles.root.path + "/certs"], in: folder).status == 0
+            )
+            _ = peers.reload()
+            signer = try EdgeSigner(
+                EdgeAuthority(settings, peers: peers, trustDomain: "busbar.local"),
+                settings,
+                peers: peers
+            )
+        }
+
+        func refusal(of record: EdgeRecord, at time: Timestamp) throws -> TLSError.Code? {
+            let chain = try X509Certificate.parse(signer.credentials(for: record).chain, name: "")
+            do throws(TLSError) {
+                _ = try ChainVerifier(peers).verify(chain, usage: .client, now: time)
+                return nil
+            } catch {
+                return error.code
+            }
+        }
+
         func day(_ number: Int) -> Timestamp {
             signer.authority.issuer.certificate.notBefore + .seconds(number * 86_400)
         }
 
-        func enroll(organization: String? = nil) throws -> EdgeRecord {
-            var edge = EdgeInvitation(name: "shop", accounts: ["111122223333"], organization: organization, seeds: [])
+        func enroll(
+            _ name: String = "shop",
+            accounts: [String] = ["111122223333"],
+            organization: String? = nil,
+            cutoff: Timestamp? = nil
+        ) throws -> EdgeRecord {
+            var edge = EdgeInvitation(name: name, accounts: accounts, organization: organization, seeds: [])
             edge.trustDomain = "busbar.local"
-            return try signer.enroll(edge, proof.get(), now: day(0))
+            return try signer.enroll(edge, proof.get(), now: day(0), cutoff: cutoff)
         }
 
         func revoke(_ keys: [UInt8], in set: RevocationSet = RevocationSet(), day number: Int = 0) throws
@@ -58,7 +88,7 @@ import Testing
             let serials = keys.map {
                 EdgeSerial(key: EdgeSerial.keyID([$0]), issued: day(number), lifetime: settings.lifetime)
             }
-            try set.sign(adding: serials, by: signer.authority.issuer, roots: peers.authorities, now: day(number))
+            try set.sign(adding: serials, by: signer.authority.issuer, now: day(number))
             return set
         }
     }
@@ -87,14 +117,110 @@ import Testing
 
     @Test func forgottenSerialNumbersCanBeComputed() throws {
         let hub = try Hub()
-        let record = try hub.enroll()
+        var record = try hub.enroll()
         let leaf = try X509Certificate.parse(record.certificate, name: "")[0]
         for day in 0...30 {
             let serials = EdgeSerial.possible(for: record.key, now: hub.day(day), lifetime: hub.settings.lifetime)
             #expect(serials.map(\.bytes).contains(leaf.serial))
         }
+        // A certificate does not tell which certificate the CA had.
+        record.authority = nil
         #expect(hub.signer.recover(nil, from: leaf)?.jsonBytes == record.jsonBytes)
         #expect(try Hub().signer.recover(nil, from: leaf) == nil)
+    }
+
+    @Test func aRevokedNameCoversForgottenKeysButNoLaterCertificate() throws {
+        let hub = try Hub()
+        let (forgotten, other) = (try hub.enroll(), try hub.enroll("plant"))
+        let renewed = try hub.signer.renew(forgotten, hub.proof.get(), now: hub.day(10))
+        func revoke(day: Int) throws -> NameRevocation {
+            let entry = hub.signer.revocation(of: "shop", now: hub.day(day))
+            var set = RevocationSet()
+            try set.sign(
+                adding: [#require(EdgeSerial(entry.serial))],
+                by: hub.signer.authority.issuer,
+                now: hub.day(day)
+            )
+            #expect(set.lists[0].names.cutoff(for: forgotten.uri) == entry.cutoff)
+            try hub.peers.use(relayedRevocationLists: set.inForce)
+            return entry
+        }
+        let again = try hub.enroll(cutoff: revoke(day: 0).cutoff)
+        #expect(
+            try [forgotten, again, other].map { try hub.refusal(of: $0, at: hub.day(1)) } == [
+                .certificateRevoked, nil, nil,
+            ]
+        )
+        #expect(try hub.refusal(of: renewed, at: hub.day(11)) == nil)
+        let later = try revoke(day: 11)
+        #expect(try hub.refusal(of: renewed, at: hub.day(11)) == .certificateRevoked)
+        #expect(throws: JoinFailure.self) { try hub.enroll(cutoff: later.cutoff) }
+        #expect(EdgeSerial(later.serial)?.isObsolete(at: hub.day(11 + 366 + 365)) == false)
+    }
+
+    @Test func eachStepOfAChangeOfTheRootShowsAndGivesANewCertificate() throws {
+        var hub = try Hub()
+        var (record, lists) = (try hub.enroll(), try hub.revoke([1]))
+        record.anchors = hub.signer.anchors
+        #expect(hub.signer.trust(of: record) == .current)
+        try hub.change(#""$0/rotate-authority" . begin"#)
+        #expect(hub.signer.trust(of: record) == .outdated && !hub.signer.isUnderFormerRoot)
+        record.anchors = hub.signer.anchors
+        try hub.change(#"rm h.pem && "$0/make-cluster-certs" . 'hub/h=*'"#)
+        #expect(hub.signer.trust(of: record) == .outdated && hub.signer.isUnderFormerRoot)
+        try hub.change(#""$0/make-edge-authority" ca.pem ca.key busbar.local . all"#)
+        #expect(hub.signer.trust(of: record) == .outdated && !hub.signer.isUnderFormerRoot)
+        let renewed = try hub.signer.renew(record, hub.proof.get(), now: hub.day(1))
+        #expect(renewed.fingerprint != record.fingerprint && !hub.signer.needsCertificate(renewed, now: hub.day(1)))
+        var signedAgain = try hub.revoke([], in: lists)
+        try hub.change(#""$0/rotate-authority" . end"#)
+        #expect(try hub.refusal(of: renewed, at: hub.day(1)) == nil)
+        lists.follow(roots: hub.peers.authorities)
+        signedAgain.follow(roots: hub.peers.authorities)
+        #expect(lists.digests.isEmpty && lists.inForce.count == 1 && signedAgain.current.map(\.keys.count) == [1])
+    }
+
+    @Test func onlyTheOwnEdgeCAVouchesForRootsAndOnlyOnce() throws {
+        let (hub, stranger, request) = (try Hub(), try Hub(), SignedRoots.Request(nonce: 7))
+        let (issuer, file) = (hub.signer.authority.issuer, hub.folder + "/ca.pem")
+        var roots = try SignedRoots(stranger.signer.common.roots, for: request, by: issuer)
+        #expect(roots.isSigned(by: issuer.certificate, for: request))
+        #expect(!roots.isSigned(by: issuer.certificate, for: .init(nonce: 8)))
+        #expect(!roots.isSigned(by: stranger.signer.authority.issuer.certificate, for: request))
+        #expect(try [1, 2].map { _ in try EdgeCredentials.add(roots: roots.roots, to: file) } == [true, false])
+        #expect(try TextFile.read(file) == roots.roots + hub.signer.common.roots)
+        roots.roots += hub.signer.common.roots
+        #expect(!roots.isSigned(by: issuer.certificate, for: request))
+    }
+
+    @Test func anAccountThatIsGivenAwayLeavesTheCertificateAlsoAfterARestore() throws {
+        let hub = try Hub()
+        let (kept, given) = ("111122223333", "444455556666")
+        let backedUp = try hub.enroll(accounts: [kept, given])
+        var (record, registry) = (backedUp, try EdgeRegistry())
+        _ = registry.set(record, as: "shop")
+        let releases = [1, 2].map { _ in record.release { $0.description == given } }
+        #expect(releases == [true, false])
+        record = try hub.signer.renew(record, hub.proof.get(), now: hub.day(1))
+        let leaf = try #require(hub.signer.latest(of: record))
+        #expect(leaf.identity.dnsNames == ["\(kept).account.busbar.local"])
+        _ = registry.set(record, as: "shop")
+        try registry.checkRoom(for: "plant", accounts: [given], key: nil)
+        let restored = try hub.signer.renew(
+            #require(hub.signer.recover(backedUp, from: leaf)),
+            hub.proof.get(),
+            now: hub.day(2)
+        )
+        #expect(hub.signer.latest(of: restored)?.identity == leaf.identity)
+        let former = try #require(hub.signer.latest(of: backedUp))
+        #expect(hub.signer.recover(record, from: former)?.accounts == [kept])
+    }
+
+    @Test func anObstacleIsFoundAmongOtherLines() {
+        let obstacle = LinkObstacle("the edge shop is revoked", remedy: "enroll it again")
+        #expect(
+            ["", "its uplink to this node is open", obstacle.line].compactMap(LinkObstacle.init(line:)) == [obstacle]
+        )
     }
 
     @Test func aRestoredCellTakesNoRevocationBack() throws {

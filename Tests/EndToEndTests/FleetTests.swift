@@ -21,6 +21,11 @@ private let members = (1...3).map { "west/west-\($0)=111122223333" }
     func aRevokedEdgeLosesItsUplinkAndTunnels() async throws {
         expectSuccess(try await runWithCluster("edge_enrollment.py", members, with: ["tunnel"], within: 280))
     }
+
+    @Test(.enabled(if: TestScale.isLong, "runs with --long"), arguments: ["roots", "clones", "forgotten", "gift"])
+    func anEdgeLosesNothingInItsOrdinaryLife(scenario: String) async throws {
+        expectSuccess(try await runWithCluster("edge_enrollment.py", members, with: [scenario], within: 280))
+    }
 }
 
 extension LightNodeTests {

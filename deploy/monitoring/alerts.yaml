@@ -186,6 +186,14 @@ groups:
           summary: 'The edge CA expires within 30 days, or cannot be used.'
           description: '`busbar doctor` has the reason. Renew the CA.'
           page: docs/operations/edge-enrollment.md#renew-or-replace-the-edge-ca
+      - alert: BusbarEdgeCloned
+        expr: 'busbar_edges_cloned > 0'
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Several machines run as one edge, and only one receives its events.'
+          description: '`busbar doctor` names the edge and the addresses. Enroll each machine by itself.'
+          page: docs/operations/edge-enrollment.md#repair-clones
       - alert: BusbarEdgeRevocationLags
         expr: 'busbar_edge_revocations_lagging_cells > 0'
         for: 10m

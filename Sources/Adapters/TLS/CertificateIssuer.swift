@@ -16,6 +16,9 @@ package struct CertificateIssuer: Sendable {
         certificate = first
     }
 
+    /// Signs a message as ``NodeSigner`` does. It must not begin like DER, or it could pass for a certificate.
+    package func sign(_ message: [UInt8]) throws(TLSError) -> [UInt8] { try NodeSigner(material).sign(message) }
+
     /// Signs a certificate for both ends of a connection. It does not check the name constraints.
     package func issue(
         to request: SigningRequest,

@@ -2,7 +2,7 @@
 public struct TLSConfiguration: Sendable, Hashable {
     /// Whether and how the other side's certificate is asked for.
     public enum PeerVerification: Sendable, Hashable {
-        /// A server asks for none; a client accepts any certificate (tests only).
+        /// A server asks for none; a client accepts any certificate.
         case none
         /// A server asks for one. It accepts clients without a certificate, and refuses certificates that do not chain to an
         /// authority of the files.

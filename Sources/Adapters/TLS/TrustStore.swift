@@ -11,6 +11,7 @@ final class TrustStore: @unchecked Sendable {
     let store: OpaquePointer
     /// The revocation lists, if the policy requires current ones; else empty.
     private let requiredLists: [X509RevocationList]
+    private let revokedNames: RevokedNames
 
     /// The result of a verification.
     enum Verdict {
@@ -30,6 +31,7 @@ final class TrustStore: @unchecked Sendable {
         self.policy = policy
         self.authorities = authorities
         requiredLists = policy.requiresCurrentRevocationLists ? revocationLists : []
+        revokedNames = RevokedNames(revocationLists)
         var works = true
         for authority in authorities { works = works && X509_STORE_add_cert(store, authority.pointer) == 1 }
         for list in revocationLists { works = works && X509_STORE_add_crl(store, list.pointer) == 1 }
@@ -119,6 +121,11 @@ final class TrustStore: @unchecked Sendable {
         guard isValid else { return .refused(failure(context)) }
         guard let leaf = X509_STORE_CTX_get0_cert(context) else {
             X509_STORE_CTX_set_error(context, X509_V_ERR_UNSPECIFIED)
+            return .refused(failure(context))
+        }
+        if revokedNames.revokesLeaf(of: X509_STORE_CTX_get0_chain(context)) {
+            X509_STORE_CTX_set_current_cert(context, leaf)
+            X509_STORE_CTX_set_error(context, X509_V_ERR_CERT_REVOKED)
             return .refused(failure(context))
         }
         if let error = checkLeaf(leaf, usage) {

@@ -33,14 +33,18 @@ extension X509Certificate {
     }
 }
 
-extension RevocationList {
-    /// The revoked serial numbers, as ``X509Certificate/serial``.
-    package var serials: [[UInt8]] {
-        let entries = X509_CRL_get_REVOKED(parsed.pointer)
+extension X509RevocationList {
+    var serials: [[UInt8]] {
+        let entries = X509_CRL_get_REVOKED(pointer)
         return (0..<max(0, OPENSSL_sk_num(entries))).map {
             [UInt8](asn1: X509_REVOKED_get0_serialNumber(OpaquePointer(OPENSSL_sk_value(entries, $0))))
         }
     }
+}
+
+extension RevocationList {
+    /// The revoked serial numbers, as ``X509Certificate/serial``.
+    package var serials: [[UInt8]] { parsed.serials }
 
     /// Whether it names an authority as its issuer, and has its signature.
     package func isSigned(by authority: X509Certificate) -> Bool {

@@ -11,6 +11,15 @@ extension AlertDeclaration {
             page: "operations/edge-enrollment.md#renew-or-replace-the-edge-ca"
         ),
         .init(
+            "BusbarEdgeCloned",
+            .critical,
+            when: "busbar_edges_cloned > 0",
+            for: "1m",
+            "Several machines run as one edge, and only one receives its events.",
+            "`busbar doctor` names the edge and the addresses. Enroll each machine by itself.",
+            page: "operations/edge-enrollment.md#repair-clones"
+        ),
+        .init(
             "BusbarEdgeRevocationLags",
             .warning,
             when: "busbar_edge_revocations_lagging_cells > 0",

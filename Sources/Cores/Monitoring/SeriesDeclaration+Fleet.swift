@@ -16,6 +16,12 @@ extension SeriesDeclaration {
             unit: .seconds,
             "Time until the edge CA expires; 0 if it cannot be used."
         ),
+        .init("busbar_edges_cloned", .gauge, "Edges that dial this node from several machines at once."),
+        .init(
+            "busbar_edges_trust_outdated",
+            .gauge,
+            "Enrolled edges that have not followed a change of the roots or the edge CA."
+        ),
         .init("busbar_edge_revocations", .gauge, "Revoked edges that this node knows."),
         .init("busbar_edge_revocations_lagging_cells", .gauge, "Cells that have not confirmed the revoked edges."),
         .init("busbar_cell_preferred_leader", .gauge, "1 if this member is the preferred leader of its cell."),

@@ -8,7 +8,8 @@ import SansIO
 public struct ChannelMessage: Sendable, Equatable {
     /// The kinds of message.
     public enum Kind: UInt8, Sendable {
-        /// An ``UplinkGreeting`` with the accounts that the opener hosts. Its number is 0.
+        /// An ``UplinkGreeting`` with the accounts that the opener hosts. Its number identifies the opener's
+        /// process, and is 0 from earlier releases.
         case greeting = 1
         /// A ``ForwardFrame``.
         case question = 2

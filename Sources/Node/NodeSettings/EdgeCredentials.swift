@@ -20,8 +20,7 @@ package struct EdgeCredentials: Codable, Equatable, Sendable {
         guard let certificate = files.certificateChainFile, let authorities = files.authorityFiles.first,
             let lists = files.revocationListFiles.first
         else { throw JoinFailure("peers must name a certificate, roots and a revocation list") }
-        // The roots come first, because the others may depend on a new one.
-        let contents = [(authorities, roots), (lists, revocationLists), (certificate, chain)]
+        let contents = [(lists, revocationLists), (certificate, chain), (authorities, roots)]
         let suffix = ".received"
         defer { for (path, _) in contents { unlink(path + suffix) } }
         for (path, text) in contents { try DurableFile.write(Array(text.utf8), to: path + suffix, owner: owner) }
@@ -34,9 +33,20 @@ package struct EdgeCredentials: Codable, Equatable, Sendable {
             )
         )
         _ = try ChainVerifier(trial).verify(trial.ownChain, usage: .client, now: .system)
+        // New roots come first and former ones go last, so that the edge can start after a crash at any point.
+        try Self.add(roots: roots, to: authorities, owner: owner)
         for (path, _) in contents {
             guard rename(path + suffix, path) == 0 else { throw DurableFile.failure(path) }
             try DurableFile.syncDirectory(of: path)
         }
+    }
+
+    /// Adds roots to those in a file. Returns whether any was new.
+    @discardableResult
+    package static func add(roots: String, to path: String, owner: (user: uid_t, group: gid_t)? = nil) throws -> Bool {
+        let present = (try? X509Certificate.parse(TextFile.read(path), name: path))?.map(\.pem) ?? []
+        let added = try X509Certificate.parse(roots, name: "the roots").map(\.pem).filter { !present.contains($0) }
+        if !added.isEmpty { try DurableFile.write(Array((added + present).joined().utf8), to: path, owner: owner) }
+        return !added.isEmpty
     }
 }

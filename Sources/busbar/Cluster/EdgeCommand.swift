@@ -82,15 +82,18 @@ struct EdgeCommand: AsyncParsableCommand {
             let rows = listing.edges.map { edge -> [String] in
                 let contact = edge.lastContact.map { ShortText.age(Int($0), now: now) + " ago" }
                 let expiry = edge.expires.map { CivilTime(Timestamp(milliseconds: $0)).iso8601 }
+                let state = edge.clones == nil || edge.state == .revoked ? edge.state.rawValue : "cloned"
                 let fields: [String?] = [
-                    edge.name, edge.state.rawValue, edge.version, edge.backlog.map { "\($0)" }, "\(edge.waiting)",
+                    edge.name, state, edge.version, edge.backlog.map { "\($0)" }, "\(edge.waiting)",
                     contact, expiry,
                     edge.isEnrolled ? "this cell" : "other",
-                    ShortText.cut(edge.accounts.joined(separator: " "), to: 40),
+                    ShortText.cut(edge.accounts.joined(separator: " "), to: 40), edge.trust?.rawValue,
                 ]
                 return fields.map { $0 ?? "-" }
             }
-            let head = ["EDGE", "STATE", "VERSION", "BACKLOG", "WAITING", "LAST CONTACT", "EXPIRES", "CA", "ACCOUNTS"]
+            let head = [
+                "EDGE", "STATE", "VERSION", "BACKLOG", "WAITING", "LAST CONTACT", "EXPIRES", "CA", "ACCOUNTS", "TRUST",
+            ]
             for line in TextTable.lines([head] + rows) { print(line) }
         }
     }
@@ -100,20 +103,34 @@ struct EdgeCommand: AsyncParsableCommand {
             commandName: "revoke",
             abstract: "Revoke an edge in all cells and edges, and its unused tokens.",
             discussion: CommandScope.cell.help(
-                "Run it at the cell that has enrolled the edge. It cannot be undone, but the machine can enroll again with a new token."
+                "Run it at the cell that has enrolled the edge. It cannot be undone, but the machine can enroll again with a new token. "
+                    + "The exit status is 1 if a cell may still accept the edge."
             )
         )
 
         @Argument(help: "The name of the edge.")
         var name: String
 
+        @Flag(help: "Revoke the name although this cell knows no such edge, as after a restore.")
+        var force: Bool = false
+
         @OptionGroup var node: AdminOptions
 
         func run() async throws {
-            let response = try node.client().call(\.revoke, .with { $0.name = name })
-            if response.wasEnrolled { print("\(name) is revoked. Its open connections end within a minute.") }
+            var input = try RevokeInput.with { $0.name = name }
+            input.force = force ? true : nil
+            let response = try node.client().call(\.revoke, input)
+            if response.wasEnrolled, response.warnings.isEmpty {
+                print("\(name) is revoked. Its open connections end within a minute.")
+            }
             if response.tokens != 0 { print("Unused tokens revoked for \(name): \(response.tokens).") }
             for warning in response.warnings { StandardStreams.say("warning: \(warning)") }
+            guard response.warnings.isEmpty else {
+                throw AdminClient.Failure(
+                    description:
+                        "the revocation of \(name) is stored, but not yet in force everywhere. It spreads by itself; repeat the command to check"
+                )
+            }
         }
     }
 

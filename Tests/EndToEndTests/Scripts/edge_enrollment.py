@@ -173,10 +173,10 @@ def failover():
     equal(connect(shop, B, leader.service, A)(), 2)
 
 
-def lone_hub(**settings):
+def lone_hub(extra=None, **settings):
     port = PORTS.pop()
     settings = make_authority(host=HOST, port=port, addresses={"west-1": f"{HOST}:{port}"}, **settings)
-    hub = cluster.Node("west", "west-1", [A], gossip={}, extra={"enrollment": settings})
+    hub = cluster.Node("west", "west-1", [A], gossip={}, extra={"enrollment": settings, **(extra or {})})
     return hub.start()
 
 
@@ -215,6 +215,15 @@ def expiry():
         until(f"it has {source}", lambda source=source, copy=copy: (CERTS / source).read_text() in (shop.data / copy).read_text())
 
 
+def restore_backup(hub):
+    for folder in pathlib.Path(hub.directory, "data").iterdir():
+        if folder.is_dir():
+            shutil.rmtree(folder)
+        elif folder.name != "inviter-id":
+            folder.unlink()
+    busbar("restore", WORK / "backup", "--data", pathlib.Path(hub.directory, "data"))
+
+
 def restore():
     cluster._certificates("make-cluster-certs", f"east/east-1={D}")
     hub = lone_hub()
@@ -231,12 +240,7 @@ def restore():
     check(shop.is_refused_by(east.start()) and not plant.is_refused_by(east))
 
     part("a restored cell gets the revocation back, revives no token, and adopts a later edge")
-    for folder in pathlib.Path(hub.directory, "data").iterdir():
-        if folder.is_dir():
-            shutil.rmtree(folder)
-        elif folder.name != "inviter-id":
-            folder.unlink()
-    busbar("restore", WORK / "backup", "--data", pathlib.Path(hub.directory, "data"))
+    restore_backup(hub)
     await_state(hub.start(), "shop", "revoked")
     check(shop.is_refused_by(hub))
     Edge("other").join(token, refusal="restored")
@@ -291,4 +295,190 @@ def tunnel():
     equal(receive(), 5)
 
 
-{"failover": failover, "expiry": expiry, "restore": restore, "tunnel": tunnel}[sys.argv[1]]()
+def findings(node, name):
+    """The problems that the doctor reports for a check."""
+    target = ["--config", node.file] if isinstance(node, Edge) else ["--admin", node.admin_url]
+    done = subprocess.run([cluster.BUSBAR, "doctor", "--json", *target], capture_output=True, text=True, timeout=90, check=False)
+    return " ".join(finding["problem"] for finding in json.loads(done.stdout)["findings"] if finding["check"] == name)
+
+
+def await_cause(node, event, cause):
+    target = ["--config", node.file] if isinstance(node, Edge) else ["--admin", node.admin_url]
+    command = [cluster.BUSBAR, "explain", event, *target]
+    until(f"explain says: {cause}", lambda: cause in subprocess.run(command, capture_output=True, text=True, check=False).stdout, 5)
+
+
+def towards(edge, account, service, sender):
+    """Routes the events with the source `centre` into a queue of an edge, and returns its URL."""
+    url, pattern = harness.make_queue(edge.service("sqs"), account, "orders"), '{"source":["centre"]}'
+    cluster.route(edge.service("events"), account, "default", "orders", harness.queue_arn(account, "orders"), pattern)
+    edge.service("events").put_permission(StatementId="centre", Action="events:PutEvents", Principal=sender)
+    cluster.route(service("events"), sender, "default", f"to-{edge.name}", harness.bus_arn(account, "default"), pattern)
+    return url
+
+
+def roots():
+    cluster._certificates("make-cluster-certs", f"east/east-1={D}")
+    hub = lone_hub({"relay": {"enabled": True}})
+    east = cluster.Node("east", "east-1", [D], gossip={"seeds": [hub.peer_address]}).start()
+    shop, plant = (Edge(name).join(invite(hub, name, account)).start() for name, account in (("shop", B), ("plant", C)))
+    queues = [(edge, towards(edge, account, lambda name: east.client(name, D), D)) for edge, account in ((shop, B), (plant, C))]
+    plant.kill()
+
+    def await_trust(**states):
+        until(f"the trust is {states}", lambda: all(listed(hub, name).get("trust") == states[name] for name in states), 40)
+
+    def step(*tool):
+        tool[0](*tool[1:])
+        for node in (hub, east):
+            equal(node.ask_to_reload()[0], 0)
+
+    part("the list shows which edges have followed each step")
+    step(cluster.rotate_authority, "begin")
+    await_trust(shop="current", plant="outdated")
+    step(cluster.renew, [hub, east])
+    await_trust(shop="outdated")
+    check("signed by an earlier root" in findings(hub, "trust"))
+    step(make_authority)
+    await_trust(shop="current", plant="outdated")
+    check(findings(hub, "trust").endswith(": plant") and re.search(r"plant +away .* outdated", hub.run("edge", "list")))
+    equal(hub.metrics()["busbar_edges_trust_outdated"], 1)
+    step(cluster.rotate_authority, "end")
+    await_trust(shop="current")
+    cluster.route(hub.client("events", A), A, "default", "out", harness.bus_arn(C, "default"))
+    await_cause(hub, harness.put(hub.client("events", A), harness.entry(0))[0], "has not followed a change of the CAs")
+
+    part("another cell reaches the edges, also the one that has missed the whole change")
+    east.stop()
+    harness.put(east.start().client("events", D), harness.entry(1, source="centre"))
+    plant.start()
+    await_trust(plant="current")
+    for edge, url in queues:
+        until(f"{edge.name} has the event", lambda edge=edge, url=url: harness.drain(edge.service("sqs"), url, 1), 3)
+        equal((edge.data / "ca.pem").read_text(), (CERTS / "ca.pem").read_text())
+    equal(findings(hub, "trust") + findings(hub, "revocation"), "")
+
+    part("an edge takes no roots that another key has signed, and says so")
+    plant.kill()
+    trusted = (plant.data / "ca.pem").read_text()
+    step(cluster.rotate_authority, "begin")
+    step(cluster.renew, [hub, east])
+    (CERTS / "edge-ca.key").unlink()
+    step(make_authority)
+    step(cluster.rotate_authority, "end")
+    plant.start()
+    until("the doctor knows why", lambda: "replaced both its root CA" in findings(plant, "enrollment"), 5)
+    cluster.route(plant.service("events"), C, "default", "out", harness.bus_arn(A, "default"))
+    await_cause(plant, harness.put(plant.service("events"), harness.entry(2))[0], "replaced both its root CA")
+    equal((plant.data / "ca.pem").read_text(), trusted)
+
+
+def clones():
+    hub = lone_hub()
+    shop, copy = Edge("shop").join(invite(hub, "shop", B)).start(), Edge("copy")
+    receive, url = connect(shop, B, lambda name: hub.client(name, A), A), towards(shop, B, lambda name: hub.client(name, A), A)
+    shop.stop()
+    shutil.copytree(shop.directory, copy.directory, dirs_exist_ok=True)
+    text, copy.key = shop.file.read_text().replace(shop.directory, copy.directory), shop.key
+    for port in ("api", "admin", "monitoring"):
+        text = re.sub(rf"\b{getattr(shop, port)}\b", str(getattr(copy, port)), text)
+    copy.file.write_text(text)
+
+    part("a restart is no clone")
+    shop.start().kill()
+    shop.start()
+    await_state(hub, "shop", "connected")
+    check(not any("clones" in line["message"] for line in hub.log()))
+
+    part("a clone raises the alarms, sends its events, and receives none")
+    copy.start()
+    until("the log has it", lambda: any("has clones" in line["message"] for line in hub.log()))
+    equal(hub.metrics()["busbar_edges_cloned"], 1)
+    check(re.search(r"shop +cloned", hub.run("edge", "list")) and "clones at 127." in findings(hub, "clone"))
+    until("the clone knows", lambda: findings(copy, "clone"), 3)
+    for number in range(20):
+        harness.put(hub.client("events", A), harness.entry(number, source="centre"))
+        harness.put((shop, copy)[number % 2].service("events"), harness.entry(number))
+    equal(sorted(receive() for _ in range(20)), list(range(20)))
+    equal([len(harness.drain(edge.service("sqs"), url, 1)) for edge in (shop, copy)], [20, 0])
+
+    part("the clone is repaired as in the manual")
+    busbar("drain", "--wait", "30", "--config", copy.file)
+    copy.stop()
+    shutil.rmtree(copy.directory)
+    Edge("copy").join(invite(hub, "copy", C)).start()
+    await_state(hub, "copy", "connected")
+    equal((hub.metrics()["busbar_edges_cloned"], findings(hub, "clone")), (0, ""))
+
+
+def forgotten():
+    cluster._certificates("make-cluster-certs", f"east/east-1={D}")
+    hub = lone_hub()
+    east = cluster.Node("east", "east-1", [D], gossip={"seeds": [hub.peer_address]}).start()
+    shop = Edge("shop").join(invite(hub, "shop", B))
+    hub.run("backup", str(WORK / "backup"))
+    until("the cells have met", lambda: hub.states().get("east-1") == "alive")
+    hub.run("edge", "revoke", "shop")
+    shop.join(invite(hub, "shop", B))
+    plant = Edge("plant").join(invite(hub, "plant", C))
+    hub.stop()
+    restore_backup(hub)
+    hub.gossip["seeds"] = [east.peer_address]
+    hub.start()
+    until("the cells have met", lambda: hub.states().get("east-1") == "alive")
+    until("the edges are loaded", lambda: listed(hub, "shop"))
+
+    part("a restored cell revokes a key that it has never seen, in every cell")
+    check(not shop.is_refused_by(hub) and not shop.is_refused_by(east))
+    hub.run("edge", "revoke", "shop")
+    check(shop.is_refused_by(hub) and shop.is_refused_by(east) and not plant.is_refused_by(east))
+    cluster.route(shop.start().service("events"), B, "default", "out", harness.bus_arn(A, "default"))
+    await_cause(shop, harness.put(shop.service("events"), harness.entry(1))[0], "the key of shop is revoked")
+    await_revocations(east, 2)
+    cluster.route(hub.client("events", A), A, "default", "out", harness.bus_arn(B, "default"))
+    await_cause(hub, harness.put(hub.client("events", A), harness.entry(2))[0], "the edge shop is revoked")
+    check("events wait for revoked edges: shop" in findings(hub, "revocation"))
+
+    part("the command fails until every cell has the revocation")
+    busbar("edge", "revoke", "plant", "--admin", hub.admin_url, refusal="--force")
+    east.stop()
+    busbar("edge", "revoke", "plant", "--force", "--admin", hub.admin_url, refusal="cell east has not confirmed")
+    east.start()
+    until("the cells have met", lambda: hub.states().get("east-1") == "alive")
+    hub.run("edge", "revoke", "plant", "--force")
+    check(plant.is_refused_by(hub) and plant.is_refused_by(east))
+
+    part("the name can enroll again at once")
+    shop.kill()
+    shop.join(invite(hub, "shop", B)).start()
+    await_state(hub, "shop", "connected")
+    check(not shop.is_refused_by(east))
+
+
+def gift():
+    def covers(account):
+        command = ["openssl", "x509", "-in", shop.data / "node.pem", "-noout", "-ext", "subjectAltName"]
+        return account in subprocess.run(command, capture_output=True, text=True, check=True).stdout
+
+    part("an account that moves away leaves the certificate")
+    cluster.renew([cluster.Node("west", "west-1", [A, B, C])])
+    identities = {"file": str(WORK / "west-1/identities.json"), "sealingKeyFile": str(WORK / "west-1/identities.key")}
+    extra = {"identities": identities, "accounts": [], "encryption": {"rootKey": new_key("root.key")}}
+    file = cluster.Node("west", "west-1", [], extra=extra)._write_configuration()
+    busbar("tenant", "add", A, "--config", file, "--endpoint", "http://127.0.0.1")
+    hub = lone_hub(extra)
+    shop = Edge("shop").join(invite(hub, "shop", B, "--account", C)).start()
+    await_state(hub, "shop", "connected")
+    check(covers(C))
+    busbar("account", "move", C, "--to", "west", "--config", shop.file)
+    until("it has a new certificate", lambda: not covers(C), 3)
+    check(covers(B))
+    equal(listed(hub, "shop")["accounts"], [B])
+
+    part("the doctor names an account that the certificate does not cover")
+    busbar("tenant", "add", D, "--config", shop.file)
+    check(D in findings(shop, "enrollment"))
+
+
+SCENARIOS = (failover, expiry, restore, tunnel, roots, clones, forgotten, gift)
+{scenario.__name__: scenario for scenario in SCENARIOS}[sys.argv[1]]()

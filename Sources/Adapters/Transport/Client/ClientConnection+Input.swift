@@ -78,7 +78,7 @@ extension ClientConnection {
         case .failed(let error):
             close(refusedHandshake(error))
         case .complete:
-            if let problem = target.problem(tls) {
+            if !shard.acceptsAnyServer || tls.applicationProtocol != "h2", let problem = target.problem(tls) {
                 tls.close()
                 flushOutput()
                 close(problem)

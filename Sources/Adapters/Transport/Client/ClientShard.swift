@@ -14,6 +14,8 @@ final class ClientShard {
     let isAllowed: (@Sendable (String) -> Bool)?
     /// See ``HTTPSClient/connectTo``.
     var connectTo: NodeEndpoint?
+    /// See ``PeerLinks/unverified(eventLoop:settings:proxy:)``.
+    var acceptsAnyServer: Bool = false
     /// Memory for decrypted bytes. Do not use it across a call that may use it, too.
     let readScratch: UnsafeMutableRawBufferPointer
     /// Memory for bytes before encryption, with the same rule.

@@ -88,6 +88,7 @@ public final class UplinkKeeper {
     private let routes: UplinkRoutes
     private weak var handler: (any PeerFrameHandler)?
     private var generator: SeededGenerator
+    private let process: UplinkProcess
     private var isStopped = false
     /// Nodes that closed an uplink when another channel was opened.
     private var preferLast: Set<NodeIdentity> = []
@@ -113,7 +114,7 @@ public final class UplinkKeeper {
     ///   - trustDomain: the trust domain, in lower case.
     ///   - links: connections to other nodes.
     ///   - clock: time and timers of the shard.
-    ///   - seed: seeds the delays between attempts.
+    ///   - seed: seeds the delays between attempts, and tells this process from clones of the edge.
     ///   - handler: answers the requests that arrive over the uplinks.
     ///   - settings: the settings of the sessions.
     ///   - backoff: the delays between attempts.
@@ -142,6 +143,7 @@ public final class UplinkKeeper {
         self.routes = routes
         self.accounts = accounts
         generator = SeededGenerator(seed: seed)
+        process = UplinkProcess(seed: seed, now: clock.uptime)
     }
 
     /// Opens the uplinks.
@@ -195,7 +197,7 @@ public final class UplinkKeeper {
     /// Announces again what this cell hosts.
     public func announce() {
         let greeting = greeting()
-        for uplink in uplinks { uplink.session?.greet(greeting) }
+        for uplink in uplinks { uplink.session?.greet(greeting, from: process) }
     }
 
     private func greeting() -> UplinkGreeting {
@@ -327,7 +329,7 @@ public final class UplinkKeeper {
         onSession(session)
         session.start()
         let before = presented
-        session.greet(greeting())
+        session.greet(greeting(), from: process)
         // The nodes that pass on what this node says about itself must have its newest claim; otherwise they would
         // repeat an older one.
         if presented != before { announce() }

@@ -57,6 +57,9 @@ public final class UplinkRegistry: PeerChannelAcceptor {
     private static let maximumNewcomers = 8
     /// The nodes that host an account, in order; the first one is used.
     private var hosts: [AccountID: [NodeIdentity]] = [:]
+    private lazy var rivals: UplinkRivals = UplinkRivals(self, clock: clock)
+    /// The remote address of the channel that is being accepted.
+    private var acceptedAddress: String = ""
 
     /// Creates a registry.
     ///
@@ -87,6 +90,14 @@ public final class UplinkRegistry: PeerChannelAcceptor {
         uplinks.filter(\.value.isReady).sorted { $0.key < $1.key }.map { ($0.key, $0.value.accounts) }
     }
 
+    /// The accounts that a node with an uplink hosts; nil without an uplink.
+    public func accounts(of node: NodeIdentity) -> [AccountID]? {
+        uplinks[node].flatMap { $0.isReady ? $0.accounts : nil }
+    }
+
+    /// The edges that run on several machines at once, in order.
+    public var clones: [EdgeClones] { rivals.clones }
+
     /// The nodes of one cell with an uplink, in order.
     public func nodes(of cell: CellIdentity) -> [NodeIdentity] { cells[cell] ?? [] }
 
@@ -115,7 +126,11 @@ public final class UplinkRegistry: PeerChannelAcceptor {
         guard let accounts else { return }
         let greeting = UplinkGreeting(accounts: accounts()).encoded
         for node in uplinks.keys.sorted() { uplinks[node]?.session?.tell(hosting: greeting) }
+        for session in rivals.sessions { session.tell(hosting: greeting) }
     }
+
+    /// The session in use for a node.
+    func session(of node: NodeIdentity) -> UplinkSession? { uplinks[node]?.session }
 
     /// The open sessions of a cell's nodes, in order.
     func sessions(of cell: CellIdentity) -> [UplinkSession] {
@@ -137,11 +152,12 @@ public final class UplinkRegistry: PeerChannelAcceptor {
             return HTTPResponse(status: 403, body: Array("the certificate names no node of the trust domain".utf8))
         }
         guard uplinks.count < maximumUplinks else { return HTTPResponse(status: 503) }
+        acceptedAddress = connection.remoteAddress
         return nil
     }
 
-    /// Accepts an uplink. When a node greets over a second channel, the first one is closed. A node that closes the
-    /// second channel without a greeting only wanted to know where an address leads.
+    /// Accepts an uplink. When a node greets over a second channel, the first one is closed, unless a clone has opened the
+    /// second. A node that closes the second channel without a greeting only wanted to know where an address leads.
     public func accepted(_ channel: any PeerChannel, path: String) {
         guard let node = node(channel.identity) else { return channel.close() }
         let session = UplinkSession(channel, peer: node, clock: clock, settings: settings, handler: handler)
@@ -154,6 +170,10 @@ public final class UplinkRegistry: PeerChannelAcceptor {
         session.onEnd = { [weak self, weak session] _ in
             guard let self, let session else { return }
             remove(session)
+        }
+        session.address = acceptedAddress
+        session.onPong = { [weak self, weak session] number in
+            if let session { self?.rivals.answered(session, ping: number) }
         }
         onSession(session)
         session.start()
@@ -186,8 +206,9 @@ public final class UplinkRegistry: PeerChannelAcceptor {
         let node = session.peer
         if let place = place(of: session) {
             uplinks[node]?.newcomers.remove(at: place)
-            replace(uplinks[node]?.session, by: session)
             if let accounts { session.tell(hosting: UplinkGreeting(accounts: accounts()).encoded) }
+            guard session.isOpen, !rivals.holds(session) else { return }
+            replace(uplinks[node]?.session, by: session)
         }
         guard uplinks[node]?.session === session else { return }
         if mayGreet(node) {
@@ -206,6 +227,19 @@ public final class UplinkRegistry: PeerChannelAcceptor {
             _ = mayGreet(node)
             register(greeting, session)
         }
+    }
+
+    /// Starts to use a session that was held back.
+    func use(_ session: UplinkSession, keepingFormer: Bool) {
+        let node = session.peer
+        if keepingFormer {
+            uplinks[node]?.session = session
+            uplinks[node]?.isRenewed = true
+        } else {
+            replace(uplinks[node]?.session, by: session)
+        }
+        uplinks[node]?.deferred = nil
+        if let greeting = session.greeting { register(greeting, session) }
     }
 
     /// Replaces the session of a node. A session with former certificates may finish its requests, and the node counts
@@ -263,6 +297,7 @@ public final class UplinkRegistry: PeerChannelAcceptor {
 
     private func remove(_ session: UplinkSession) {
         leaving.removeAll { $0 === session }
+        rivals.ended(session, wasInUse: uplinks[session.peer]?.session === session)
         if let place = place(of: session) { uplinks[session.peer]?.newcomers.remove(at: place) }
         guard let uplink = uplinks[session.peer] else { return }
         let isOver = uplink.session === session || uplink.session == nil

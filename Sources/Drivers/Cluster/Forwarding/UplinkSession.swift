@@ -47,6 +47,14 @@ public final class UplinkSession {
     var unsentBytes: Int { channel.unsentBytes }
     /// Called with the greeting of the other side.
     var onGreeting: ((UplinkGreeting) -> Void)?
+    /// The last greeting of the other side, the process that has sent it, and the address that it has dialled from.
+    private(set) var greeting: UplinkGreeting?
+    private(set) var process: UplinkProcess?
+    var address: String = ""
+    /// The number of the last ping.
+    var pings: UInt64 { lastPing.number }
+    /// Called with the number of each ping that is answered.
+    var onPong: ((UInt64) -> Void)?
     /// Called with the claim that the other side knows instead of the one that it received from this side.
     var onHeldClaim: ((EdgePresence) -> Void)?
     /// Called with the accounts that the cell at the other end hosts.
@@ -110,8 +118,8 @@ public final class UplinkSession {
     }
 
     /// Sends what this side hosts.
-    func greet(_ greeting: UplinkGreeting) {
-        send(ChannelMessage(.greeting, body: greeting.encoded))
+    func greet(_ greeting: UplinkGreeting, from process: UplinkProcess) {
+        send(ChannelMessage(.greeting, number: process.number(at: clock.uptime), body: greeting.encoded))
     }
 
     /// Tells the other side which of its claims this side knows instead of the one in its greeting.
@@ -205,6 +213,7 @@ public final class UplinkSession {
             guard let greeting = try? UplinkGreeting(decoding: message.body) else {
                 return breakOff("The other side of the uplink sent an invalid greeting.")
             }
+            (self.greeting, process) = (greeting, process ?? UplinkProcess(number: message.number, now: clock.uptime))
             onGreeting?(greeting)
         case .heldClaim:
             guard let held = try? UplinkGreeting(decoding: message.body) else {
@@ -227,6 +236,7 @@ public final class UplinkSession {
         case .pong:
             compareClocks(message)
             multiplexer?.receivedPong()
+            onPong?(message.number)
         case .tunnel:
             do throws(FrameError) {
                 if let frame = try TunnelFrame.decode(message.body) { multiplexer?.receive(frame, on: message.number) }

@@ -128,7 +128,6 @@ final class ClusterNode {
         forwarder.follower = follower
         tunnels = try .make(identity, forwarder, router, certificates, tls)
         router.forwarder = forwarder
-        router.describeCell = { [weak self] in self?.lines(on: $0) ?? [] }
         observeUplinks()
         try makeKeeper()
     }

@@ -1,5 +1,6 @@
 import Cluster
 import EventModel
+import Explain
 import Logging
 import Membership
 import NodeSettings
@@ -13,26 +14,37 @@ final class CertificateRenewal {
     let registrar: NodeConfiguration.Registrar
     /// Why the last attempt has failed.
     private(set) var problem: String?
+    /// The same, if it lasts until an operator acts.
+    private(set) var obstacle: LinkObstacle?
 
     private let cluster: ClusterNode
     private let side: SideWork
     /// For the enrollment listeners, which do not ask for the certificate.
     private let links: any PeerLinkPort
+    private let recovery: RootRecovery
     private var isBusy: Bool = false
-    /// The ticks since the edge last had an uplink to its registrar.
-    private var ticksOffline: Int = 0
+    /// The ticks since the edge last had an uplink to its registrar. An edge that starts may have missed a change of trust, so it
+    /// asks at its second tick.
+    private var ticksOffline: Int = CertificateRenewal.ticksPerAttempt - 2
     /// The ticks to skip after a failure that is unlikely to pass.
     private var pause: Int = 0
 
     private static let ticksPerAttempt: Int = 6
 
-    init(_ registrar: NodeConfiguration.Registrar, _ cluster: ClusterNode, links: any PeerLinkPort, side: SideWork) {
+    init(
+        _ registrar: NodeConfiguration.Registrar,
+        _ cluster: ClusterNode,
+        links: any PeerLinkPort,
+        unverified: any PeerLinkPort,
+        side: SideWork
+    ) {
         (self.registrar, self.cluster, self.links, self.side) = (registrar, cluster, links, side)
+        recovery = RootRecovery(certificates: cluster.certificates, links: unverified, side: side)
     }
 
     /// Takes the registrar's response to a report.
     func reported(to leader: PeerAddress, hasCredentials: Bool) {
-        guard hasCredentials else { return problem = nil }
+        guard hasCredentials else { return (problem, obstacle) = (nil, nil) }
         renew(at: [leader], over: cluster.links)
     }
 
@@ -53,10 +65,16 @@ final class CertificateRenewal {
     private func renew(at peers: [PeerAddress], over links: any PeerLinkPort) {
         guard !isBusy, pause == 0 else { return }
         isBusy = true
+        let hosted = cluster.ownScope.accounts.filter(cluster.router.catalog.state.accounts.contains).map(\.description)
         side.run { [certificates = cluster.certificates] in
             Result {
                 let proof = try SigningRequest.make(key: TextFile.read(certificates.files.privateKeyFile ?? ""))
-                return EnrollmentRequest(signingRequest: proof, certificate: certificates.ownChain.first?.pem).jsonBytes
+                return EnrollmentRequest(
+                    signingRequest: proof,
+                    certificate: certificates.ownChain.first?.pem,
+                    accounts: hosted,
+                    trust: EdgeReport.trust(of: certificates)
+                ).jsonBytes
             }
         } then: { [self] result in
             do { ask(peers[...], try result.get(), over: links) } catch { finish("\(error)") }
@@ -67,13 +85,19 @@ final class CertificateRenewal {
         _ peers: ArraySlice<PeerAddress>,
         _ body: [UInt8],
         over links: any PeerLinkPort,
-        failures: [String] = []
+        failures: [String] = [],
+        unverified: [PeerAddress] = []
     ) {
-        guard let peer = peers.first else { return finish(failures.joined(separator: "; ")) }
+        guard let peer = peers.first else {
+            return recoverRoots(at: unverified, after: failures.joined(separator: "; "))
+        }
         links.exchange(body, path: EnrollmentRequest.path, with: peer, timeout: .seconds(120)) { [self] result in
             let failure: String
+            var unverified = unverified
             switch result {
-            case .failure(let error): failure = error.message
+            case .failure(let error):
+                failure = error.message
+                if error.code == .handshake, links === self.links { unverified.append(peer) }
             case .success(let reply) where !isRegistrar(reply.identity):
                 failure = "it is not a node of \(registrar.cell)"
             case .success(let reply):
@@ -83,11 +107,47 @@ final class CertificateRenewal {
                 failure = String(decoding: reply.body.prefix(512), as: UTF8.self)
                 if reply.status == JoinRequest.refusedStatus {
                     pause = Self.ticksPerAttempt
-                    return finish(failure)
+                    let problem =
+                        "\(registrar.cell) refuses this edge: \(failure.split(whereSeparator: \.isNewline).joined())"
+                    return finish(failure, LinkObstacle(problem, remedy: "see `busbar edge list` in that cell"))
                 }
             }
-            ask(peers.dropFirst(), body, over: links, failures: failures + ["\(peer.endpoint): \(failure)"])
+            ask(
+                peers.dropFirst(),
+                body,
+                over: links,
+                failures: failures + ["\(peer.endpoint): \(failure)"],
+                unverified: unverified
+            )
         }
+    }
+
+    /// The handshakes with these listeners have failed, perhaps because the cell has a new root.
+    private func recoverRoots(at peers: [PeerAddress], after failure: String) {
+        recovery.run(at: peers[...]) { [self] outcome in
+            switch outcome {
+            case .unchanged: finish(failure)
+            case .failed(let error): finish("the new roots of \(registrar.cell) cannot be stored: \(error)")
+            case .unproven:
+                let problem =
+                    "\(registrar.cell) seems to have replaced both its root CA and the key of its edge CA, so this edge cannot verify it"
+                finish(
+                    "\(problem); enroll the edge again (\(failure))",
+                    LinkObstacle(problem, remedy: "enroll the edge again")
+                )
+            case .added(let events):
+                cluster.log.notice("the edge has missed a change of the root CA, and follows it now")
+                use(events)
+                ticksOffline = Self.ticksPerAttempt - 1
+            }
+        }
+    }
+
+    private func use(_ events: [CertificateEvent]) {
+        for event in events { event.write(to: cluster.log) }
+        cluster.certificatesReloaded()
+        cluster.links.reconnectSoon()
+        finish(nil)
     }
 
     func isRegistrar(_ certificate: CertificateIdentity) -> Bool {
@@ -103,10 +163,7 @@ final class CertificateRenewal {
             }
         } then: { [self] result in
             do {
-                for event in try result.get() { event.write(to: cluster.log) }
-                cluster.certificatesReloaded()
-                cluster.links.reconnectSoon()
-                finish(nil)
+                use(try result.get())
             } catch {
                 pause = Self.ticksPerAttempt
                 finish("\(error)")
@@ -114,10 +171,10 @@ final class CertificateRenewal {
         }
     }
 
-    private func finish(_ failure: String?) {
+    private func finish(_ failure: String?, _ obstacle: LinkObstacle? = nil) {
         if let failure, failure != problem {
             cluster.log.warning("the certificate cannot be renewed", metadata: ["reason": "\(failure)"])
         }
-        (problem, isBusy) = (failure, false)
+        (problem, self.obstacle, isBusy) = (failure, obstacle, false)
     }
 }

@@ -1,3 +1,4 @@
+import Cluster
 import EventModel
 import SansIO
 
@@ -6,13 +7,16 @@ extension EdgeListing {
         records: [EdgeRecord],
         contacts: [String: EdgeContact],
         uplinks: [(node: NodeIdentity, accounts: [AccountID])],
+        clones: [EdgeClones],
+        signer: EdgeSigner?,
         waiting: [AccountID: UInt64],
         now: Timestamp
     ) {
         let enrolled = Dictionary(records.map { ($0.uri, $0) }) { first, _ in first }
         let connected = Dictionary(uplinks.map { ($0.node.uri, $0.accounts.map(\.description)) }) { first, _ in first }
+        let cloned = Dictionary(clones.map { ($0.node.uri, $0) }) { first, _ in first }
         time = now.milliseconds
-        edges = Set(enrolled.keys).union(contacts.keys).union(connected.keys).sorted().map { uri in
+        edges = Set(enrolled.keys).union(contacts.keys).union(connected.keys).union(cloned.keys).sorted().map { uri in
             let (record, contact) = (enrolled[uri], contacts[uri] ?? enrolled[uri]?.contact)
             let accounts = record?.accounts ?? connected[uri] ?? []
             let expires = record?.expiry(after: contact) ?? contact?.expires
@@ -31,7 +35,10 @@ extension EdgeListing {
                 backlog: contact?.backlog,
                 waiting: accounts.compactMap { AccountID($0) }.reduce(0) { $0 + Int(clamping: waiting[$1] ?? 0) },
                 lastContact: contact?.time,
-                expires: expires
+                expires: expires,
+                trust: record.flatMap { signer?.trust(of: $0) },
+                clones: cloned[uri]?.others,
+                keptAddress: cloned[uri]?.kept
             )
         }
     }

@@ -28,6 +28,10 @@ struct EdgeRecord: JSONRecord, Sendable {
     var serials: [EdgeSerial] = []
     /// Until when it has a certificate of an earlier edge CA, which the present one cannot revoke.
     var formerAuthorityUntil: Int64?
+    /// The fingerprint of the CA's certificate when the latest one was issued. Nil if that one must be replaced.
+    var authority: String?
+    /// The ``EdgeSigner/anchors`` that the edge is known to have installed.
+    var anchors: String?
     var revoked: Int64?
     var contact: EdgeContact?
 
@@ -38,9 +42,19 @@ struct EdgeRecord: JSONRecord, Sendable {
     /// Makes a certificate the latest one.
     mutating func note(_ leaf: X509Certificate, issued time: Timestamp) {
         (certificate, fingerprint) = (leaf.pem, leaf.fingerprint)
-        (issued, expires) = (time.milliseconds, leaf.notAfter.milliseconds)
+        (issued, expires, authority) = (time.milliseconds, leaf.notAfter.milliseconds, nil)
+        let serial = EdgeSerial(leaf.serial)
         // Nodes tolerate a clock skew of up to an hour.
-        serials = serials.filter { $0.end + 3_600 >= time.seconds } + [EdgeSerial(leaf.serial)].compactMap { $0 }
+        serials = serials.filter { $0.end + 3_600 >= time.seconds && $0 != serial } + [serial].compactMap { $0 }
+    }
+
+    /// Takes accounts out of its next certificates, for good. Returns whether there were any.
+    @discardableResult
+    mutating func release(where isGone: (AccountID) -> Bool) -> Bool {
+        let kept = dnsNames.filter { name in AccountID(name.prefix { $0 != "." }).map(isGone) != true }
+        guard kept != dnsNames else { return false }
+        (dnsNames, authority) = (kept, nil)
+        return true
     }
 
     /// After a third of the lifetime, well before any alarm, or if the clock was far ahead when it was issued.

@@ -9,6 +9,8 @@ struct EdgeReport: JSONRecord, Sendable {
         var revocations: [String]
         /// Whether an ``EnrollmentRequest`` would bring the edge something new.
         var hasCredentials: Bool
+        /// True while several machines dial the cell as this edge.
+        var isCloned: Bool?
     }
 
     var version: String = Release.version
@@ -25,6 +27,11 @@ struct EdgeReport: JSONRecord, Sendable {
     static let maximumBytes: Int = 4_096
 
     var isPlausible: Bool { version.utf8.count <= 64 && backlog >= 0 && (0..<1 << 48).contains(expires) }
+
+    /// The ``trust`` of an edge.
+    static func trust(of certificates: CertificateStore) -> String {
+        digest(of: certificates.ownChain.dropFirst() + certificates.authorities, lists: certificates.ownRevocationLists)
+    }
 
     static func digest(of authorities: [X509Certificate], lists: [RevocationList]) -> String {
         let parts =

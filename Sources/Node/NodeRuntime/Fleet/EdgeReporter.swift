@@ -1,5 +1,6 @@
 import Cluster
 import EventModel
+import Logging
 import Membership
 import NodeSettings
 import Router
@@ -11,9 +12,12 @@ import Transport
 final class EdgeReporter {
     /// Nil for an edge with a certificate from an outside CA.
     let renewal: CertificateRenewal?
+    /// Whether a cell that this edge is connected to has seen a clone of it.
+    var isCloned: Bool { leaders.keys.contains(where: cellsWithClones.contains) }
 
     private let cluster: ClusterNode
     private let relay: RevocationRelay
+    private var cellsWithClones: Set<CellIdentity> = []
     private var busy: Set<CellIdentity> = []
     /// The ticks to skip for a cell with which the lists did not converge, because each attempt transfers one.
     private var pauses: [CellIdentity: Int] = [:]
@@ -40,6 +44,11 @@ final class EdgeReporter {
             guard let reply = try? $0.get(), reply.status == 200, let response = EdgeReport.Response(json: reply.body)
             else {
                 return completion()
+            }
+            if response.isCloned != true {
+                cellsWithClones.remove(cell)
+            } else if cellsWithClones.insert(cell).inserted {
+                cluster.log.error("a clone runs as this edge too", metadata: ["cell": "\(cell)"])
             }
             if let renewal, renewal.isRegistrar(reply.identity) {
                 renewal.reported(to: address, hasCredentials: response.hasCredentials)
@@ -72,10 +81,7 @@ final class EdgeReporter {
                 backlog: 0,
                 expires: chain.map(\.notAfter.milliseconds).min() ?? 0,
                 certificate: chain.first?.fingerprint ?? "",
-                trust: EdgeReport.digest(
-                    of: chain.dropFirst() + certificates.authorities,
-                    lists: certificates.ownRevocationLists
-                )
+                trust: EdgeReport.trust(of: certificates)
             )
         cached = (reloads, report)
         report.backlog = Int(clamping: cluster.router.eventsWaitingForOtherCells.values.reduce(0, +))

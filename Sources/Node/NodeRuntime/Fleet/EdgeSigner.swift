@@ -10,6 +10,10 @@ struct EdgeSigner: Sendable {
     let authorityKey: String
     /// What an edge that is up to date has as ``EdgeReport/trust``.
     let trust: String
+    /// The same without the lists, which change often.
+    let anchors: String
+    /// Whether the node's own certificate has moved to a newer root than the one that has signed the CA.
+    let isUnderFormerRoot: Bool
     /// Without the edge's own certificate.
     let common: EdgeCredentials
     private let settings: NodeConfiguration.Enrollment
@@ -20,6 +24,12 @@ struct EdgeSigner: Sendable {
         (self.authority, self.settings, verifier) = (authority, settings, try ChainVerifier(peers))
         authorityKey = EdgeSerial.keyID(own.publicKeyDER)
         trust = EdgeReport.digest(of: [own] + roots, lists: lists)
+        anchors = EdgeReport.digest(of: [own] + roots, lists: [])
+        let nodeRoots = roots.filter { peers.ownChain.last?.isSigned(by: $0) == true }
+        isUnderFormerRoot =
+            !nodeRoots.contains(where: own.isSigned)
+            && roots.contains { root in own.isSigned(by: root) && nodeRoots.contains { root.notBefore <= $0.notBefore }
+            }
         common = EdgeCredentials(
             chain: own.pem,
             roots: roots.map(\.pem).joined(),
@@ -35,26 +45,53 @@ struct EdgeSigner: Sendable {
         )
     }
 
-    /// The record of a new edge, with its first certificate.
-    func enroll(_ edge: EdgeInvitation, _ request: SigningRequest, now: Timestamp) throws -> EdgeRecord {
-        let uri = authority.identity(of: edge.name)?.uri ?? ""
-        let record = EdgeRecord(uri: uri, dnsNames: edge.dnsNames, key: EdgeSerial.keyID(request.publicKeyDER))
-        return try issue(record, request, now: now)
+    /// Whether an edge has the present roots and CA; nil if it is revoked, or has not told yet.
+    func trust(of record: EdgeRecord) -> EdgeListing.Trust? {
+        guard record.revoked == nil else { return nil }
+        return isUnderFormerRoot ? .outdated : record.anchors.map { $0 == anchors ? .current : .outdated }
+    }
+
+    /// A new certificate of the CA needs new ones below it, even with the same key: nodes notice a changed chain only by its leaf.
+    func needsCertificate(_ record: EdgeRecord, now: Timestamp) -> Bool {
+        record.authority != authority.fingerprint || record.isDue(at: now, lifetime: settings.lifetime)
+    }
+
+    /// Revokes all certificates that an edge of this name has got until now, with whatever key.
+    func revocation(of name: String, now: Timestamp) -> NameRevocation {
+        NameRevocation(uri: uri(of: name), cutoff: now + (.zero - backdating))
+    }
+
+    func uri(of name: String) -> String { authority.identity(of: name)?.uri ?? "" }
+
+    /// The record of a new edge, with its first certificate. That begins after `cutoff`, the last ``NameRevocation`` of the name.
+    func enroll(_ edge: EdgeInvitation, _ request: SigningRequest, now: Timestamp, cutoff: Timestamp? = nil) throws
+        -> EdgeRecord
+    {
+        let key = EdgeSerial.keyID(request.publicKeyDER)
+        let record = EdgeRecord(uri: uri(of: edge.name), dnsNames: edge.dnsNames, key: key)
+        return try issue(record, request, now: now, cutoff: cutoff)
     }
 
     /// The record that a certificate of this CA implies. A cell that was restored from a backup may have none, or an earlier one.
     func recover(_ known: EdgeRecord?, from leaf: X509Certificate) -> EdgeRecord? {
-        guard leaf.notAfter.milliseconds > known?.expires ?? 0, let serial = EdgeSerial(leaf.serial),
-            known?.serials.contains(serial) != true, let uri = leaf.identity.uris.first,
+        guard let serial = EdgeSerial(leaf.serial), let uri = leaf.identity.uris.first,
             leaf.isSigned(by: authority.issuer.certificate)
         else { return known }
-        var record = known ?? EdgeRecord(uri: uri, dnsNames: leaf.identity.dnsNames, key: serial.key)
-        record.note(leaf, issued: leaf.notBefore + backdating)
+        let presented = EdgeRecord(uri: uri, dnsNames: leaf.identity.dnsNames, key: serial.key)
+        var record = known ?? presented
+        // The accounts of a key only become fewer.
+        let accounts = Set(presented.accounts)
+        record.release { !accounts.contains($0.description) }
+        if leaf.notAfter.milliseconds > record.expires, !record.serials.contains(serial) {
+            record.note(leaf, issued: leaf.notBefore + backdating)
+        }
         return record
     }
 
     /// The record with a new certificate if one is due, and otherwise as it is.
-    func renew(_ known: EdgeRecord, _ request: SigningRequest, now: Timestamp) throws -> EdgeRecord {
+    func renew(_ known: EdgeRecord, _ request: SigningRequest, now: Timestamp, cutoff: Timestamp? = nil) throws
+        -> EdgeRecord
+    {
         let end = Timestamp(milliseconds: known.expires)
         guard now <= end + settings.grace else {
             throw JoinFailure(
@@ -65,10 +102,10 @@ struct EdgeSigner: Sendable {
         var record = known
         if !hasIssuedLatest(of: known) {
             record.formerAuthorityUntil = known.expires
-        } else if !known.isDue(at: now, lifetime: settings.lifetime) {
+        } else if !needsCertificate(known, now: now) {
             return known
         }
-        return try issue(record, request, now: now)
+        return try issue(record, request, now: now, cutoff: cutoff)
     }
 
     /// Whether all valid certificates of an edge are from this CA.
@@ -76,25 +113,35 @@ struct EdgeSigner: Sendable {
         (hasIssuedLatest(of: record) ? record.formerAuthorityUntil ?? 0 : record.expires) < now.milliseconds
     }
 
-    private func hasIssuedLatest(of record: EdgeRecord) -> Bool {
-        (try? X509Certificate.parse(record.certificate, name: record.uri))?.first?.isSigned(
-            by: authority.issuer.certificate
-        ) == true
+    private func hasIssuedLatest(of record: EdgeRecord) -> Bool { latest(of: record) != nil }
+
+    /// The latest certificate of an edge, if it is from this CA.
+    func latest(of record: EdgeRecord) -> X509Certificate? {
+        let leaf = (try? X509Certificate.parse(record.certificate, name: record.uri))?.first
+        return leaf?.isSigned(by: authority.issuer.certificate) == true ? leaf : nil
     }
 
     /// For edges whose clocks are behind.
     private var backdating: Duration { min(.seconds(3_600), settings.lifetime / 20) }
 
-    private func issue(_ known: EdgeRecord, _ request: SigningRequest, now: Timestamp) throws -> EdgeRecord {
+    private func issue(_ known: EdgeRecord, _ request: SigningRequest, now: Timestamp, cutoff: Timestamp?) throws
+        -> EdgeRecord
+    {
+        let start = max(now + (.zero - backdating), cutoff.map { $0 + .seconds(1) } ?? .zero)
+        guard start <= now + .seconds(1) else {
+            throw JoinFailure(
+                "the name was revoked while the clock was ahead; correct the clock, or choose another name"
+            )
+        }
         let leaf = try authority.issuer.issue(
             to: request,
             commonName: NodeIdentity(uri: known.uri)?.node ?? "",
             names: known.names,
             serial: EdgeSerial(key: known.key, issued: now, lifetime: settings.lifetime).bytes,
-            validity: (now + (.zero - backdating))...(now + settings.lifetime)
+            validity: start...(now + settings.lifetime)
         )
         do throws(TLSError) {
-            _ = try verifier.verify([leaf, authority.issuer.certificate], usage: .client, now: now)
+            _ = try verifier.verify([leaf, authority.issuer.certificate], usage: .client, now: max(now, start))
         } catch {
             guard error.code == .nameConstraint else {
                 throw JoinFailure("nodes would refuse the certificate: \(error)")
@@ -104,6 +151,7 @@ struct EdgeSigner: Sendable {
         }
         var record = known
         record.note(leaf, issued: now)
+        record.authority = authority.fingerprint
         return record
     }
 }

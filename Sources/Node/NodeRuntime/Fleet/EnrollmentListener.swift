@@ -1,7 +1,7 @@
 import SansIO
 import Transport
 
-/// The handler of the enrollment listener, whose clients have no certificate. It serves one path.
+/// The handler of the enrollment listener, whose clients have no certificate.
 final class EnrollmentListener: HTTPRequestHandler {
     static var limits: HTTPServerConfiguration {
         var limits = HTTPServerConfiguration()
@@ -18,12 +18,16 @@ final class EnrollmentListener: HTTPRequestHandler {
     init(fleet: @escaping () -> FleetNode?) { self.fleet = fleet }
 
     func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
-        guard request.method == "POST", request.target == EnrollmentRequest.path else {
+        guard request.method == "POST", [EnrollmentRequest.path, SignedRoots.path].contains(request.target) else {
             return reply.send(HTTPResponse(status: 404))
         }
         guard let enrollment = fleet()?.enrollment else {
             return reply.send(AdminResponse.text(503, fleet()?.enrollmentObstacle ?? "it is not the leader"))
         }
-        enrollment.answer(request, reply)
+        if request.target == SignedRoots.path {
+            enrollment.answerRoots(request, reply)
+        } else {
+            enrollment.answer(request, reply)
+        }
     }
 }

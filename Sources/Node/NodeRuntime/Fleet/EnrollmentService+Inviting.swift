@@ -65,7 +65,8 @@ extension EnrollmentService {
         let signer = try signer.get()
         try checkRoom(for: edge, key: nil, signer)
         // A trial with a key that is thrown away, so that the operator learns of a problem before the token travels.
-        _ = try signer.enroll(edge, SigningRequest(pem: SigningRequest.make(key: SigningRequest.makeKey())), now: now)
+        let proof = try SigningRequest(pem: SigningRequest.make(key: SigningRequest.makeKey()))
+        _ = try signer.enroll(edge, proof, now: now, cutoff: cutoff(of: signer.uri(of: edge.name)))
         let port = UInt16(clamping: settings.listener.port)
         let addresses = members.map {
             ($0.name, "\(settings.addresses[$0.name] ?? NodeEndpoint(host: $0.endpoint.host, port: port))")

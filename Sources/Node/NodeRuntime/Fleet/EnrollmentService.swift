@@ -1,4 +1,5 @@
 import AWSWire
+import Cluster
 import EventModel
 import Logging
 import Membership
@@ -28,6 +29,8 @@ final class EnrollmentService {
     private let side: any SidePort
     /// A request takes milliseconds of the shard. Those without a client certificate cannot use up the budget of the others.
     private var budgets: [RateBudget] = Array(repeating: RateBudget(capacity: 10, window: .milliseconds(200)), count: 2)
+    /// The names that this leader has revoked and not enrolled since. Repeating the command does not lengthen the list.
+    private var revokedNames: Set<String> = []
 
     /// The most records that one step of ``maintain(contacts:)`` writes.
     private static let batchSize: Int = 100
@@ -51,49 +54,89 @@ final class EnrollmentService {
     /// Reads the CA again, and brings its revocation list up to date. Completes when the list is durable.
     func refresh(revoking serials: [EdgeSerial] = [], completion: @escaping ((any Error)?) -> Void = { _ in }) {
         let (settings, peers, domain, now) = (settings, cluster.certificates, cluster.configuration.trustDomain, now)
-        let load = { @Sendable in try EdgeAuthority(settings, peers: peers, trustDomain: domain) }
         relay.update {
-            try $0.sign(adding: serials, by: load().issuer, roots: peers.authorities, now: now)
+            let issuer = try EdgeAuthority(settings, peers: peers, trustDomain: domain).issuer
+            try $0.sign(adding: serials, by: issuer, now: now)
         } completion: { [self] error in
-            side.run {
-                Result { try EdgeSigner(load(), settings, peers: peers) }
-            } then: { [self] result in
-                signer = result
-                completion(error)
-            }
+            loadSigner { completion(error) }
         }
     }
 
-    /// Only the list of this cell's CA counts: another CA must not revoke its edges.
-    private func isListed(_ key: String) -> Bool {
-        guard case .success(let signer) = signer else { return false }
-        return relay.set.lists.contains { $0.issuerKey == signer.authorityKey && $0.keys.contains(key) }
+    /// Reads the CA again, and takes the node's present roots and lists.
+    func loadSigner(completion: @escaping () -> Void) {
+        let (settings, peers, domain) = (settings, cluster.certificates, cluster.configuration.trustDomain)
+        side.run {
+            Result {
+                try EdgeSigner(EdgeAuthority(settings, peers: peers, trustDomain: domain), settings, peers: peers)
+            }
+        } then: { [self] result in
+            signer = result
+            completion()
+        }
     }
 
-    /// Revokes all certificates of an edge, and ends its renewals.
-    func revoke(_ name: String, _ record: EdgeRecord, completion: @escaping ((any Error)?) -> Void) {
-        let serials = record.serials + EdgeSerial.possible(for: record.key, now: now, lifetime: settings.lifetime)
-        refresh(revoking: isListed(record.key) ? [] : serials) { [self] error in
-            guard error == nil, var latest = registry.records[name], latest.key == record.key else {
-                return completion(error)
+    /// Only the lists of this cell's CA count: another CA must not revoke its edges.
+    private var ownLists: [EdgeRevocations] {
+        guard case .success(let signer) = signer else { return [] }
+        return relay.set.lists.filter { $0.issuerKey == signer.authorityKey }
+    }
+
+    /// Whether a list from before a restore has come back. Until ``refresh(revoking:completion:)`` signs the union, each node
+    /// enforces only one of them.
+    var hasDivergedLists: Bool { ownLists.count > 1 }
+
+    private func isListed(_ key: String) -> Bool { ownLists.contains { $0.keys.contains(key) } }
+
+    func cutoff(of uri: String) -> Timestamp? { ownLists.compactMap { $0.names.cutoff(for: uri) }.max() }
+
+    private func serials(of record: EdgeRecord) -> [EdgeSerial] {
+        isListed(record.key)
+            ? [] : record.serials + EdgeSerial.possible(for: record.key, now: now, lifetime: settings.lifetime)
+    }
+
+    /// Revokes all certificates of a name, also those that a restored cell does not know, and ends their renewals.
+    func revoke(_ name: String, completion: @escaping ((any Error)?) -> Void) {
+        loadSigner { [self] in
+            do { revoke(name, try signer.get(), completion: completion) } catch { completion(error) }
+        }
+    }
+
+    private func revoke(_ name: String, _ signer: EdgeSigner, completion: @escaping ((any Error)?) -> Void) {
+        let record = registry.records[name]
+        let isRepeated = revokedNames.contains(name) && cutoff(of: signer.uri(of: name)) != nil
+        let entry = isRepeated ? nil : EdgeSerial(signer.revocation(of: name, now: now).serial)
+        refresh(revoking: (record.map(serials) ?? []) + [entry].compactMap { $0 }) { [self] error in
+            guard error == nil else { return completion(error) }
+            // An edge with another key may have been adopted meanwhile.
+            guard registry.records[name]?.key == record?.key else {
+                return revoke(name, signer, completion: completion)
             }
-            latest.revoked = latest.revoked ?? now.milliseconds
+            revokedNames.insert(name)
             cluster.log.notice("an edge is revoked", metadata: ["edge": "\(name)"])
+            guard var latest = registry.records[name] else { return completion(nil) }
+            latest.revoked = latest.revoked ?? now.milliseconds
             store.configure([registry.set(latest, as: name)]) { result in
                 if case .failure(let error) = result { completion(error) } else { completion(nil) }
             }
         }
     }
 
-    /// Notes revocations that only the list has, stores contacts, and forgets edges whose revocation is obsolete.
+    /// Notes revocations that only the list has and accounts that have moved, stores contacts, and forgets edges whose revocation
+    /// is obsolete.
     func maintain(contacts: [String: EdgeContact]) {
         let now = now
+        let connected = Dictionary(cluster.uplinks.nodes.map { ($0.node.uri, $0.accounts) }) { first, _ in first }
         var changed: [(String, EdgeRecord?)] = []
         for (name, var record) in registry.records where changed.count < Self.batchSize {
             if record.revoked != nil, record.serials.allSatisfy({ $0.isObsolete(at: now) }) {
                 changed.append((name, nil))
             } else if record.revoked == nil, isListed(record.key) {
                 record.revoked = now.milliseconds
+                changed.append((name, record))
+            } else if record.revoked == nil, let hosted = connected[record.uri],
+                record.release(where: { !hosted.contains($0) && isHostedElsewhere($0) })
+            {
+                cluster.log.notice("an edge has given accounts away", metadata: ["edge": "\(name)"])
                 changed.append((name, record))
             } else if let contact = contacts[record.uri], contact != record.contact,
                 // Once an hour, and when the edge has fallen silent.
@@ -103,18 +146,33 @@ final class EnrollmentService {
                 changed.append((name, record))
             }
         }
-        guard !changed.isEmpty else { return }
+        if !changed.isEmpty { save(changed) }
+    }
+
+    private func save(_ changed: [(String, EdgeRecord?)]) {
         store.configure(changed.map { registry.set($1, as: $0) }) { [log = cluster.log] result in
             guard case .failure(let error) = result else { return }
             log.warning("the state of edges cannot be stored", metadata: ["error": "\(error)"])
         }
     }
 
-    /// Whether an edge should send an ``EnrollmentRequest``.
-    func hasCredentials(for node: NodeIdentity, _ report: EdgeReport) -> Bool {
-        guard let record = registry.records[node.node], record.uri == node.uri else { return true }
-        return record.revoked != nil || record.isDue(at: now, lifetime: settings.lifetime)
-            || record.fingerprint != report.certificate || (try? signer.get())?.trust != report.trust
+    /// Notes the trust that an edge reports, and returns whether it should send an ``EnrollmentRequest``.
+    func take(_ report: EdgeReport, from node: NodeIdentity) -> Bool {
+        guard var record = registry.records[node.node], record.uri == node.uri, record.revoked == nil,
+            case .success(let signer) = signer, record.fingerprint == report.certificate, signer.trust == report.trust
+        else { return true }
+        if record.anchors != signer.anchors, record.authority == signer.authority.fingerprint {
+            record.anchors = signer.anchors
+            save([(node.node, record)])
+        }
+        return signer.needsCertificate(record, now: now)
+    }
+
+    /// Whether this cell hosts an account, or another one that is not among its edges.
+    private func isHostedElsewhere(_ account: AccountID) -> Bool {
+        guard case .success(let signer) = signer else { return false }
+        return cluster.router.catalog.state.accounts.contains(account)
+            || cluster.cell(hosting: account).map { $0.authority != signer.authority.host } == true
     }
 
     /// Checks that nobody else has the name or an account of an edge.
@@ -131,15 +189,35 @@ final class EnrollmentService {
         }
     }
 
-    /// Responds to an ``EnrollmentRequest``. A refusal does not spend the token.
-    func answer(_ request: HTTPRequest, _ reply: any HTTPReply) {
+    /// Responds with ``SignedRoots``, which are no secret.
+    func answerRoots(_ request: HTTPRequest, _ reply: any HTTPReply) {
+        guard let signer = admit(request, reply) else { return }
+        do {
+            guard let body = SignedRoots.Request(json: request.body) else {
+                throw JoinFailure("the request is malformed")
+            }
+            let roots = try SignedRoots(signer.common.roots, for: body, by: signer.authority.issuer)
+            reply.send(HTTPResponse(status: 200, body: roots.jsonBytes))
+        } catch {
+            reply.send(AdminResponse.text(JoinRequest.refusedStatus, "\(error)"))
+        }
+    }
+
+    /// Returns the signer for a request, or refuses it for now.
+    private func admit(_ request: HTTPRequest, _ reply: any HTTPReply) -> EdgeSigner? {
         let uptime = UInt64(clamping: cluster.router.clock.uptime.milliseconds) * 1_000_000
         guard budgets[request.connection.clientIdentity == nil ? 0 : 1].spend(now: uptime) else {
-            return reply.send(AdminResponse.text(503, "too many edges are asking for certificates"))
+            reply.send(AdminResponse.text(503, "too many edges are asking for certificates"))
+            return nil
         }
-        guard case .success(let signer) = signer else {
-            return reply.send(AdminResponse.text(503, "its edge CA cannot be used; run `busbar doctor` there"))
-        }
+        if case .success(let signer) = signer { return signer }
+        reply.send(AdminResponse.text(503, "its edge CA cannot be used; run `busbar doctor` there"))
+        return nil
+    }
+
+    /// Responds to an ``EnrollmentRequest``. A refusal does not spend the token.
+    func answer(_ request: HTTPRequest, _ reply: any HTTPReply) {
+        guard let signer = admit(request, reply) else { return }
         let body = request.body.count <= EnrollmentRequest.maximumBytes ? EnrollmentRequest(json: request.body) : nil
         let isRenewal = body?.certificate != nil
         var entry = AuditRecord(time: now, source: AuditRecord.nodeSource, name: isRenewal ? "RenewEdge" : "EnrollEdge")
@@ -149,7 +227,7 @@ final class EnrollmentService {
             let proof = try SigningRequest(pem: body.signingRequest)
             let (name, record, spent) =
                 isRenewal
-                ? try renew(body.certificate ?? "", proof, signer, &entry)
+                ? try renew(body, proof, signer, &entry)
                 : try redeem(body.token ?? "", proof, signer, &entry)
             let isNew = record.fingerprint != registry.records[name]?.fingerprint
             entry.parameters?["serial"] = record.serials.last.map { .string(Hexadecimal.text($0.bytes)) }
@@ -187,33 +265,62 @@ final class EnrollmentService {
         guard known == nil || known?.dnsNames == edge.dnsNames else {
             throw JoinFailure("\(edge.name) is enrolled with other accounts; revoke it first")
         }
-        let record = try known.map { try signer.renew($0, proof, now: now) } ?? signer.enroll(edge, proof, now: now)
+        if let known { try checkName(edge.name, known, signer) }
+        let cutoff = cutoff(of: signer.uri(of: edge.name))
+        var record =
+            try known.map { try signer.renew($0, proof, now: now, cutoff: cutoff) }
+            ?? signer.enroll(edge, proof, now: now, cutoff: cutoff)
+        record.anchors = signer.anchors
+        revokedNames.remove(edge.name)
         return (edge.name, record, try invitations.redeem(join, from: edge.name, at: "", now: now))
     }
 
-    private func renew(_ pem: String, _ proof: SigningRequest, _ signer: EdgeSigner, _ entry: inout AuditRecord) throws
+    private func renew(
+        _ body: EnrollmentRequest,
+        _ proof: SigningRequest,
+        _ signer: EdgeSigner,
+        _ entry: inout AuditRecord
+    ) throws
         -> Grant
     {
-        let (leaf, publicKey) = (try X509Certificate.parse(pem, name: "the certificate")[0], proof.publicKeyDER)
+        let leaf = try X509Certificate.parse(body.certificate ?? "", name: "the certificate")[0]
         let unknown = JoinFailure("this cell has not enrolled the edge; `busbar edge invite` prints a token")
-        guard leaf.publicKeyDER == publicKey,
-            let name = NodeIdentity(leaf.identity, trustDomain: cluster.configuration.trustDomain)?.node
+        guard leaf.publicKeyDER == proof.publicKeyDER,
+            let node = NodeIdentity(leaf.identity, trustDomain: cluster.configuration.trustDomain)
         else { throw unknown }
+        let (name, key) = (node.node, EdgeSerial.keyID(proof.publicKeyDER))
         entry.parameters = ["edge": .string(name)]
-        let key = EdgeSerial.keyID(publicKey)
-        guard let record = signer.recover(try record(of: name, key: key), from: leaf), record.key == key else {
+        guard var record = signer.recover(try record(of: name, key: key), from: leaf), record.key == key else {
             throw unknown
         }
+        try checkName(name, record, signer)
+        // An account that the edge still hosts stays: an interrupted move needs it to finish.
+        let hosted = body.accounts?.compactMap { AccountID($0) } ?? cluster.uplinks.accounts(of: node)
+        let isDue = hosted != nil && signer.needsCertificate(record, now: now)
+        record.release { hosted?.contains($0) != true && (isDue || isHostedElsewhere($0)) }
         try registry.checkRoom(for: name, accounts: record.accounts, key: key)
-        return (name, try signer.renew(record, proof, now: now), [])
+        record = try signer.renew(record, proof, now: now, cutoff: cutoff(of: record.uri))
+        if body.trust == signer.trust, record.fingerprint == leaf.fingerprint { record.anchors = signer.anchors }
+        return (name, record, [])
+    }
+
+    /// Throws if the name was revoked after the edge got its certificate. Its key is then listed too, for earlier releases.
+    private func checkName(_ name: String, _ record: EdgeRecord, _ signer: EdgeSigner) throws {
+        guard let cutoff = cutoff(of: record.uri), let leaf = signer.latest(of: record), leaf.notBefore <= cutoff else {
+            return
+        }
+        refresh(revoking: serials(of: record))
+        throw Self.revoked(name)
+    }
+
+    private static func revoked(_ name: String) -> JoinFailure {
+        JoinFailure("the key of \(name) is revoked; enroll the edge with a new token")
     }
 
     /// The record with this name and key. Throws if the key is revoked.
     private func record(of name: String, key: String) throws -> EdgeRecord? {
         let record = registry.records[name].flatMap { $0.key == key ? $0 : nil }
-        guard record?.revoked == nil, !isListed(key) else {
-            throw JoinFailure("the key of \(name) is revoked; enroll the edge with a new token")
-        }
+        guard record?.revoked == nil, !isListed(key) else { throw Self.revoked(name) }
         return record
     }
 }

@@ -9,7 +9,7 @@ import TLS
 extension FleetNode {
     var findings: [Finding] {
         let node = cluster.identity.node
-        var findings = spreader.lagging.filter { _ in revokedCount > 0 }.map { cell, problem in
+        var findings = spreader.lagging.filter { _ in hasRevocations }.map { cell, problem in
             let remedy =
                 "Bring it back. For an earlier release, add the output of `busbar edge crl` to its peers.revocationLists."
             return Finding(
@@ -32,13 +32,14 @@ extension FleetNode {
                 Finding(.warning, "enrollment", node, "its certificate cannot be renewed: \(problem)", remedy: remedy)
             )
         }
+        findings += cloneFindings + coverageFindings
         guard cluster.configuration.enrollment != nil else { return findings }
         guard let enrollment else {
             return findings + [
                 Finding(.error, "enrollment", node, enrollmentObstacle, remedy: "Run the command again.")
             ]
         }
-        return findings + check(enrollment)
+        return findings + check(enrollment) + revokedFindings(enrollment)
     }
 
     private func check(_ enrollment: EnrollmentService) -> [Finding] {
@@ -56,6 +57,7 @@ extension FleetNode {
                 )
             )
         case .success(let signer):
+            findings += trustFindings(enrollment, signer)
             let own = signer.authority.issuer.certificate
             let validity = CertificateValidity(
                 kind: .intermediate,
@@ -72,17 +74,17 @@ extension FleetNode {
             record.revoked == nil && record.expiry(after: contacts[record.uri]) < soon
         }.keys.sorted()
         guard !late.isEmpty else { return findings }
-        let names = late.prefix(8).joined(separator: ", ") + (late.count > 8 ? " and \(late.count - 8) more" : "")
         let remedy = "Bring them online within enrollment.graceDays after the expiry, or revoke them."
-        let problem = "edges have not renewed their certificates: \(names)"
+        let problem = "edges have not renewed their certificates: \(ShortList.text(late))"
         return findings + [Finding(.warning, "enrollment", cluster.identity.cell, problem, remedy: remedy)]
     }
 
-    private var revokedCount: Int { relay.set.lists.reduce(0) { $0 + $1.keys.count } }
+    private var hasRevocations: Bool { relay.set.lists.contains { !$0.keys.isEmpty } }
 
     func addMetrics(to page: inout MetricsPage) {
-        page.single("busbar_edge_revocations", revokedCount)
-        page.single("busbar_edge_revocations_lagging_cells", revokedCount == 0 ? 0 : spreader.lagging.count)
+        page.single("busbar_edge_revocations", relay.set.lists.reduce(0) { $0 + $1.keys.count - $1.names.count })
+        page.single("busbar_edge_revocations_lagging_cells", hasRevocations ? spreader.lagging.count : 0)
+        page.single("busbar_edges_cloned", cluster.uplinks.clones.count)
         guard let enrollment else { return }
         let (now, connected) = (enrollment.now, Set(cluster.uplinks.nodes.map(\.node.uri)))
         let states = enrollment.registry.records.values.map {
@@ -105,7 +107,12 @@ extension FleetNode {
                 enrollment.outcomes[outcome] ?? 0
             )
         }
-        let end = (try? enrollment.signer.get())?.authority.issuer.certificate.notAfter ?? now
+        let signer = try? enrollment.signer.get()
+        page.single(
+            "busbar_edges_trust_outdated",
+            enrollment.registry.records.values.count { signer?.trust(of: $0) == .outdated }
+        )
+        let end = signer?.authority.issuer.certificate.notAfter ?? now
         page.single("busbar_edge_authority_expires_in_seconds", end.seconds - now.seconds)
     }
 }

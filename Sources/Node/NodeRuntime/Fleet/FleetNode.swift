@@ -27,6 +27,9 @@ final class FleetNode {
     private let store: any StorePort
     /// Failed attempts on these links do not delay the reconnects for events.
     private let links: PeerLinks
+    /// For ``RootRecovery``.
+    private let unverified: PeerLinks?
+    private var cloned: Set<NodeIdentity> = []
     private var timer: TimerToken?
 
     private static let longestInterval: Duration = .seconds(30)
@@ -52,11 +55,21 @@ final class FleetNode {
         (self.cluster, self.store, self.side, self.links) = (cluster, store, side, links)
         relay = RevocationRelay(certificates: cluster.certificates, store: store, side: side, log: cluster.log)
         spreader = RevocationSpreader(cluster, relay, links: links)
-        let renewal = uplink?.registrar.map { CertificateRenewal($0, cluster, links: links, side: side) }
+        var renewal: CertificateRenewal?
+        if let registrar = uplink?.registrar {
+            let unverified = try PeerLinks.unverified(eventLoop: eventLoop, settings: .rosters, proxy: selector)
+            renewal = CertificateRenewal(registrar, cluster, links: links, unverified: unverified, side: side)
+            self.unverified = unverified
+        } else {
+            unverified = nil
+        }
         reporter = uplink == nil ? nil : EdgeReporter(cluster, relay, renewal: renewal)
         relay.onChange = { [weak self] in
             self?.cluster.certificatesReloaded()
             self?.spreader.spread()
+        }
+        cluster.router.describeCell = { [weak self] account in
+            self.map { $0.lines(on: account) + $0.cluster.lines(on: account) } ?? []
         }
         cluster.routes[RevocationRelay.path] = relay.answer
         cluster.routes[EdgeReport.path] = { [weak self] in self?.takeReport($0, $1) }
@@ -102,6 +115,7 @@ final class FleetNode {
     func stop() {
         if let timer { cluster.router.clock.cancel(timer) }
         _ = links.close(within: .zero)
+        _ = unverified?.close(within: .zero)
     }
 
     private func read(_ prefix: String) -> EventLoopFuture<[ConfigurationEntry]> {
@@ -119,9 +133,10 @@ final class FleetNode {
         reporter?.tick()
         spreader.tick()
         // A failed write is repeated here, and the doctor reports it meanwhile.
-        if relay.isUnsaved { relay.update({ _ in }, completion: { _ in }) }
+        if relay.isUnsaved || relay.hasNewRoots { relay.update({ _ in }, completion: { _ in }) }
         enrollment?.refresh()
         enrollment?.maintain(contacts: contacts)
+        cloned = logClones(since: cloned)
         let oldest = cluster.router.clock.wall.milliseconds - Self.contactRetention
         for (uri, contact) in contacts where contact.time < oldest { contacts[uri] = nil }
     }
@@ -142,8 +157,9 @@ final class FleetNode {
             )
         }
         // Without enrollment, the request of an enrolled edge fails, so that it can tell its operator why.
-        let hasCredentials = enrollment?.hasCredentials(for: node, report) ?? (cluster.configuration.enrollment == nil)
-        let response = EdgeReport.Response(revocations: relay.set.digests, hasCredentials: hasCredentials)
+        let hasCredentials = enrollment?.take(report, from: node) ?? (cluster.configuration.enrollment == nil)
+        var response = EdgeReport.Response(revocations: relay.set.digests, hasCredentials: hasCredentials)
+        if cloned.contains(node) { response.isCloned = true }
         reply.send(HTTPResponse(status: 200, body: response.jsonBytes))
     }
 

@@ -35,8 +35,17 @@ final class RevocationSpreader {
             .map { ($0.key, $0.value.problem ?? "it has not responded yet") }
     }
 
-    /// Whether a first attempt to reach a cell is under way.
-    var isSpreading: Bool { progress.values.contains { $0.isBusy && $0.failures == 0 } }
+    /// Whether an attempt to reach such a cell is under way.
+    var isSpreading: Bool {
+        progress.values.contains { [digests = relay.set.digests] in $0.isBusy && $0.digests != digests }
+    }
+
+    /// The cells whose nodes have all left gossip. They may start again.
+    var stopped: [CellIdentity] {
+        let left = (cluster.gossip?.driver.members ?? []).filter { $0.description.role != .edge && $0.state == .left }
+        return Set(left.map { CellIdentity(of: $0.identity) }).subtracting(cells.keys)
+            .subtracting([CellIdentity(of: cluster.identity)]).sorted()
+    }
 
     func tick() {
         ticks += 1

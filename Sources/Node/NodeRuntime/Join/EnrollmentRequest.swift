@@ -10,6 +10,9 @@ struct EnrollmentRequest: JSONRecord, Sendable {
     var token: String?
     /// For a renewal: the present certificate as PEM text, which may have expired.
     var certificate: String?
+    /// For a renewal: the accounts of that certificate which the edge still hosts, and its ``EdgeReport/trust``.
+    var accounts: [String]?
+    var trust: String?
 
     static let path: String = "/peer/v1/enroll"
     static let maximumBytes: Int = 128 << 10

@@ -11,7 +11,9 @@ struct EdgeRevocations: Sendable {
     let issuerKey: String
     let list: RevocationList
     let serials: Set<EdgeSerial>
+    /// Also one for each of `names`.
     let keys: Set<String>
+    let names: NameRevocation.Index
 
     static let maximumBytes: Int = 2 << 20
 
@@ -31,6 +33,7 @@ struct EdgeRevocations: Sendable {
         issuerKey = EdgeSerial.keyID(issuer.publicKeyDER)
         serials = Set(parsed.compactMap { $0 })
         keys = Set(serials.map(\.key))
+        names = NameRevocation.Index(serials: list.serials)
     }
 
     func precedes(_ other: EdgeRevocations) -> Bool { (list.number, digest) < (other.list.number, other.digest) }
@@ -50,6 +53,8 @@ struct EdgeRevocations: Sendable {
 struct RevocationSet: Sendable {
     /// In the order of their arrival.
     private(set) var lists: [EdgeRevocations] = []
+    /// The digests of those whose root is gone. They stay in force, but other nodes would refuse them.
+    private var retired: Set<String> = []
 
     private static let maximumVersions: Int = 4
     private static let maximumLists: Int = 256
@@ -58,7 +63,14 @@ struct RevocationSet: Sendable {
     /// A node whose clock is behind must not see a list from the future, with which it would refuse every edge.
     private static let backdating: Duration = .seconds(-3_600)
 
-    var digests: [String] { lists.map(\.digest).sorted() }
+    /// The lists that nodes compare and exchange.
+    var current: [EdgeRevocations] { lists.filter { !retired.contains($0.digest) } }
+
+    var digests: [String] { current.map(\.digest).sorted() }
+
+    mutating func follow(roots: [X509Certificate]) {
+        retired = Set(lists.filter { !roots.contains(where: $0.issuer.isSigned) }.map(\.digest))
+    }
 
     /// OpenSSL uses one list for each CA. It is the one that came first, so that no revoked edge is accepted again.
     var inForce: [RevocationList] {
@@ -91,17 +103,11 @@ struct RevocationSet: Sendable {
     }
 
     /// Signs a new list if there is something to add or to merge, or if the present one is due.
-    mutating func sign(
-        adding added: [EdgeSerial],
-        by issuer: CertificateIssuer,
-        roots: [X509Certificate],
-        now: Timestamp
-    )
-        throws
-    {
+    mutating func sign(adding added: [EdgeSerial], by issuer: CertificateIssuer, now: Timestamp) throws {
         let key = EdgeSerial.keyID(issuer.certificate.publicKeyDER)
         let own = lists.filter { $0.issuerKey == key }
-        if own.count == 1, own[0].serials.isSuperset(of: added), roots.contains(where: own[0].issuer.isSigned),
+        if own.count == 1, own[0].serials.isSuperset(of: added),
+            own[0].issuer.fingerprint == issuer.certificate.fingerprint,
             (.zero..<Self.refresh).contains(now - own[0].list.thisUpdate)
         {
             return

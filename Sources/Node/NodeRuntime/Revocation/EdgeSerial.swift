@@ -3,7 +3,7 @@ import SansIO
 
 /// The serial number of an edge's certificate: a digest of its key, and a time by which it has expired.
 ///
-/// An edge gets at most one certificate in each third of a lifetime. So a cell that was restored from a backup can compute the
+/// All certificates of a key in one third of a lifetime have the same number. So a cell that was restored from a backup can compute the
 /// serial numbers that it has forgotten, and a revocation list alone tells which keys are revoked.
 struct EdgeSerial: Codable, Hashable, Sendable {
     /// See ``keyID(_:)``.

@@ -30,6 +30,8 @@ final class RevocationRelay {
     private let changes: SerialChanges = SerialChanges()
     /// The digests of the stored lists, in order.
     private var stored: [String] = []
+    /// The certificate store's number of reloads at the last update.
+    private var reloads: UInt64?
 
     init(certificates: CertificateStore, store: any StorePort, side: any SidePort, log: Logger) {
         (self.certificates, self.store, self.side, self.log) = (certificates, store, side, log)
@@ -48,16 +50,21 @@ final class RevocationRelay {
     /// Whether the store lacks a list, because a write has failed.
     var isUnsaved: Bool { stored != set.lists.map(\.digest) }
 
+    /// Whether the roots may have changed since the last update.
+    var hasNewRoots: Bool { !set.lists.isEmpty && reloads != certificates.status.reloads }
+
     /// Changes the lists beside the shard, and completes when they are durable. They are in force even if the store fails.
     func update(
         _ change: @escaping @Sendable (inout RevocationSet) throws -> Void,
         completion: @escaping ((any Error)?) -> Void
     ) {
         changes.run { [self] end in
+            reloads = certificates.status.reloads
             side.run { [set, certificates] in
                 Result {
                     var next = set
                     try change(&next)
+                    next.follow(roots: certificates.authorities)
                     try certificates.use(relayedRevocationLists: next.inForce)
                     return next
                 }
@@ -130,7 +137,7 @@ final class RevocationRelay {
         let known = Set(theirs)
         return Message(
             digests: set.digests,
-            list: set.lists.filter { !known.contains($0.digest) }.randomElement()?.text
+            list: set.current.filter { !known.contains($0.digest) }.randomElement()?.text
         )
     }
 

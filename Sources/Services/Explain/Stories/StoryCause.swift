@@ -358,6 +358,10 @@ extension StoryCause {
         if router.isInAnotherCell(target.arn), let owner = ARN(target.arn).flatMap({ AccountID($0.account) }),
             isAway(target, owner)
         {
+            if let obstacle = router.describeCell?(owner).lazy.compactMap(LinkObstacle.init(line:)).first {
+                let text = "The event waits for \(place): \(obstacle.problem)."
+                return Cause(kind: .cellAway, text: text, advice: "\(obstacle.remedy).\(next)")
+            }
             return Cause(
                 kind: .cellAway,
                 text:

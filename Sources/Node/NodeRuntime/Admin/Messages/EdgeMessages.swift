@@ -4,6 +4,11 @@ package struct EdgeListing: AdminOutput, JSONRecord {
         case connected, away, expired, revoked
     }
 
+    /// Whether an edge has the present roots and edge CA of the cell that has enrolled it.
+    package enum Trust: String, Codable, Sendable {
+        case current, outdated
+    }
+
     /// Times are milliseconds since 1970.
     package struct Edge: Codable, Sendable {
         package var name: String
@@ -18,6 +23,10 @@ package struct EdgeListing: AdminOutput, JSONRecord {
         package var waiting: Int
         package var lastContact: Int64?
         package var expires: Int64?
+        package var trust: Trust?
+        /// The addresses of further machines that run as this edge, and of the one that receives its events.
+        package var clones: [String]?
+        package var keptAddress: String?
     }
 
     package var time: Int64
@@ -35,9 +44,10 @@ package struct EdgeInput: AdminBody {
 }
 
 package struct RevokeInput: AdminBody {
-    package static let usage: String = usage(#"{"name": EDGE}"#)
+    package static let usage: String = usage(#"{"name": EDGE}, optionally with "force""#)
     package static let isClosed: Bool = true
     package var name: String
+    package var force: Bool?
 }
 
 package struct RevokeView: AdminView {
