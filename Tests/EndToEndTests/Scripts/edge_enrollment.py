@@ -475,9 +475,12 @@ def gift():
     check(covers(B))
     equal(listed(hub, "shop")["accounts"], [B])
 
-    part("the doctor names an account that the certificate does not cover")
-    busbar("tenant", "add", D, "--config", shop.file)
-    check(D in findings(shop, "enrollment"))
+    part("the edge restarts with it, and cannot take the account back")
+    shop.stop()
+    shop.start()
+    await_state(hub, "shop", "connected")
+    busbar("tenant", "add", C, "--config", shop.file, refusal=C)
+    check(not covers(C))
 
 
 SCENARIOS = (failover, expiry, restore, tunnel, roots, clones, forgotten, gift)

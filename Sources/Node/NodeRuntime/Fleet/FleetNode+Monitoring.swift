@@ -32,7 +32,7 @@ extension FleetNode {
                 Finding(.warning, "enrollment", node, "its certificate cannot be renewed: \(problem)", remedy: remedy)
             )
         }
-        findings += cloneFindings + coverageFindings
+        findings += cloneFindings
         guard cluster.configuration.enrollment != nil else { return findings }
         guard let enrollment else {
             return findings + [

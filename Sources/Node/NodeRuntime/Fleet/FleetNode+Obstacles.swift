@@ -102,17 +102,6 @@ extension FleetNode {
         return findings + [Finding(.error, "clone", cluster.identity.node, problem, remedy: remedy)]
     }
 
-    /// On an enrolled edge, the accounts that its certificate does not cover.
-    var coverageFindings: [Finding] {
-        guard reporter?.renewal != nil else { return [] }
-        let uncovered = cluster.router.catalog.state.accounts.subtracting(cluster.ownScope.accounts).sorted()
-        guard !uncovered.isEmpty else { return [] }
-        let problem = "its certificate does not cover these accounts, so they exchange no events with other cells: "
-        let remedy = "Enroll the edge again with all its accounts, or remove those that it has given away."
-        let names = ShortList.text(uncovered.map(\.description))
-        return [Finding(.warning, "enrollment", cluster.identity.node, problem + names, remedy: remedy)]
-    }
-
     func trustFindings(_ enrollment: EnrollmentService, _ signer: EdgeSigner) -> [Finding] {
         let cell = cluster.identity.cell
         if signer.isUnderFormerRoot {
