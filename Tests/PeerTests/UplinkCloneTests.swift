@@ -133,7 +133,10 @@ import Testing
     }
 
     @Test func clonesOfAnEarlierReleaseStopEvictingEachOther() {
-        let channels = (0..<4).map { _ in dial(process: 0) }
+        let channels = (0..<4).map { _ -> ScriptedChannel in
+            shard.advance(by: .seconds(2))
+            return dial(process: 0)
+        }
         wait(200, alive: channels[2], channels[3])
         #expect(channels.map(\.isClosed) == [true, true, false, false] && registry.clones.count == 1)
         #expect(receivers(channels[2], channels[3]) == [true, false])

@@ -197,6 +197,15 @@ extension AccountMoves {
             return send(MoveAnswer(.refused, error.message))
         }
         guard AccountScope(identity, trustDomain: trustDomain).covers(frame.account) else {
+            // An enrolled edge may lose the account from its certificate before it has ended the move.
+            if case .forget = frame.request {
+                guard let record = context.catalog.state.moves[frame.account] else { return send(MoveAnswer(.done)) }
+                if case .arrival(let arrival, let from) = record, arrival.isCommitted,
+                    from == CellIdentity(of: node).description
+                {
+                    return receive(frame, from: node, completion: send)
+                }
+            }
             return send(MoveAnswer(.refused, "the certificate of \(node) does not cover account \(frame.account)"))
         }
         receive(frame, from: node, completion: send)

@@ -28,8 +28,8 @@ final class UplinkRivals {
     private unowned let registry: UplinkRegistry
     private let clock: any ClockPort
     private var rivals: [NodeIdentity: [Rival]] = [:]
-    /// How often uplinks of an earlier release have displaced each other lately.
-    private var evictions: [NodeIdentity: Int] = [:]
+    /// How often uplinks of an earlier release have displaced each other lately, and the uptime when they did last.
+    private var evictions: [NodeIdentity: (count: Int, last: Int64)] = [:]
     /// The timers after which a clone takes the place of an uplink that has ended.
     private var reservations: [NodeIdentity: TimerToken] = [:]
 
@@ -73,11 +73,17 @@ final class UplinkRivals {
         guard session.process == nil, used.process == nil else { return session.process?.id == used.process?.id }
         let node = session.peer
         if used.isRetired { return true }
-        guard evictions[node, default: 0] < 2, rivals[node] == nil else { return false }
-        evictions[node, default: 0] += 1
+        guard rivals[node] == nil else { return false }
+        let (now, known) = (clock.uptime.milliseconds, evictions[node])
+        // A burst counts once: an evicted clone pauses before it dials again.
+        if let known, now - known.last < 1_000 { return true }
+        let count: Int = known?.count ?? 0
+        guard count < 2 else { return false }
+        evictions[node] = (count: count + 1, last: now)
         _ = clock.schedule(after: Self.evictionMemory) { [weak self] in
-            guard let self, let count = evictions[node] else { return }
-            evictions[node] = count > 1 ? count - 1 : nil
+            guard let self, let known = evictions[node] else { return }
+            evictions[node]?.count = known.count - 1
+            if known.count == 1 { evictions[node] = nil }
         }
         return true
     }

@@ -53,7 +53,6 @@ final class CertificateRenewal {
     func tick(isConnected: Bool) {
         pause = max(0, pause - 1)
         ticksOffline = isConnected ? 0 : ticksOffline + 1
-        let isExpired = cluster.certificates.ownChain.contains { $0.notAfter < .system }
         guard !isConnected, isExpired || ticksOffline % Self.ticksPerAttempt == 0 else { return }
         // The members may have been replaced since the configuration was written.
         let members = cluster.follower.cells.filter { "\($0.identity)" == registrar.cell }.flatMap(\.members)
@@ -62,8 +61,12 @@ final class CertificateRenewal {
         renew(at: endpoints.map { PeerAddress(endpoint: $0, uri: nil) }, over: links)
     }
 
+    private var isExpired: Bool { cluster.certificates.ownChain.contains { $0.notAfter < .system } }
+
     private func renew(at peers: [PeerAddress], over links: any PeerLinkPort) {
-        guard !isBusy, pause == 0 else { return }
+        // The next certificate may lack an account that is being removed. The node could not start with it until that is done.
+        let state = cluster.router.catalog.state
+        guard !isBusy, pause == 0, state.paused.isSubset(of: state.accounts) || isExpired else { return }
         isBusy = true
         let hosted = cluster.ownScope.accounts.filter(cluster.router.catalog.state.accounts.contains).map(\.description)
         side.run { [certificates = cluster.certificates] in
