@@ -200,8 +200,7 @@ import Testing
         var limits = StorySearch.Limits()
         if isMemberDown { limits.missing = ["n2"] }
         let cause = StoryCause(
-            router: scene.cell(0).router,
-            pollers: scene.cell(0).parts.pollers,
+            explainer: scene.cell(0).parts.explainer,
             arrivals: [],
             limits: limits,
             id: "d-1",

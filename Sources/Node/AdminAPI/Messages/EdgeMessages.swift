@@ -1,3 +1,4 @@
+import Enrollment
 import NodeSupport
 
 /// The response to `GET /edges`: the edges that a cell has enrolled, and all others that dial it.
@@ -20,6 +21,10 @@ package struct EdgeListing: AdminOutput, JSONRecord {
         package var waiting: Int
         package var lastContact: Int64?
         package var expires: Int64?
+        package var trust: EdgeTrust?
+        /// The addresses of further machines that run as this edge, and of the one that receives its events.
+        package var clones: [String]?
+        package var keptAddress: String?
     }
 
     package var time: Int64
@@ -37,9 +42,10 @@ package struct EdgeInput: AdminBody {
 }
 
 package struct RevokeInput: AdminBody {
-    package static let usage: String = usage(#"{"name": EDGE}"#)
+    package static let usage: String = usage(#"{"name": EDGE}, optionally with "force""#)
     package static let isClosed: Bool = true
     package var name: String
+    package var force: Bool?
 }
 
 package struct RevokeView: AdminView {

@@ -2,7 +2,7 @@ import NodeSupport
 import SansIO
 import Transport
 
-/// The handler of the enrollment listener, whose clients have no certificate. It serves one path.
+/// The handler of the enrollment listener, whose clients have no certificate.
 package final class EnrollmentListener: HTTPRequestHandler {
     package static var limits: HTTPServerConfiguration {
         var limits = HTTPServerConfiguration()
@@ -19,12 +19,16 @@ package final class EnrollmentListener: HTTPRequestHandler {
     package init(fleet: @escaping () -> FleetNode?) { self.fleet = fleet }
 
     package func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
-        guard request.method == "POST", request.target == EnrollmentRequest.path else {
+        guard request.method == "POST", [EnrollmentRequest.path, SignedRoots.path].contains(request.target) else {
             return reply.send(HTTPResponse(status: 404))
         }
         guard let enrollment = fleet()?.enrollment else {
             return reply.send(AdminResponse.text(503, fleet()?.enrollmentObstacle ?? "it is not the leader"))
         }
-        enrollment.answer(request, reply)
+        if request.target == SignedRoots.path {
+            enrollment.answerRoots(request, reply)
+        } else {
+            enrollment.answer(request, reply)
+        }
     }
 }

@@ -44,7 +44,7 @@ package final class NodeCore {
     /// Nil without a cluster.
     package let gateway: NodeGateway?
     /// Its part in the fleet of edges; nil without a cluster, and before the start.
-    package var fleet: FleetNode?
+    package var fleet: FleetNode? { didSet { environment.fleet = fleet } }
     /// The audit log; nil if the configuration wants none.
     package let audit: NodeAudit?
     private let environment: SystemEnvironment

@@ -1,3 +1,4 @@
+import Enrollment
 import AccountMigration
 import AdminAPI
 import Assembly
@@ -40,8 +41,9 @@ final class SystemEnvironment: NodeEnvironment {
     let spans: SpanExporter?
     let notices: RouterLog
     let historyFiles: NodeHistory?
-    /// It knows the other cells. It is made from the assembled node, and so after its environment.
+    /// These know the other cells. They are made from the assembled node, and so after its environment.
     weak var cluster: ClusterNode?
+    weak var fleet: FleetNode?
     private let disk: EmbeddedStore
     private let board: CellBoard?
 
@@ -87,7 +89,10 @@ final class SystemEnvironment: NodeEnvironment {
     func notice(_ notice: RouterNotice) { notices.write(notice) }
     func report(corruption: StoreError) { disk.report(corruption) }
     func encryptHistory(with key: BlockCipher) { historyFiles?.encrypt(with: key) }
-    func describeCell(hosting account: AccountID) -> [String] { cluster?.lines(on: account) ?? [] }
+
+    func describeCell(hosting account: AccountID) -> [String] {
+        (fleet?.lines(on: account) ?? []) + (cluster?.lines(on: account) ?? [])
+    }
 
     func node(ofCell name: String) -> Result<PeerNode, MoveFault> {
         cluster?.node(ofCell: name) ?? .failure(MoveFault("no cell \(name) is known"))

@@ -63,8 +63,7 @@ struct HopFollower {
             }
         }
         let search = StoryCause(
-            router: router,
-            pollers: explainer.pollers,
+            explainer: explainer,
             arrivals: story.arrivals,
             limits: local.limits,
             id: story.id,

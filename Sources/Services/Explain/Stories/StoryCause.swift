@@ -1,7 +1,6 @@
 import Cluster
 import EventModel
 import EventPattern
-import Polling
 import Router
 import StorePorts
 
@@ -9,8 +8,8 @@ import StorePorts
 ///
 /// What went wrong comes before what went well: an event can reach one target, and be asked for because of another.
 struct StoryCause {
-    let router: EventRouter
-    let pollers: PollerRegistry
+    let explainer: Explainer
+    var router: EventRouter { explainer.router }
     let arrivals: [EventStory.Arrival]
     let limits: StorySearch.Limits
     let id: String
@@ -360,6 +359,10 @@ extension StoryCause {
         if router.isInAnotherCell(target.arn), let owner = ARN(target.arn).flatMap({ AccountID($0.account) }),
             isAway(target, owner)
         {
+            if let obstacle = explainer.describeCell(owner).lazy.compactMap(LinkObstacle.init(line:)).first {
+                let text = "The event waits for \(place): \(obstacle.problem)."
+                return Cause(kind: .cellAway, text: text, advice: "\(obstacle.remedy).\(next)")
+            }
             return Cause(
                 kind: .cellAway,
                 text:
