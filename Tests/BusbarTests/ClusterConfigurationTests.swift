@@ -188,8 +188,12 @@ import Transport
                   roots: "\(Self.roots)"
                   queueEvents: 10
                   whenFull: dropOldest
-                uplink: {seeds: ["centre.example.com:7443"], queueEvents: 20}
+                uplink: {seeds: ["centre.example.com:7443"], queueEvents: 20, retentionHours: 48}
                 """
+        let settings = try #require(try Self.parse(text).cluster).peerSettings
+        #expect(settings.retention == .seconds(48 * 3_600) && settings.isEdge && !settings.isEnrolled)
+        let earlier = try #require(try Self.parse(text.replacing(", retentionHours: 48", with: "")).cluster)
+        #expect(earlier.peerSettings.retention == .seconds(86_400))
         let queues = try #require(try Self.parse(text).cluster).peerSettings.queues
         #expect(queues.maximumDeliveries == 20)
         #expect(queues.maximumBytes == 8_192 << 20, "the default of an edge")

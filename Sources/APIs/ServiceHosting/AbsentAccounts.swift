@@ -8,10 +8,11 @@ struct AbsentAccounts {
     private static let retention: Duration = .seconds(86_400)
     private static let maximumAccounts: Int = 65_536
 
-    private let startedAt: Timestamp
+    /// An uptime, because the steady time jumps when the store is loaded.
+    private let startedAt: Uptime
     private var respondedAt: [AccountID: Timestamp] = [:]
 
-    init(now: Timestamp) { startedAt = now }
+    init(uptime: Uptime) { startedAt = uptime }
 
     mutating func noteResponse(of account: AccountID, now: Timestamp) {
         if respondedAt.count >= Self.maximumAccounts, respondedAt[account] == nil { respondedAt = [:] }
@@ -19,7 +20,8 @@ struct AbsentAccounts {
     }
 
     /// Whether an account without a route counts as nonexistent.
-    func contains(_ account: AccountID, now: Timestamp) -> Bool {
-        now - startedAt >= Self.convergenceTime && respondedAt[account].map { now - $0 >= Self.retention } ?? true
+    func contains(_ account: AccountID, now: Timestamp, uptime: Uptime) -> Bool {
+        uptime.milliseconds - startedAt.milliseconds >= Self.convergenceTime.milliseconds
+            && respondedAt[account].map { now - $0 >= Self.retention } ?? true
     }
 }

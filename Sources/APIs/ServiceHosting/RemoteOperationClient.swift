@@ -25,7 +25,7 @@ final class RemoteOperationClient: APIService {
         self.router = router
         local = service.model
         methods = RemoteOperation.Methods(service: local.name)
-        absent = AbsentAccounts(now: router.context.clock.now)
+        absent = AbsentAccounts(uptime: router.context.clock.uptime)
     }
 
     var model: ServiceModel {
@@ -72,10 +72,10 @@ final class RemoteOperationClient: APIService {
         var bytes: [UInt8] = []
         func receive(_ result: Result<[UInt8], CallFailure>) {
             guard !isCancelled else { return }
-            let now = router.context.clock.now
+            let (now, uptime) = (router.context.clock.now, router.context.clock.uptime)
             switch result {
             case .failure(let failure)
-            where failure.code == .noRoute && bytes.isEmpty && absent.contains(owner, now: now)
+            where failure.code == .noRoute && bytes.isEmpty && absent.contains(owner, now: now, uptime: uptime)
                 && !forwarder.mayBeAway(owner):
                 // The local operation has the service's own error for a missing resource.
                 operation.run(call, answer)

@@ -31,13 +31,16 @@ public struct ChainVerifier: Sendable {
     ///   - usage: the use that the leaf must allow.
     ///   - now: the time to verify for.
     ///   - ignoringValidity: accepts chains that are expired or not valid yet. The caller then checks the period in the result.
+    ///   - ignoringListTimes: accepts revocation lists that are outdated or not valid yet. Only for a node's own chain, which
+    ///     the other nodes verify by their clocks.
     /// - Returns: the contents of the chain.
     /// - Throws: ``TLSError``, whose code distinguishes revoked from untrusted certificates.
     public func verify(
         _ chain: [X509Certificate],
         usage: CertificateUsage,
         now: Timestamp,
-        ignoringValidity: Bool = false
+        ignoringValidity: Bool = false,
+        ignoringListTimes: Bool = false
     ) throws(TLSError) -> Chain {
         guard let leaf = chain.first, chain.count <= Int(TrustStore.maximumDepth) else {
             throw TLSError(.invalidChain, operation: "certificate verification", reason: "\(chain.count) certificates")
@@ -48,7 +51,8 @@ public struct ChainVerifier: Sendable {
             intermediates: others,
             usage: usage,
             now: now,
-            ignoringValidity: ignoringValidity
+            ignoringValidity: ignoringValidity,
+            ignoringListTimes: ignoringListTimes
         )
         if case .refused(let error) = verdict { throw error }
         return Chain(

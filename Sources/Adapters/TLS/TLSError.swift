@@ -43,6 +43,9 @@ public struct TLSError: Error, Hashable, CustomStringConvertible {
     /// OpenSSL's reasons, oldest first, or a text of this module.
     public var reason: String
 
+    /// Ends the reason of each refusal that depends on the time.
+    package static let clockHint: String = " (according to this machine's clock)"
+
     /// Creates an error.
     public init(_ code: Code = .other, operation: String, reason: String) {
         self.code = code

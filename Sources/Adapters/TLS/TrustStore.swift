@@ -75,13 +75,15 @@ final class TrustStore: @unchecked Sendable {
     ///   - usage: the use that the certificate must allow.
     ///   - now: the time to verify for.
     ///   - ignoringValidity: accepts certificates that are expired or not valid yet.
+    ///   - ignoringListTimes: accepts such revocation lists. Their entries still count.
     /// - Returns: the verdict.
     func verify(
         leaf: OpaquePointer,
         intermediates: [OpaquePointer],
         usage: CertificateUsage,
         now: Timestamp,
-        ignoringValidity: Bool = false
+        ignoringValidity: Bool = false,
+        ignoringListTimes: Bool = false
     ) -> Verdict {
         let failed = Verdict.refused(TLSError(operation: "certificate verification", reason: "out of memory"))
         guard let context = X509_STORE_CTX_new() else { return failed }
@@ -98,7 +100,13 @@ final class TrustStore: @unchecked Sendable {
         guard X509_STORE_CTX_set_default(context, usage == .server ? "ssl_server" : "ssl_client") == 1,
             X509_STORE_CTX_set_purpose(context, purpose) == 1
         else { return failed }
-        return verify(context, usage: usage, now: now, ignoringValidity: ignoringValidity)
+        return verify(
+            context,
+            usage: usage,
+            now: now,
+            ignoringValidity: ignoringValidity,
+            ignoringListTimes: ignoringListTimes
+        )
     }
 
     /// Verifies the chain in a prepared `X509_STORE_CTX`, and sets its error, which determines the alert.
@@ -106,11 +114,17 @@ final class TrustStore: @unchecked Sendable {
         _ context: OpaquePointer,
         usage: CertificateUsage,
         now: Timestamp,
-        ignoringValidity: Bool = false
+        ignoringValidity: Bool = false,
+        ignoringListTimes: Bool = false
     ) -> Verdict {
         ERR_clear_error()
         defer { ERR_clear_error() }
-        let step = VerificationStep(policy: policy, now: now, ignoresValidity: ignoringValidity)
+        let step = VerificationStep(
+            policy: policy,
+            now: now,
+            ignoresValidity: ignoringValidity,
+            ignoresListTimes: ignoringListTimes
+        )
         X509_STORE_CTX_set_time(context, 0, Int(now.seconds))
         X509_STORE_CTX_set_verify_cb(context, decideVerificationStep)
         X509_STORE_CTX_set_ex_data(context, 0, Unmanaged.passUnretained(step).toOpaque())
@@ -158,6 +172,7 @@ final class TrustStore: @unchecked Sendable {
             let issuer = DistinguishedName.text(X509_get_issuer_name(certificate))
             reason += ", issued by \(issuer)"
         }
+        if Self.timeErrors.contains(error) { reason += TLSError.clockHint }
         return TLSError(TLSError.code(verification: error), operation: "certificate verification", reason: reason)
     }
 
@@ -179,6 +194,11 @@ final class TrustStore: @unchecked Sendable {
         return nextUpdate.map { ($0 + policy.maximumRevocationStaleness).milliseconds } ?? .max
     }
 
+    private static let timeErrors: [Int32] = [
+        X509_V_ERR_CERT_NOT_YET_VALID, X509_V_ERR_CERT_HAS_EXPIRED, X509_V_ERR_CRL_NOT_YET_VALID,
+        X509_V_ERR_CRL_HAS_EXPIRED,
+    ]
+
     /// Certificates between the leaf and the authority.
     static let maximumDepth: Int32 = 8
 
@@ -191,8 +211,10 @@ private final class VerificationStep {
     let policy: CertificatePolicy
     let now: Timestamp
     let ignoresValidity: Bool
+    let ignoresListTimes: Bool
 
-    init(policy: CertificatePolicy, now: Timestamp, ignoresValidity: Bool) {
+    init(policy: CertificatePolicy, now: Timestamp, ignoresValidity: Bool, ignoresListTimes: Bool) {
+        self.ignoresListTimes = ignoresListTimes
         self.policy = policy
         self.now = now
         self.ignoresValidity = ignoresValidity
@@ -212,10 +234,11 @@ private final class VerificationStep {
         case X509_V_ERR_UNABLE_TO_GET_CRL:
             return !policy.requiresCurrentRevocationLists
         case X509_V_ERR_CRL_NOT_YET_VALID:
+            if ignoresListTimes { return true }
             guard let list = X509_STORE_CTX_get0_current_crl(context) else { return false }
             return now + policy.clockSkew >= .certificateTime(busbar_seconds(X509_CRL_get0_lastUpdate(list)))
         case X509_V_ERR_CRL_HAS_EXPIRED:
-            guard policy.requiresCurrentRevocationLists else { return true }
+            guard policy.requiresCurrentRevocationLists, !ignoresListTimes else { return true }
             guard let list = X509_STORE_CTX_get0_current_crl(context) else { return false }
             let nextUpdate = Timestamp.certificateTime(busbar_seconds(X509_CRL_get0_nextUpdate(list)))
             return now <= nextUpdate + policy.maximumRevocationStaleness

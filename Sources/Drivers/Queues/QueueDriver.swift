@@ -156,6 +156,8 @@ public final class QueueDriver {
     /// The account that owns the queue with that number in the store; nil when there is no such queue.
     public func owner(of number: UInt64) -> AccountID? { queuesByNumber[number]?.queue.key.account }
 
+    package var hasFIFOQueue: Bool { queuesByNumber.values.contains { $0.queue.attributes.isFIFO } }
+
     package func key(of number: UInt64) -> QueueKey? { queuesByNumber[number]?.queue.key }
 
     /// The queue with that key, or nil.

@@ -1,6 +1,7 @@
 import Delivery
 import Encryption
 import EventModel
+import Queues
 import SansIO
 import ServiceKit
 import StorePorts
@@ -43,7 +44,10 @@ extension EventRouter {
             guard case .success = result else { return completion(result) }
             context.marks.load { [self] result in
                 if case .failure(let error) = result { return completion(.failure(error)) }
-                credentialSealer.load(candidate: secureRandom(32), completion: completion)
+                context.edgeRetentions.load { [self] result in
+                    guard case .success = result else { return completion(result) }
+                    credentialSealer.load(candidate: secureRandom(32), completion: completion)
+                }
             }
         }
     }
@@ -57,6 +61,8 @@ extension EventRouter {
         durableServices.load { [self] result in
             guard case .success(let unreadable) = result else { return completion(result.map { _ in report }) }
             report.unreadableEntries = unreadable
+            // A FIFO queue would otherwise drop a new message as a repeat of one from before the downtime.
+            if context.queues.hasFIFOQueue { context.marks.countDowntime(upTo: Deduplication.period) }
             var recovered = recovered
             report.damage += encryption.decrypt(recovered: &recovered)
             startSchedules(recovered) { [self] result in

@@ -122,6 +122,8 @@ extension NodeConfiguration {
         package var seeds: [NodeEndpoint]
         /// Nil if the certificate is from an outside CA.
         package var registrar: Registrar?
+        /// How long events from and for this edge wait; nil leaves that to `peers` of each sender.
+        package var retentionHours: Int?
         /// Settings that override those of `peers`.
         package var queues = PeerQueues()
     }

@@ -94,6 +94,7 @@ enum ClusterReader {
             section?.note(problem.text, at: section?.value(problem.key), key: problem.key, unless: names)
             return
         }
+        if let text = check.warning { section?.warn(text, at: section?.value("certificate"), key: "certificate") }
         if let text = check.excess(in: cluster) {
             section?.obstruct(text, at: section?.value("certificate"), key: "certificate")
         }
@@ -325,6 +326,7 @@ enum UplinkReader {
         }
         var uplink = NodeConfiguration.Uplink(seeds: seeds)
         uplink.queues = queues(reader)
+        uplink.retentionHours = reader.integer("retentionHours", in: 1...8_760)
         uplink.registrar = reader.nested("enrolledBy").flatMap(EnrollmentReader.registrar)
         reader.finish()
         return seeds.isEmpty ? nil : uplink

@@ -21,6 +21,8 @@ package struct EdgeInstaller {
     package let proxy: ProxySettings
     /// Whether the configuration existed.
     package let isReplacing: Bool
+    /// The configuration's `uplink.retentionHours`.
+    package let retentionHours: Int?
 
     private let layout: JoinLayout
     private let edge: EdgeInvitation
@@ -40,6 +42,7 @@ package struct EdgeInstaller {
         isReplacing =
             existing != nil && reading.configuration.node == edge.name
             && reading.tree["uplink"]?["enrolledBy"]?["cell"]?.text == "\(token.authority)/\(token.cell)"
+        retentionHours = reading.tree["uplink"]?["retentionHours"]?.text.flatMap { Int($0) }
         if !isReplacing { try layout.checkUnused() }
         guard isReplacing || !(layout.folder + "/").hasPrefix(layout.data + "/") else {
             throw JoinFailure("--config must be outside the data directory, because the root key is written beside it")
@@ -138,6 +141,7 @@ package struct EdgeInstaller {
               revocationLists: \(list([layout.data + "/crl.pem"]))
             uplink:
               seeds: \(list(edge.seeds))
+              retentionHours: 336  # how long events from and for this edge wait for the link
               enrolledBy:
                 cell: \(quoted("\(token.authority)/\(token.cell)"))
                 addresses: \(list(Set(token.members.values).sorted()))

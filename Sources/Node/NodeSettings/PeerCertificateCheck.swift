@@ -33,6 +33,8 @@ struct PeerCertificateCheck {
     private var scope: AccountScope?
     /// The problems, each with its key of `peers`.
     private(set) var problems: [(key: String, text: String)] = []
+    /// Why other nodes would refuse the certificate of an edge if this machine's clock is right.
+    private(set) var warning: String?
     private let trustDomain: String
     /// The bytes of each certificate of the chain.
     private var sizes: [Int] = []
@@ -58,13 +60,19 @@ struct PeerCertificateCheck {
         do throws(TLSError) {
             let verifier = try ChainVerifier(store)
             for usage in [CertificateUsage.server, .client] {
-                // An enrolled edge must start with an expired certificate, to accept events and to renew it.
+                // An edge must serve its site with a wrong clock or an expired certificate.
                 _ = try verifier.verify(
                     chain,
                     usage: usage,
                     now: now,
-                    ignoringValidity: cluster.uplink?.registrar != nil
+                    ignoringValidity: cluster.role == .edge,
+                    ignoringListTimes: cluster.role == .edge
                 )
+            }
+            do throws(TLSError) {
+                _ = try verifier.verify(chain, usage: .client, now: now)
+            } catch {
+                warning = "would be refused by other nodes: \(error)"
             }
         } catch {
             problems.append(("certificate", "would be refused by other nodes: \(error)"))

@@ -20,7 +20,7 @@ extension JoinCommand {
         let installer = try EdgeInstaller(token, edge, layout: layout, options: options)
         let credentials: EdgeCredentials
         do {
-            credentials = try await JoinClient(token: text, installer: installer).enroll(key: installer.key)
+            credentials = try await JoinClient(token: text, installer: installer).enroll(installer)
         } catch let refusal as JoinClient.Refusal {
             installer.abandon()
             throw refusal

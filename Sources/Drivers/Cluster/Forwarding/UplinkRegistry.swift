@@ -87,6 +87,9 @@ public final class UplinkRegistry: PeerChannelAcceptor {
         uplinks.filter(\.value.isReady).sorted { $0.key < $1.key }.map { ($0.key, $0.value.accounts) }
     }
 
+    /// The accounts that a node hosts; empty if it has no uplink.
+    public func hostedAccounts(of node: NodeIdentity) -> [AccountID] { uplinks[node]?.accounts ?? [] }
+
     /// The nodes of one cell with an uplink, in order.
     public func nodes(of cell: CellIdentity) -> [NodeIdentity] { cells[cell] ?? [] }
 

@@ -15,6 +15,8 @@ package final class IntakePath {
     package let sender: EventSender
     /// Whether events may wait for a bus of an account that came to this cell lately.
     let canWait: Bool
+    /// Set with ``place`` if the events can wait, and the account is new on this edge.
+    var setup: EdgeSetup?
     /// The sender under which the duplicate window remembers the deliveries; nil for events that are never repeated.
     let deliverer: DuplicateWindow.Sender?
     /// The ARN of the destination.

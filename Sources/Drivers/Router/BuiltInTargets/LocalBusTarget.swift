@@ -55,10 +55,11 @@ package final class LocalBusTarget: TargetKind {
 
     /// Events that were accepted before the account came to this cell waited for a remote cell, and keep that retention.
     package func retryPolicy(acceptedAt: Timestamp) -> RetryPolicy {
-        guard let peers = context.settings.peers, let destination, destination.account != target.account,
+        guard context.settings.peers != nil, let destination, destination.account != target.account,
             acceptedAt < context.catalog.state.arrival(of: destination.account)
         else { return target.retryPolicy }
-        return RetryPolicy(unlimitedRetriesWithin: max(peers.retention, target.retryPolicy.maximumEventAge))
+        let retention = context.retention(for: destination.account)
+        return RetryPolicy(unlimitedRetriesWithin: max(retention, target.retryPolicy.maximumEventAge))
     }
 
     private func path(to destination: BusAddress) -> IntakePath {

@@ -43,8 +43,8 @@ final class RemoteBusTarget: TargetKind {
     /// Events wait as long as the retention says, whatever the number of attempts.
     func retryPolicy(acceptedAt: Timestamp) -> RetryPolicy {
         // Schedules have a retry policy of their own.
-        guard !target.isScheduled, let peers = context.settings.peers else { return target.retryPolicy }
-        return RetryPolicy(unlimitedRetriesWithin: peers.retention)
+        guard !target.isScheduled, context.settings.peers != nil else { return target.retryPolicy }
+        return RetryPolicy(unlimitedRetriesWithin: context.retention(for: destination?.account))
     }
 
     var limits: BacklogLimits? { context.settings.peers?.queues }

@@ -26,6 +26,10 @@ public final class Catalog {
     /// Whether the store had a list of the hosted accounts.
     private var knowsHosted = false
     private var isLoaded = false
+    /// Whether the accounts of a new store count as new.
+    private let beginsWithNewAccounts: Bool
+    /// When the buses or rules of each account last changed, if the store is of that kind.
+    private(set) var changedAt: [AccountID: Timestamp] = [:]
     /// The accounts that the configuration names. This cell hosts them, except those that have moved away or are not here yet.
     package private(set) var declared: Set<AccountID>
     /// Is told of changes that are durable, with the state before them.
@@ -40,10 +44,12 @@ public final class Catalog {
         accounts: Set<AccountID>,
         quotas: Quotas,
         regions: Set<String>? = nil,
+        beginsWithNewAccounts: Bool = false,
         store: any StorePort,
         clock: any ClockPort
     ) {
         declared = accounts
+        self.beginsWithNewAccounts = beginsWithNewAccounts
         state = CatalogState(accounts: accounts, quotas: quotas, regions: regions)
         self.store = store
         self.clock = clock
@@ -169,11 +175,11 @@ public final class Catalog {
         }
     }
 
-    /// Notes when each hosted account came, where that is unknown. Accounts of a new store were there from the beginning; so
-    /// were accounts with buses or rules in a store of an older release.
+    /// Notes when each hosted account came, where that is unknown. Accounts of a new store were there from the beginning, except
+    /// on an edge; so were accounts with buses or rules in a store of an older release.
     private func noteNewAccounts() {
         guard state.epoch != .zero else {
-            for account in state.accounts { state.hostedSince[account] = .zero }
+            for account in state.accounts { state.hostedSince[account] = beginsWithNewAccounts ? clock.now : .zero }
             return writeHosted()
         }
         let known = knowsHosted ? [] : Set(state.entries.keys.map(\.account))
@@ -246,6 +252,7 @@ public final class Catalog {
                     if case .success = result {
                         write.count(in: budget)
                         undecodable.subtract(write.changes.lazy.map(\.key))
+                        if beginsWithNewAccounts, let account { changedAt[account] = clock.now }
                         onChange(outcome.deltas, state)
                         for delta in outcome.deltas { state.apply(delta) }
                         if state.schedules.hasChangedRules { onScheduledRules() }

@@ -29,6 +29,7 @@ package final class RouterContext {
     /// The time by which everything here waits and is stored. Callers and people get ``ClockPort/wallTime(of:)``.
     package let clock: SteadyClock
     let marks: ClockMarks
+    package let edgeRetentions: EdgeRetentions
     package let settings: RouterSettings
     /// The partitions of the configured regions.
     package private(set) lazy var partitions: Set<String> = Set((settings.regions ?? []).map(ARN.partition))
@@ -117,7 +118,8 @@ package final class RouterContext {
         encryption = store
         let clock = SteadyClock(clock)
         self.clock = clock
-        marks = ClockMarks(store: store, clock: clock)
+        marks = ClockMarks(store: store, clock: clock, isEdge: settings.peers?.isEdge ?? false)
+        edgeRetentions = EdgeRetentions(store: store)
         self.decider = decider
         self.settings = settings
         generator = SeededGenerator(seed: seed)
@@ -126,6 +128,7 @@ package final class RouterContext {
             accounts: accounts,
             quotas: settings.quotas,
             regions: settings.regions,
+            beginsWithNewAccounts: settings.peers?.isEdge ?? false,
             store: store,
             clock: clock
         )
@@ -157,6 +160,7 @@ package final class RouterContext {
         store.payer = { [weak self] in self?.owner(of: $0)?.number }
         clock.onStep = { [weak self] in
             self?.notice(.clockSet(by: $0))
+            self?.marks.noteStep()
             self?.onClockStep()
         }
     }

@@ -70,9 +70,8 @@ extension TargetDispatcher {
         if isInDoubt(key) { return .retryLater(failure.message) }
         guard failure.isRetryable else { return .refused(failure.message) }
         let expiry = (retryPolicy(of: key, acceptedAt: acceptedAt) ?? RetryPolicy()).deadline(acceptedAt: acceptedAt)
-        guard !KeyFault.isPause(failure.message),
-            context.clock.now > expiry + (context.settings.peers?.retention ?? .zero)
-        else {
+        let owner = target(key)?.target.deadLetterQueue.flatMap { ARN($0) }.flatMap { AccountID($0.account) }
+        guard !KeyFault.isPause(failure.message), context.clock.now > expiry + context.retention(for: owner) else {
             let fields = ["queue": target(key)?.target.deadLetterQueue ?? "", "reason": failure.message]
             let text = "dead letters wait for another cell"
             context.notice(.service(ServiceNotice(kind: "remote dead letters", .warning, text, fields: fields)))

@@ -155,7 +155,8 @@ extension TargetDispatcher: DeliveryDispatcher {
             if let fault = keyFault(of: target) { return report(.all(attempts.count, .failed(DeliveryFailure(fault)))) }
             let attempts = target.target.scheduleKey == nil ? attempts : attempts.map { opened($0, of: target.target) }
             let watched = context.metrics.watch(attempts, of: key, target.target, report)
-            return target.attempt(attempts, report: deferringRefusals(watched))
+            let patient = context.edgeSetup(of: target.target.account)?.deferringRefusals(of: attempts, watched)
+            return target.attempt(attempts, report: deferringRefusals(patient ?? watched))
         }
         let text = "The target's definition is no longer in the catalog."
         report(.all(attempts.count, .failed(.permanent("NO_RESOURCE", text))))

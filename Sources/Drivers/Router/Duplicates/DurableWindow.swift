@@ -76,6 +76,8 @@ final class DurableWindow {
     ///   - isNeeded: whether remote cells may send events; a missing target key is then created.
     ///   - completion: called when the window is complete except for the records that ``adopt(_:)`` gets.
     func load(isNeeded: Bool, completion: @escaping (Result<Void, StoreError>) -> Void) {
+        // The window was created before the clock continued with the time of the store.
+        window.rotate(now: clock.now)
         store.configuration(prefix: Self.configurationKey) { [self] result in
             switch result {
             case .failure(let error): completion(.failure(error))

@@ -134,6 +134,7 @@ package final class BusIntake {
             return .duplicate
         }
         if let refusal = path.room(event) { return .refused(refusal) }
+        let awaitsRule = rules.awaitsSetup(event, by: path)
         var event = event
         let renamed = rename(&event, by: path, at: batch.now)
         context.tracer?.beginMatch()
@@ -143,6 +144,7 @@ package final class BusIntake {
         guard outcome.isReadable else { return .refused(IntakeRefusal(unmatchable: event)) }
         let watched = context.tails.isWatching(path.destination) ? WatchedEvent(event, on: path.destination) : nil
         guard !outcome.targets.isEmpty else {
+            if awaitsRule { return refuse(.pending, event, path) }
             if batch.isWhole {
                 enter(event, by: path, outcome, into: &batch)
                 if let watched { batch.watched.append(watched) }

@@ -31,6 +31,13 @@ package struct IntakeRules {
                     return .failure(.denied(failure))
                 }
                 return .failure(.unknownBus)
+            case .failure(.pending)
+            where path.origin == nil && !path.sender.isRule && context.settings.peers?.isEdge == true:
+                // A caller still has its event after a refusal, so a new edge need not hold that back.
+                guard let policy = context.catalog.place(path.destination)?.policy, path.asksPolicies,
+                    let failure = denial(event, by: path, policy: policy)
+                else { return .failure(.pending) }
+                return .failure(.denied(failure))
             case .failure(let refusal): return .failure(refusal)
             }
         }
@@ -40,11 +47,17 @@ package struct IntakeRules {
             }
             path.admittedHops = event.hops
         }
+        if path.setup?.isChanging == true, awaitsSetup(event, by: path) { return .failure(.pending) }
         if path.asksPolicies, let failure = denial(event, by: path, policy: place.policy) {
-            return .failure(.denied(failure))
+            return .failure(awaitsSetup(event, by: path) ? .pending : .denied(failure))
         }
         if let fault = path.keyFault, fault.isFinal || !path.isFromNode { return .failure(.key(fault)) }
         return .success(place)
+    }
+
+    /// Whether an event has waited for an edge that is still being set up.
+    func awaitsSetup(_ event: ArrivingEvent, by path: IntakePath) -> Bool {
+        path.setup?.hasWaited(event.bytes, from: event.start) ?? false
     }
 
     /// Asks the policies once about all events that a call puts to one bus (spec: patterns §1.8), instead of about each event.
@@ -100,6 +113,7 @@ package struct IntakeRules {
         guard let place = context.catalog.place(destination) else { return .failure(.unknownBus) }
         if place.policy == nil, path.sender.isRoot(of: destination.account) { path.asksPolicies = false }
         path.place = place
+        if path.canWait { path.setup = context.edgeSetup(of: destination.account) }
         path.keyFault = context.keys.fault(of: destination.keyed, onBus: destination.arn)
         path.usage = context.ledger[destination.account]
         return .success(place)

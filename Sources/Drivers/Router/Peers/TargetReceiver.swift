@@ -39,6 +39,8 @@ final class TargetReceiver {
         let principal: RemotePrincipal
         /// Why new deliveries are refused.
         var refusal: PeerVerdict?
+        /// Set if the resource or a policy that allows the delivery is missing, and the account is new on this edge.
+        var setup: EdgeSetup?
     }
 
     private static let failuresPerGeneration: Int = 8_192
@@ -101,11 +103,14 @@ final class TargetReceiver {
         switch inbox.resource(arn) {
         case _ where context.isPaused(owner):
             destination.refusal = .throttled(retryAfter: .seconds(2), reason: "Account \(owner) is moving.")
-        case .failure(let refusal): destination.refusal = refusal.verdict
+        case .failure(let refusal):
+            destination.refusal = refusal.verdict
+            destination.setup = context.edgeSetup(of: owner)
         case .success(let resource):
             let request = principal.request(inbox.action, on: resource, organization: organization, host: context)
             if case .denied(let text) = context.decider.decide(request) {
                 destination.refusal = .denied(text)
+                destination.setup = context.edgeSetup(of: owner)
             } else if let queue = QueueKey(arn) {
                 var user = KeyUser(request.subject, from: request.origin)
                 user.sourceOrganization = request.sourceOrganization
@@ -141,7 +146,9 @@ final class TargetReceiver {
                 batch.give(.malformed(error.message), index)
                 continue
             }
-            if let verdict = state(of: key, message) ?? destination.refusal ?? delay(key, message, entry, batch) {
+            if let verdict = state(of: key, message) ?? refusal(of: message, destination)
+                ?? delay(key, message, entry, batch)
+            {
                 batch.give(verdict, index)
                 continue
             }
@@ -166,6 +173,14 @@ final class TargetReceiver {
         destination.inbox.accept(deliveries, to: destination.arn)
         guard destination.inbox.isLongRunning else { return }
         for index in unanswered.keys.sorted() { _ = answer(.target(.running, ""), index) }
+    }
+
+    /// A transformed message does not show whether it has waited, so an enrolled edge lets all messages wait.
+    private func refusal(of message: TargetMessage, _ destination: Destination) -> PeerVerdict? {
+        guard let setup = destination.setup,
+            receiver.settings.isEnrolled || setup.hasWaited(Array(message.payload ?? []), from: 0)
+        else { return destination.refusal }
+        return .busPending(retryAfter: receiver.settings.retryAfterPending)
     }
 
     /// The verdict on a poll or a repeated delivery; nil for a new one.

@@ -181,13 +181,13 @@ extension RouterContext {
     /// The retry policy for a queue or a function of `owner`. Unless the target sets a maximum age, events for another cell wait
     /// for the retention, and keep it when a move brings both accounts into one cell.
     func retryPolicy(of target: RuleTarget, to owner: AccountID, acceptedAt: Timestamp) -> RetryPolicy? {
-        guard let peers = settings.peers, owner != target.account, !target.isScheduled,
+        guard settings.peers != nil, owner != target.account, !target.isScheduled,
             target.revision.target.definition["RetryPolicy"]?.object?["MaximumEventAgeInSeconds"] == nil
         else { return nil }
-        if isRemote(owner) { return target.retryPolicy.lasting(peers.retention) }
+        if isRemote(owner) { return target.retryPolicy.lasting(retention(for: owner)) }
         guard acceptedAt < max(catalog.state.arrival(of: owner), catalog.state.arrival(of: target.account)) else {
             return nil
         }
-        return target.retryPolicy.lasting(max(peers.retention, target.retryPolicy.maximumEventAge))
+        return target.retryPolicy.lasting(max(retention(for: owner), target.retryPolicy.maximumEventAge))
     }
 }

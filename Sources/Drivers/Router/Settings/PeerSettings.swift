@@ -5,6 +5,10 @@ import PeerProtocol
 public struct PeerSettings: Sendable {
     /// The trust domain, in lower case.
     public var trustDomain: String
+    /// Whether this cell is an edge. Its clock may have no battery, and its machine may be replaced while events wait for it.
+    public var isEdge: Bool = false
+    /// Whether it is an edge that has enrolled.
+    public var isEnrolled: Bool = false
     /// Limits of the duplicate window.
     public var window = DuplicateWindow.Settings()
     /// Limits of frames.

@@ -1,5 +1,6 @@
 import Cluster
 import EventModel
+import Explain
 import Membership
 import Replication
 
@@ -8,7 +9,10 @@ extension ClusterNode {
     func lines(on account: AccountID) -> [String] {
         let cell = cell(hosting: account)
         let status = forwarder.cells.first { $0.cell == cell }
-        let lines = RemoteAccountStatus(account: account, link: link(to: account), status: status).lines
+        var lines = RemoteAccountStatus(account: account, link: link(to: account), status: status).lines
+        if let problem = clockCheck?.problem {
+            lines.insert(UplinkObstacle.prefix + "\(problem). \(EdgeClockCheck.remedy)", at: 0)
+        }
         guard let failure = tunnels.failure(of: account) else { return lines }
         return lines + ["the last attempt to open a tunnel failed: \(failure.message)"]
     }

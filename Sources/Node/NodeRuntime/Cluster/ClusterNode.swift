@@ -48,6 +48,8 @@ final class ClusterNode {
     private let clock: any ClockPort
     let log: Logger
     private var clockWatch: ClockWatch?
+    /// Nil unless this node is an edge.
+    private(set) var clockCheck: EdgeClockCheck?
     private let learned = GossipDirectory()
     private let cells: StaticDirectory
     /// The cells that are known without gossip, as the last reload has left them.
@@ -175,12 +177,14 @@ final class ClusterNode {
             case .up(let address):
                 // The uplink is up again, and so are all cells that are reached through it.
                 if let self {
+                    self.clockCheck?.noteUplink(failure: nil)
                     self.links.reconnectSoon()
                     self.follower.refresh(address.endpoint)
                     self.router.retryForwards(to: self.knownAccounts)
                 }
                 log.notice("the uplink is up", metadata: ["address": "\(address.endpoint)"])
             case .down(let address, let reason):
+                self?.clockCheck?.noteUplink(failure: reason)
                 self?.follower.refresh(address.endpoint)
                 log.warning(
                     "the uplink is down",
@@ -189,6 +193,14 @@ final class ClusterNode {
             }
         }
         self.keeper = keeper
+        clockCheck = EdgeClockCheck(certificates: certificates, clock: clock, log: log) { [weak keeper] in
+            keeper?.open.isEmpty == false
+        }
+        clockCheck?.onRecovery = { [weak self] in
+            // Verdicts on the certificates of other nodes are kept until a reload.
+            self?.certificatesReloaded()
+            self?.links.reconnectSoon()
+        }
         tunnels.use(keeper)
         // A node that takes part in gossip announces itself.
         guard configuration.gossip == nil else { return }
@@ -207,6 +219,7 @@ final class ClusterNode {
     func start() {
         tunnels.relay.settings = configuration.relay
         keeper?.start()
+        clockCheck?.watch()
         startFollowing()
         clockWatch = watchClocks()
     }
@@ -394,7 +407,8 @@ extension NodeConfiguration.Cluster {
 
     var peerSettings: PeerSettings {
         var settings = PeerSettings(trustDomain: trustDomain)
-        settings.retention = peers.retention
+        (settings.isEdge, settings.isEnrolled) = (uplink != nil, uplink?.registrar != nil)
+        settings.retention = uplink?.retentionHours.map { .seconds($0 * 3_600) } ?? peers.retention
         settings.putTimeout = peers.putTimeout
         settings.newAccountTime = peers.newAccountTime
         settings.accountRate = peers.accountEventsPerSecond.map { Double($0) }

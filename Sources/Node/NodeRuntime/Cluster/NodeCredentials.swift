@@ -176,7 +176,15 @@ final class NodeCredentials: MembershipCrypto {
 
     private func standing(of chain: [X509Certificate]) -> CertificateFacts.Standing {
         do {
-            _ = try verifier.verify(chain, usage: .client, now: clock.now, ignoringValidity: true)
+            // The others judge this node's own chain by their clocks.
+            let isOwn = Self.fingerprint(chain) == own.fingerprint
+            _ = try verifier.verify(
+                chain,
+                usage: .client,
+                now: clock.now,
+                ignoringValidity: true,
+                ignoringListTimes: isOwn
+            )
             return .trusted
         } catch {
             return error.code == .certificateRevoked ? .revoked : .untrusted

@@ -20,6 +20,8 @@ struct EdgeReport: JSONRecord, Sendable {
     var certificate: String
     /// The ``digest(of:lists:)`` of its CA, roots and list files.
     var trust: String
+    /// Its `uplink.retentionHours`.
+    var retentionHours: Int?
 
     static let path: String = "/peer/v1/edge-report"
     static let maximumBytes: Int = 4_096

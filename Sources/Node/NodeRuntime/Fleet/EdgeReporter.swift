@@ -77,6 +77,7 @@ final class EdgeReporter {
                     lists: certificates.ownRevocationLists
                 )
             )
+        report.retentionHours = cluster.configuration.uplink?.retentionHours
         cached = (reloads, report)
         report.backlog = Int(clamping: cluster.router.eventsWaitingForOtherCells.values.reduce(0, +))
         return report

@@ -154,6 +154,10 @@ final class EnrollmentService {
             let isNew = record.fingerprint != registry.records[name]?.fingerprint
             entry.parameters?["serial"] = record.serials.last.map { .string(Hexadecimal.text($0.bytes)) }
             entry.parameters?["accounts"] = .array(record.accounts.map(JSONValue.string))
+            if !isRenewal {
+                let accounts = record.accounts.compactMap { AccountID($0) }
+                cluster.router.context.edgeRetentions.note(hours: body.retentionHours, of: accounts)
+            }
             // Also if nothing is new, because the write for an earlier request may have failed.
             store.configure(spent + [registry.set(record, as: name)]) { [self, entry] result in
                 if case .failure(let error) = result {

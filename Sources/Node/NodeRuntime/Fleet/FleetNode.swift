@@ -141,6 +141,8 @@ final class FleetNode {
                 expires: report.expires
             )
         }
+        let accounts = cluster.uplinks.hostedAccounts(of: node)
+        cluster.router.context.edgeRetentions.note(hours: report.retentionHours, of: accounts)
         // Without enrollment, the request of an enrolled edge fails, so that it can tell its operator why.
         let hasCredentials = enrollment?.hasCredentials(for: node, report) ?? (cluster.configuration.enrollment == nil)
         let response = EdgeReport.Response(revocations: relay.set.digests, hasCredentials: hasCredentials)

@@ -10,6 +10,8 @@ struct EnrollmentRequest: JSONRecord, Sendable {
     var token: String?
     /// For a renewal: the present certificate as PEM text, which may have expired.
     var certificate: String?
+    /// With the token: the edge's `uplink.retentionHours`, because its first report may be days away.
+    var retentionHours: Int?
 
     static let path: String = "/peer/v1/enroll"
     static let maximumBytes: Int = 128 << 10

@@ -84,8 +84,9 @@ package struct JoinClient {
     }
 
     /// Fetches the certificate of an edge. The request can be repeated with the same key.
-    package func enroll(key: String) async throws -> EdgeCredentials {
-        let request = EnrollmentRequest(signingRequest: try SigningRequest.make(key: key), token: text)
+    package func enroll(_ installer: EdgeInstaller) async throws -> EdgeCredentials {
+        var request = EnrollmentRequest(signingRequest: try SigningRequest.make(key: installer.key), token: text)
+        request.retentionHours = installer.retentionHours
         return try await askLeader(request, path: EnrollmentRequest.path)
     }
 

@@ -91,6 +91,11 @@ extension NodeCore {
     private var servingFindings: [Finding] {
         let (cell, node) = (configuration.cell, configuration.node)
         var findings: [Finding] = []
+        if let problem = cluster?.clockCheck?.problem {
+            findings.append(
+                Finding(.error, "clock", node, "it has no uplink: \(problem)", remedy: EdgeClockCheck.remedy)
+            )
+        }
         if router.isDraining {
             let remedy = "Run `busbar drain --cell --cancel` after the maintenance."
             findings.append(

@@ -356,6 +356,15 @@ extension StoryCause {
             )
         }
         if router.isInAnotherCell(target.arn), let owner = ARN(target.arn).flatMap({ AccountID($0.account) }),
+            let obstacle = UplinkObstacle.text(in: router.describeCell?(owner) ?? [])
+        {
+            return Cause(
+                kind: .cellAway,
+                text: "This edge has no uplink, so the event waits for \(place): \(obstacle)",
+                advice: "correct that on this edge. The event then goes there by itself."
+            )
+        }
+        if router.isInAnotherCell(target.arn), let owner = ARN(target.arn).flatMap({ AccountID($0.account) }),
             isAway(target, owner)
         {
             return Cause(

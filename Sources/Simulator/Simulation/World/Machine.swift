@@ -92,6 +92,7 @@ public final class Machine: ClockPort {
 
     unowned let world: World
     private var pauses = 0
+    private var powerFailures: UInt64 = 0
     private var inbox = MachineInbox()
     private var busyUntil: Int64 = 0
     private var wakes = false
@@ -114,7 +115,7 @@ public final class Machine: ClockPort {
     }
 
     /// The time since the world began, according to this machine. A crash does not start the machine anew.
-    public var uptime: Uptime { Uptime(boot: UInt64(index), milliseconds: ownTime / 1000) }
+    public var uptime: Uptime { Uptime(boot: UInt64(index) + powerFailures << 32, milliseconds: ownTime / 1000) }
 
     /// The time of the world with the drift of the clock, in microseconds.
     private var ownTime: Int64 {
@@ -168,6 +169,18 @@ public final class Machine: ClockPort {
         busyUntil = 0
         store.crash()
         world.network.ended(self)
+    }
+
+    /// Crashes the whole machine. For the next process, only the wall clock tells how much time has passed.
+    public func cutPower() {
+        crash()
+        powerFailures += 1
+    }
+
+    /// Puts a new machine with an empty disk in the place of this one.
+    public func replace() {
+        cutPower()
+        store = MemoryStore { [unowned self] action in diskFinished(action) }
     }
 
     /// Releases the process, and what would start another one. Nothing may run here afterwards, because the world may
