@@ -21,7 +21,8 @@ import Testing
 
     @Test(arguments: [EdgeLife.Episode.bootsAhead, .replaced, .away])
     func theSimulationFindsLosses(episode: EdgeLife.Episode) {
-        #expect((1...3).contains { !EdgeLife(seed: $0, isProtected: false).run([episode]).isEmpty })
+        let seed = (UInt64(1)...8).first { !EdgeLife(seed: $0, isProtected: false).run([episode]).isEmpty }
+        #expect(seed != nil)
     }
 
     /// Cell 0 hosts a, and has an event for `target` that waits. Cell 1 is a new edge that hosts b.

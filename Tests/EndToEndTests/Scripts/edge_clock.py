@@ -6,14 +6,12 @@ import subprocess
 import time
 
 import clock
+import cluster
+import harness
+from edge_enrollment import Edge, await_state, busbar, invite, listed, lone_hub
+from harness import A, B, check, equal, part, until
 
 clock.prepare()
-
-import cluster  # noqa: E402
-import harness  # noqa: E402
-from edge_enrollment import Edge, await_state, busbar, invite, listed, lone_hub  # noqa: E402
-from harness import A, B, check, equal, part, until  # noqa: E402
-
 DAY = 86_400
 BEGAN = time.time() - time.monotonic()
 

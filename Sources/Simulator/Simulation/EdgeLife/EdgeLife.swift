@@ -114,7 +114,8 @@ public final class EdgeLife {
             reboot(offset: .zero)
         case .bootsAhead:
             put(on: 1)
-            reboot(offset: .seconds(draw(15 * Self.day...20_000 * Self.day)))
+            let mostDays = generator.chance(0.5) ? 300 : 20_000
+            reboot(offset: .seconds(draw(15 * Self.day...mostDays * Self.day)))
             put(on: 1)
             wait(1...300)
             if generator.chance(0.5) { reboot(offset: .zero) } else { edge.clockOffset = .zero }
