@@ -124,6 +124,7 @@ package final class AssembledNode {
             accounts: accounts,
             quotas: settings.quotas,
             regions: settings.regions,
+            beginsWithNewAccounts: settings.peers?.isEdge ?? false,
             store: store,
             clock: clock
         )

@@ -487,4 +487,5 @@ def gift():
 
 
 SCENARIOS = (failover, expiry, restore, tunnel, roots, clones, forgotten, gift)
-{scenario.__name__: scenario for scenario in SCENARIOS}[sys.argv[1]]()
+if __name__ == "__main__":
+    {scenario.__name__: scenario for scenario in SCENARIOS}[sys.argv[1]]()

@@ -29,6 +29,7 @@ package final class RouterContext {
     /// The time by which everything here waits and is stored. Callers and people get ``ClockPort/wallTime(of:)``.
     package let clock: SteadyClock
     let marks: ClockMarks
+    package let edgeRetentions: EdgeRetentions
     package let settings: RouterSettings
     /// The partitions of the configured regions.
     package private(set) lazy var partitions: Set<String> = Set((settings.regions ?? []).map(ARN.partition))
@@ -119,7 +120,8 @@ package final class RouterContext {
         (self.store, encryption, self.clock, self.catalog, self.ledger) = (store, store, clock, catalog, ledger)
         (self.decider, self.forwarder, self.environment, self.settings) = (decider, forwarder, environment, settings)
         self.operations = operations
-        marks = ClockMarks(store: store, clock: clock)
+        marks = ClockMarks(store: store, clock: clock, isEdge: settings.peers?.isEdge ?? false)
+        edgeRetentions = EdgeRetentions(store: store)
         generator = SeededGenerator(seed: seed)
         (secretGenerator, tracer) = (environment.secrets, environment.tracer)
         history = environment.history.map { EventHistory($0, clock: clock) }
@@ -155,6 +157,7 @@ package final class RouterContext {
         store.payer = { [weak self] in self?.owner(of: $0)?.number }
         clock.onStep = { [weak self] in
             self?.notice(.clockSet(by: $0))
+            self?.marks.noteStep()
             self?.onClockStep()
         }
     }

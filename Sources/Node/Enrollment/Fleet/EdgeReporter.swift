@@ -85,6 +85,7 @@ package final class EdgeReporter {
                 certificate: chain.first?.fingerprint ?? "",
                 trust: EdgeReport.trust(of: certificates)
             )
+        report.retentionHours = cluster.configuration.uplink?.retentionHours
         cached = (reloads, report)
         report.backlog = Int(clamping: cluster.router.eventsWaitingForOtherCells.values.reduce(0, +))
         return report

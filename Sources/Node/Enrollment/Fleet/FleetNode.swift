@@ -156,6 +156,8 @@ package final class FleetNode {
                 expires: report.expires
             )
         }
+        let accounts = cluster.uplinks.accounts(of: node) ?? []
+        cluster.router.context.edgeRetentions.note(hours: report.retentionHours, of: accounts)
         // Without enrollment, the request of an enrolled edge fails, so that it can tell its operator why.
         let hasCredentials = enrollment?.take(report, from: node) ?? (cluster.configuration.enrollment == nil)
         var response = EdgeReport.Response(revocations: relay.set.digests, hasCredentials: hasCredentials)

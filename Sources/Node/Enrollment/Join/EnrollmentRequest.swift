@@ -14,6 +14,8 @@ struct EnrollmentRequest: JSONRecord, Sendable {
     /// For a renewal: the accounts of that certificate which the edge still hosts, and its ``EdgeReport/trust``.
     var accounts: [String]?
     var trust: String?
+    /// With the token: the edge's `uplink.retentionHours`, because its first report may be days away.
+    var retentionHours: Int?
 
     static let path: String = "/peer/v1/enroll"
     static let maximumBytes: Int = 128 << 10
