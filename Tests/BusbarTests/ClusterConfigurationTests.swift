@@ -124,8 +124,7 @@ import Transport
     }
 
     @Test func aRequestMayTakeAsLongToComeAsItsSenderWaits() {
-        let longest = ForwarderSettings(trustDomain: "busbar.local").longestTimeout
-        #expect(HTTPServerConfiguration.peers.bodyTimeout >= longest)
+        #expect(HTTPServerConfiguration.peers.toleratesSlowLinks)
     }
 
     @Test func anEdgeDialsOutAndNeedsNoListener() throws {

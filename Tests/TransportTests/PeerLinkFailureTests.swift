@@ -209,14 +209,14 @@ import Testing
     @Test func aPeerThatNeverFinishesTheHandshakeIsGivenUp() async throws {
         let certificates = try TestCertificates.shared.get()
         let silent = try await SilentListener.start(reads: true)
-        let links = try await TestLinks.make(certificates.peer()) { $0.connectTimeout = .seconds(3_600) }
+        let links = try await TestLinks.make(certificates.peer()) { $0.connectTimeout = .seconds(1_200) }
         let peer = TestLinks.address(silent.port)
         async let failure = links.failure(with: peer, timeout: .seconds(7_200))
         try await silent.received.get()
         try await links.advanceClock(by: .seconds(3_600))
         let error = await failure
         #expect(error?.code == .unreachable)
-        #expect(error?.message.contains("did not finish connecting within 3600.0 seconds") == true)
+        #expect(error?.message.contains("the TLS handshake timed out after 3600.0 seconds") == true)
         try await links.close()
         await silent.stop()
     }

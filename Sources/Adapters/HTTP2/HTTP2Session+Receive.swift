@@ -248,6 +248,9 @@ extension HTTP2Session {
             let code = role == .server ? NGHTTP2_REFUSED_STREAM : NGHTTP2_CANCEL
             actions.append(.reset(stream: id, code: code.rawValue))
         } else {
+            if let step = settings.bodyProgressBytes, size / step > slot.pointee.body.count / step {
+                slot.pointee.openedAt = now
+            }
             slot.pointee.body.append(contentsOf: bytes)
             guard slot.pointee.uploadLimit == nil else { return 0 }
             slot.pointee.bufferedBytes += bytes.count
@@ -309,7 +312,7 @@ extension HTTP2Session {
                 if let slot = stream(header.stream_id) { slot.pointee.remoteEnded = true }
             }
         case NGHTTP2_PING.rawValue:
-            if header.flags & acknowledgement == 0 { spend(.pings, \.pings) }
+            if header.flags & acknowledgement == 0 { spend(.pings, \.pings) } else { answeredPings += 1 }
         case NGHTTP2_SETTINGS.rawValue:
             if header.flags & acknowledgement == 0 {
                 spend(.settingsFrames, \.settingsFrames)

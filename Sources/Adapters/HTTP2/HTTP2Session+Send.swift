@@ -145,17 +145,20 @@ extension HTTP2Session {
         }
     }
 
-    /// Sends a PING frame (RFC 9113 §6.7). The answer causes no event; it only shows as received bytes.
+    /// Sends a PING frame (RFC 9113 §6.7). The answer causes no event; ``answeredPings`` counts it.
     public func ping() {
         _ = nghttp2_submit_ping(handle, UInt8(NGHTTP2_FLAG_NONE.rawValue), nil)
     }
+
+    /// A number that changes while a stream's message is being framed, or the other side's is being received.
+    package func position(of id: Int32) -> Int { (stream(id)?.pointee.body.count ?? 0) - unsentBytes(on: id) }
 
     /// Ends the session: it sends a last GOAWAY frame and ignores everything that it receives afterwards.
     public func terminate(code: UInt32 = 0) {
         _ = nghttp2_session_terminate_session(handle, code)
     }
 
-    /// Streams that were opened before `instant` and whose message is still incomplete, by slot order.
+    /// Streams whose message is incomplete, and that were opened or last made progress before `instant`, by slot order.
     ///
     /// - Parameter instant: monotonic nanoseconds.
     /// - Returns: their ids.

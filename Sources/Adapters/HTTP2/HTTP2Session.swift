@@ -37,6 +37,8 @@ public final class HTTP2Session {
     /// True once the other side's first SETTINGS frame has come. With TLS 1.3 this also shows a client that the server has
     /// accepted its certificate.
     public internal(set) var hasPeerSettings = false
+    /// How many of this side's PING frames the other side has answered.
+    package internal(set) var answeredPings: UInt64 = 0
     /// Body bytes of this side's messages that are not yet in a frame.
     public var unsentBodyBytes: Int { unsentBytes }
     /// Payload bytes of all DATA frames that this side has sent.

@@ -17,6 +17,8 @@ public struct HTTP2Settings: Sendable, Hashable {
     public var maximumBufferedBytes: Int = 32 << 20
     /// Body bytes of answers that wait for the other side's windows. While there are more, further requests are refused.
     public var maximumUnsentBytes: Int = 16 << 20
+    /// With each further part of this size, the time that a body may take starts again; nil if it never does.
+    public var bodyProgressBytes: Int?
     /// The time over which the budgets below refill.
     public var budgetWindow: Duration = .seconds(10)
     /// Streams that the other side may reset (rapid reset).
@@ -59,6 +61,7 @@ public struct HTTP2Settings: Sendable, Hashable {
             found.append("maximumBufferedBytes must be at least maximumBodyBytes")
         }
         if maximumUnsentBytes < 0 { found.append("maximumUnsentBytes must not be negative") }
+        if let bodyProgressBytes, bodyProgressBytes < 1 { found.append("bodyProgressBytes must be at least 1") }
         if budgetWindow <= .zero { found.append("budgetWindow must be positive") }
         let budgets = [
             ("resetsReceived", resetsReceived), ("resetsSent", resetsSent), ("pings", pings),

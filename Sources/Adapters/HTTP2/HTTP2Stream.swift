@@ -56,7 +56,7 @@ struct HTTP2Stream {
     var stalledSince: UInt64 = 0
     /// That value.
     var stalledOffset = 0
-    /// When the stream was opened, in monotonic nanoseconds.
+    /// When the stream was opened, or its body last made progress, in monotonic nanoseconds.
     var openedAt: UInt64 = 0
     /// The object that the session's user has attached.
     var context: AnyObject?

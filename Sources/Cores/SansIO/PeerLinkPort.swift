@@ -10,7 +10,8 @@ public protocol PeerLinkPort: AnyObject {
     ///   - body: the request's body; sent with POST.
     ///   - path: e.g. `/peer/v1/events`.
     ///   - peer: whom to ask.
-    ///   - timeout: how long the whole exchange may take, connecting included.
+    ///   - timeout: how long the exchange may make no progress: in a step of connecting, on the link, or at the peer. A link
+    ///     with a long round trip gets more time (``LinkProgress``).
     ///   - completion: receives the answer, or why there is none.
     func exchange(
         _ body: [UInt8],

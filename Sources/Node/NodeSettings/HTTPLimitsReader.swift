@@ -65,8 +65,11 @@ extension HTTPServerConfiguration {
         var configuration = HTTPServerConfiguration()
         configuration.maximumConnections = 4_096
         configuration.maximumBodyBytes = 8 << 20
-        // At least the senders' timeout, which allows for the largest events over the slowest link.
+        configuration.toleratesSlowLinks = true
+        configuration.handshakeTimeout = .seconds(30)
+        // Many bodies share a slow link, and each must get its turn.
         configuration.bodyTimeout = .seconds(270)
+        configuration.writeTimeout = .seconds(120)
         configuration.http2.maximumBufferedBytes = 32 << 20
         // Longer than the idle timeout of the links, so that no request meets a closing connection.
         configuration.idleTimeout = .seconds(180)

@@ -13,6 +13,7 @@ extension ClientConnection {
             return
         }
         phase = .handshake
+        step = .tls
         do {
             let tls = try TLSSession(
                 context: shard.tls,
@@ -110,6 +111,8 @@ extension ClientConnection {
         do {
             session = try HTTP2Session(role: .client, settings: shard.http2, connection: info)
             phase = .settling
+            handshakeTime = lastReceivedAt - min(lastReceivedAt, stepBeganAt)
+            step = .settings
             drain()
         } catch {
             close(ClientFailure(.broken, "cannot start HTTP/2 with \(target.endpoint): \(error)"))
@@ -123,7 +126,10 @@ extension ClientConnection {
         }
         let limit = session.peerConcurrentStreams
         let error = session.receive(bytes, now: lastReceivedAt)
+        progress.answered(probe: session.answeredPings, at: .nanoseconds(lastReceivedAt))
         if phase == .settling, session.hasPeerSettings {
+            let time = lastReceivedAt - min(lastReceivedAt, stepBeganAt)
+            progress.measured(roundTrip: .nanoseconds(max(time, handshakeTime)))
             becomeOpen()
         }
         takeEvents()

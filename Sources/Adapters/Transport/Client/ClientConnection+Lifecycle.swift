@@ -8,7 +8,7 @@ import TLS
 extension ClientConnection {
     /// Connects. The owner gets the result on a later turn.
     func connect() {
-        startedAt = shard.now
+        step = .lookup
         // On a later turn, because an event loop that shuts down fails the attempt at once.
         shard.eventLoop.assumeIsolated().execute { [self] in dial() }
     }
@@ -18,6 +18,7 @@ extension ClientConnection {
         let server = shard.connectTo ?? target.endpoint
         guard let dial = ProxyDial(to: server, for: target, shard: shard) else { return dialDirectly(server) }
         proxyDial = dial
+        dial.onStep = { [weak self] in self?.step = $0 }
         dial.start { [self] outcome in
             proxyDial = nil
             switch outcome {
@@ -29,22 +30,19 @@ extension ClientConnection {
     }
 
     private func dialDirectly(_ server: NodeEndpoint) {
-        var bootstrap = shard.bootstrap
-        if let isAllowed = shard.isAllowed {
-            let resolver = HostResolver(eventLoop: shard.eventLoop, account: target.account ?? 0)
-            bootstrap = bootstrap.resolver(resolver).channelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    try channel.pipeline.syncOperations.addHandler(AddressFilter(isAllowed))
-                }
-            }
-        }
-        let connected = bootstrap.connect(host: server.host, port: Int(server.port))
-        connected.assumeIsolated().whenComplete { [self] result in
+        let dial = HostDial(to: server, shard: shard)
+        hostDial = dial
+        step = .lookup
+        dial.start(for: target.account ?? 0, isAllowed: shard.isAllowed) { [self] in
+            step = .tcp
+        } completion: { [self] result in
+            hostDial = nil
             switch result {
             case .success(let channel): take(channel)
             case .failure(let error):
-                let text = "cannot connect to \(server): \(ConnectFailure.words(error))"
-                failure = failure ?? ClientFailure(ConnectFailure.reason(error), text)
+                let reason = ConnectFailure.reason(error)
+                let words = reason == .connectTimedOut ? "\(step.rawValue) timed out" : ConnectFailure.words(error)
+                failure = failure ?? ClientFailure(reason, "cannot connect to \(server): \(words)")
                 end()
             }
         }
@@ -111,6 +109,7 @@ extension ClientConnection {
         let error = failure ?? lost("\(target.endpoint) closed the connection")
         phase = .closed
         proxyDial.take()?.cancel()
+        hostDial.take()?.cancel()
         session = nil
         http1 = nil
         let lostStreams = takeStreams()
@@ -124,9 +123,9 @@ extension ClientConnection {
     func checkDeadlines(_ now: UInt64, _ settings: PeerLinkSettings) {
         switch phase {
         case .connecting, .handshake, .settling:
-            if now - min(now, startedAt) > settings.connectTimeout.clampedNanoseconds {
-                let route = proxyDial == nil ? "" : " through the proxy"
-                let text = "\(target.endpoint) did not finish connecting\(route) within \(settings.connectTimeout)"
+            let limit = step.limit(settings)
+            if now - min(now, stepBeganAt) > limit.clampedNanoseconds {
+                let text = "cannot connect to \(target.endpoint): \(step.rawValue) timed out after \(limit)"
                 close(ClientFailure(.connectTimedOut, text))
             }
         case .open, .leaving:
@@ -149,33 +148,25 @@ extension ClientConnection {
         return streams.reduce(next) { min($0, $1.deadline) }
     }
 
-    private func checkStreams(_ now: UInt64) {
-        for stream in streams where stream.deadline <= now {
-            cancel(stream)
-            let text = "\(target.endpoint) did not respond in time"
-            stream.fail(ClientFailure(.timedOut, text, mayHaveArrived: true))
-        }
-    }
-
     private func checkLiveness(_ now: UInt64, _ settings: PeerLinkSettings) {
         if let pingSentAt {
-            guard now - min(now, pingSentAt) > settings.pingTimeout.clampedNanoseconds else { return }
+            guard now - min(now, pingSentAt) > (settings.pingTimeout + allowance).clampedNanoseconds else { return }
             // On a slow link the ping may still wait behind earlier data.
             guard !isTakingBytes(within: settings.pingTimeout) else {
                 self.pingSentAt = now
                 return
             }
             close(lost("\(target.endpoint) did not respond to a ping within \(settings.pingTimeout)"))
-        } else if let session, now - min(now, lastReceivedAt) > settings.pingInterval.clampedNanoseconds {
+        } else if session != nil, now - min(now, lastReceivedAt) > settings.pingInterval.clampedNanoseconds {
             pingSentAt = now
-            session.ping()
+            ping(now)
             drain()
         }
     }
 
     /// Whether the other side's system has acknowledged data within a time, and more data is on its way. If only the program on
     /// the other side hangs, its system soon has no room for more data.
-    private func isTakingBytes(within time: Duration) -> Bool {
+    func isTakingBytes(within time: Duration) -> Bool {
         guard let options = context?.channel as? any SocketOptionProvider else { return false }
         var isTaking = false
         // On its own loop the channel completes this at once.

@@ -53,6 +53,14 @@ final class ClientConnection: ChannelInboundHandler, StreamCarrier {
     var phase = Phase.connecting
     /// Set while a tunnel through a proxy is being opened.
     var proxyDial: ProxyDial?
+    /// Set while the name is being resolved and TCP connects.
+    var hostDial: HostDial?
+    /// The step of connecting that is under way, or was the last.
+    var step: ConnectStep = .lookup {
+        didSet { stepBeganAt = shard.now }
+    }
+    var progress: LinkProgress = LinkProgress()
+    var probeBudget: RateBudget = RateBudget(capacity: ClientConnection.maximumProbes, window: .seconds(10))
     var context: ChannelHandlerContext?
     private var writer: SocketWriter?
     var tls: TLSSession?
@@ -90,8 +98,10 @@ final class ClientConnection: ChannelInboundHandler, StreamCarrier {
     private var drainIsScheduled = false
     /// The buffer for the next write. It is empty between writes and keeps its memory.
     private var outgoing = ByteBuffer()
-    /// When connecting began, in monotonic nanoseconds like the following times.
-    var startedAt: UInt64 = 0
+    /// When ``step`` began, in monotonic nanoseconds like the following times.
+    var stepBeganAt: UInt64 = 0
+    /// How long the TLS handshake took: the first measure of the round trip.
+    var handshakeTime: UInt64 = 0
     /// When bytes were last received.
     var lastReceivedAt: UInt64 = 0
     /// When the connection last had an open stream.
@@ -288,7 +298,7 @@ final class ClientConnection: ChannelInboundHandler, StreamCarrier {
     func drain() {
         guard context != nil, !isDraining else { return }
         isDraining = true
-        while let session, let tls, context?.channel.isWritable == true {
+        while let session, let tls, context?.channel.isWritable == true, !awaitsProbes {
             let count = session.fill(into: shard.writeScratch)
             // Before any event: its receiver may make another connection use the same scratch memory.
             if count > 0, let error = tls.write(UnsafeRawBufferPointer(rebasing: shard.writeScratch[..<count])) {
@@ -297,6 +307,7 @@ final class ClientConnection: ChannelInboundHandler, StreamCarrier {
             }
             takeEvents()
             guard count > 0 else { break }
+            if count == shard.writeScratch.count { markOutput() }
             if tls.outputBytes >= Self.flushBytes { flushOutput() }
         }
         flushHTTP1()

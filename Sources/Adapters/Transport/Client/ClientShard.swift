@@ -47,6 +47,11 @@ final class ClientShard {
         writeScratch.deallocate()
     }
 
+    /// See ``PeerLinkSettings/toleratesSlowLinks``.
+    var toleratesSlowLinks: Bool = false
+    /// Looks up host names.
+    var lookups: HostLookups = .shared
+
     /// Nil if all connections are direct.
     var proxy: ProxySelector?
 

@@ -9,7 +9,13 @@ class ClientStream {
     /// The length of the request's body.
     final let bodyBytes: Int
     /// When the request times out, in monotonic nanoseconds; `.max` for never.
-    final var deadline: UInt64
+    final var deadline: UInt64 {
+        didSet { wait = nil }
+    }
+    /// How long a request to a node may make no progress; nil if the deadline is fixed.
+    final var patience: Duration?
+    /// Set while the request continues beyond its deadline.
+    final var wait: LinkProgress.Wait?
     /// Which caller of the pool's account the request is for; nil if the callers share nothing.
     final let caller: UInt64?
     /// Whether the request counts as started for its caller.

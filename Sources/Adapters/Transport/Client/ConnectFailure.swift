@@ -8,6 +8,7 @@ enum ConnectFailure {
     static func words(_ error: any Error) -> String {
         switch error {
         case let error as NIOConnectionError: words(error)
+        case let error as HostResolver.Failure: "the name lookup failed: \(error.text.lowercased())"
         case let error as IOError: words(error)
         case let error as AddressFilter.Refusal: "the address \(error.address) is not allowed"
         case ChannelError.connectTimeout: "timed out"
@@ -20,8 +21,8 @@ enum ConnectFailure {
     /// The kind of failure of an attempt to connect.
     static func reason(_ error: any Error) -> ClientFailure.Reason {
         switch error {
+        case let error as HostResolver.Failure: return error.isTemporary ? .unreachable : .nameNotFound
         case let error as NIOConnectionError:
-            if let failure = lookupFailure(error) { return failure.isTemporary ? .unreachable : .nameNotFound }
             // A name can have several addresses. That one is not allowed matters only when all are not.
             let reasons = error.connectionErrors.map { reason($0.error) }
             return reasons.first { $0 != .addressNotAllowed } ?? reasons.first ?? .nameNotFound
@@ -33,17 +34,8 @@ enum ConnectFailure {
         }
     }
 
-    /// Why the lookup of the name failed; nil when there were addresses, or NIO's own resolver did it.
-    private static func lookupFailure(_ error: NIOConnectionError) -> HostResolver.Failure? {
-        guard error.connectionErrors.isEmpty else { return nil }
-        return (error.dnsAAAAError ?? error.dnsAError) as? HostResolver.Failure
-    }
-
     /// A name can have several addresses. Each reason is named once.
     private static func words(_ error: NIOConnectionError) -> String {
-        if let failure = lookupFailure(error) {
-            return "the name \(error.host) cannot be resolved: \(failure.text.lowercased())"
-        }
         let reasons = words(ofAll: error.connectionErrors.map(\.error))
         return reasons.isEmpty ? "no address was found for \(error.host)" : reasons
     }

@@ -37,6 +37,8 @@ final class ConnectionPool: ClientConnectionOwner {
     private var retryIsSpare = false
     private var isClosing = false
     private var lastFailure: ClientFailure?
+    /// The ``ClientConnection/allowance`` of the latest connection when it opened.
+    private var allowance: Duration = .zero
     /// Data with which past connections can be resumed, the latest last. It is useless after a reload of the certificates.
     private var resumptions: [TLSResumption] = []
 
@@ -208,6 +210,7 @@ final class ConnectionPool: ClientConnectionOwner {
             // Out of the queue first: starting may end the connection, which calls this method again. A connection that refuses
             // a stream has no room afterwards, so the loop ends.
             guard let stream = waiting.popFirst() else { return }
+            if let patience = stream.patience, !stream.isInParts { stream.deadline = shard.instant(after: patience) }
             if !start(stream, on: connection) { waiting.putBack(stream) }
         }
     }
@@ -272,6 +275,7 @@ final class ConnectionPool: ClientConnectionOwner {
 
     func connectionOpened(_ connection: ClientConnection) {
         pools.counters.connectionsOpened += 1
+        allowance = connection.allowance
         if connection.tls?.isResumed == true { pools.counters.connectionsResumed += 1 }
         requestsPerConnection = max(1, connection.room(limit: settings.requestsPerConnection))
         waiting.unblockAll()
@@ -362,13 +366,30 @@ final class ConnectionPool: ClientConnectionOwner {
         for connection in connections { connection.checkDeadlines(now, settings) }
         renewConnections()
         guard !waiting.isEmpty else { return }
-        for stream in waiting.removeExpired(now) {
-            stream.fail(ClientFailure(.timedOut, "no connection to \(target.endpoint) was free in time"))
-        }
+        failExpired(now)
         guard target.account != nil else { return }
         // Others may have left room since they had to wait.
         waiting.unblockAll()
         startWaiting()
+    }
+
+    /// Fails the waiting requests whose time is up. For a node, each step of the first connection starts that time again.
+    private func failExpired(_ now: UInt64) {
+        let opening = hasOpenConnection ? nil : connections.first { $0.phase != .leaving }
+        let expired = waiting.removeExpired(now) { [allowance] stream in
+            guard let opening, let patience = stream.patience else { return false }
+            let limit = (patience + allowance).clampedNanoseconds
+            // The second condition ends the wait for a peer that closes every connection before a request starts.
+            return now - min(now, opening.stepBeganAt) < limit && now - stream.deadline < 5 * limit
+        }
+        for stream in expired {
+            guard let opening else {
+                stream.fail(ClientFailure(.timedOut, "no connection to \(target.endpoint) was free in time"))
+                continue
+            }
+            let text = "cannot connect to \(target.endpoint): \(opening.step.rawValue) has not finished in time"
+            stream.fail(ClientFailure(.connectTimedOut, text))
+        }
     }
 
     /// Before this time, ``checkDeadlines(_:)`` has nothing to do, unless a request or a connection is added.

@@ -38,6 +38,7 @@ final class ConnectionPools {
             connectTimeout: settings.connectTimeout,
             isAllowed: isAllowed
         )
+        shard.toleratesSlowLinks = settings.toleratesSlowLinks
         random = SeededGenerator(seed: seed)
     }
 

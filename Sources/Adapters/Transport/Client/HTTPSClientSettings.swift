@@ -17,7 +17,7 @@ public struct HTTPSClientSettings: Sendable {
     public var maximumPendingBytes: Int = 16 << 20
     /// Bytes of an answer's body. A request can have a lower limit.
     public var maximumResponseBytes: Int = 1 << 20
-    /// How long connecting and the handshake may take together.
+    /// How long each step of connecting may take.
     public var connectTimeout: Duration = .seconds(10)
     /// Selects the egress proxy; nil if all connections are direct.
     public var proxy: ProxySelector?
@@ -53,6 +53,8 @@ public struct HTTPSClientSettings: Sendable {
         settings.maximumWaitingRequests = maximumWaitingRequests
         settings.maximumPendingBytes = maximumPendingBytes
         settings.connectTimeout = connectTimeout
+        settings.lookupTimeout = connectTimeout
+        settings.toleratesSlowLinks = false
         settings.idleTimeout = idleTimeout
         settings.sweepInterval = sweepInterval
         settings.pingInterval = pingInterval

@@ -9,6 +9,12 @@ struct LookupPlan {
     struct Name: Hashable {
         let account: UInt64
         let host: String
+
+        /// How long an answer is used without a new look-up. A node that has restarted may have another address.
+        var freshTime: UInt64 { account == 0 ? LookupPlan.second : LookupPlan.freshTime }
+
+        /// How long an answer is used while there is no new one. The node's own links must outlast any outage of DNS.
+        var staleTime: UInt64 { account == 0 ? .max : LookupPlan.staleTime }
     }
 
     enum Decision {
@@ -70,9 +76,9 @@ struct LookupPlan {
         let answer = answers[name]
         let age = answer.map { now - min(now, $0.time) } ?? .max
         let addresses = answer?.addresses ?? []
-        if !addresses.isEmpty, age < Self.freshTime { return .known(addresses) }
+        if !addresses.isEmpty, age < name.freshTime { return .known(addresses) }
         let line = Line(account: name.account, isSlow: answer?.isSlow ?? false)
-        let isUsable = !addresses.isEmpty && age < Self.staleTime
+        let isUsable = !addresses.isEmpty && age < name.staleTime
         if running[name] == nil, !waitingNames.contains(name), mayStart(line) {
             start(name, line, now)
             return line.isSlow && isUsable ? .refresh(addresses) : .lookUp
@@ -101,7 +107,7 @@ struct LookupPlan {
 
     /// The former answer for a name that could not be looked up; nil if there is none, or it is too old.
     func formerAddresses(of name: Name, now: UInt64) -> [SocketAddress]? {
-        guard let answer = answers[name], !answer.addresses.isEmpty, now - min(now, answer.time) < Self.staleTime else {
+        guard let answer = answers[name], !answer.addresses.isEmpty, now - min(now, answer.time) < name.staleTime else {
             return nil
         }
         return answer.addresses
@@ -160,7 +166,7 @@ struct LookupPlan {
         lastCleanup = now
         let (counts, limit) = (answerCounts, maximumAnswers)
         answers = answers.filter { name, answer in
-            let time = counts.allows(name.account, limit: limit) ? Self.staleTime : Self.freshTime
+            let time = counts.allows(name.account, limit: limit) ? name.staleTime : Self.freshTime
             return now - min(now, answer.time) < time
         }
         answerCounts = AccountShares()

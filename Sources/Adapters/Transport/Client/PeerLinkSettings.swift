@@ -15,8 +15,12 @@ public struct PeerLinkSettings: Sendable, Hashable {
     public var maximumWaitingRequests: Int = 1024
     /// Body bytes of all requests to one peer that are not answered yet.
     public var maximumPendingBytes: Int = 32 << 20
-    /// How long connecting, the TLS handshake and the peer's first SETTINGS frame may take together.
-    public var connectTimeout: Duration = .seconds(5)
+    /// How long the lookup of a name may take. The system tries each name server for 5 s, twice.
+    public var lookupTimeout: Duration = .seconds(30)
+    /// How long each further step of connecting may take: TCP, a proxy, TLS, and the peer's first SETTINGS frame.
+    public var connectTimeout: Duration = .seconds(10)
+    /// Whether the steps after TCP get three times as long, and a peer may be silent for longer if the round trip is long.
+    public var toleratesSlowLinks: Bool = true
     /// The upper bound of the wait after the first failed attempt to connect. It doubles with each failure, and each wait is a
     /// random time between zero and the bound.
     public var reconnectBase: Duration = .milliseconds(100)
@@ -63,7 +67,7 @@ public struct PeerLinkSettings: Sendable, Hashable {
             ("connectTimeout", connectTimeout), ("reconnectBase", reconnectBase), ("reconnectCap", reconnectCap),
             ("pingInterval", pingInterval), ("pingTimeout", pingTimeout), ("idleTimeout", idleTimeout),
             ("sweepInterval", sweepInterval), ("channelTimeout", channelTimeout),
-            ("distrustGrace", distrustGrace),
+            ("distrustGrace", distrustGrace), ("lookupTimeout", lookupTimeout),
         ]
         for (name, value) in times where value < .milliseconds(1) || value > .seconds(86_400) {
             found.append("\(name) must be between 1 ms and 24 h")

@@ -45,7 +45,7 @@ public final class PeerLinks: PeerLinkPort {
     ///   - body: the request's body.
     ///   - path: e.g. `/peer/v1/events`.
     ///   - peer: the peer.
-    ///   - timeout: the limit for the whole exchange, connecting included.
+    ///   - timeout: how long the exchange may make no progress: in a step of connecting, on the link, or at the peer.
     ///   - completion: receives the answer, or why there is none.
     public func exchange(
         _ body: [UInt8],
@@ -68,6 +68,7 @@ public final class PeerLinks: PeerLinkPort {
                 let reply = result.map { PeerReply(status: $0.status, body: $0.body, identity: identity) }
                 completion(reply.mapError(\.peerLinkError))
             }
+            exchange.patience = timeout
             try pool.add(exchange)
         } catch {
             refuse(error, completion)

@@ -28,6 +28,7 @@ final class PeerStream: ClientStream {
         self.completion = completion
         // It waits for a connection without a limit.
         super.init(request: request, deadline: .max)
+        patience = .nanoseconds(answerTimeout)
     }
 
     override var isInParts: Bool { true }

@@ -14,6 +14,9 @@ final class ProxyDial {
         case failed(ClientFailure)
     }
 
+    /// Called when a step begins.
+    var onStep: (ConnectStep) -> Void = { _ in }
+
     private static let maximumAddresses: Int = 4
 
     private let server: NodeEndpoint
@@ -21,7 +24,7 @@ final class ProxyDial {
     private let route: ProxyRoute
     private let shard: ClientShard
     private var completion: ((Outcome) -> Void)?
-    private var resolver: HostResolver?
+    private var dial: HostDial?
     private var channel: (any Channel)?
 
     /// Nil if the server is reached without a proxy.
@@ -36,14 +39,14 @@ final class ProxyDial {
     func start(completion: @escaping (Outcome) -> Void) {
         self.completion = completion
         guard !route.sendsName else { return open([server]) }
-        let resolver = HostResolver(eventLoop: shard.eventLoop, account: target.account ?? 0)
-        self.resolver = resolver
-        let v6 = resolver.initiateAAAAQuery(host: server.host, port: Int(server.port))
-        let v4 = resolver.initiateAQuery(host: server.host, port: Int(server.port))
-        v4.and(v6).assumeIsolated().whenComplete { [self] result in
+        dial = HostDial(to: server, shard: shard)
+        dial?.resolve(for: target.account ?? 0) { [self] result in
             switch result {
             // Many proxies lack IPv6. The order varies, so that an address that hangs does not fail every attempt.
-            case .success(let (v4, v6)): resolved(v4.shuffled() + v6.shuffled())
+            case .success(let all):
+                resolved(
+                    all.filter { $0.protocol == .inet }.shuffled() + all.filter { $0.protocol != .inet }.shuffled()
+                )
             // Behind a proxy, name servers often deny all external names.
             case .failure: fail("the node cannot resolve the name, and proxy.trustedHosts does not list it")
             }
@@ -53,7 +56,7 @@ final class ProxyDial {
     /// Ends the attempt without running its completion.
     func cancel() {
         completion = nil
-        resolver?.cancelQueries()
+        dial.take()?.cancel()
         channel.take()?.close(promise: nil)
     }
 
@@ -69,9 +72,11 @@ final class ProxyDial {
     /// Tries the candidates in order.
     private func open(_ candidates: ArraySlice<NodeEndpoint>) {
         guard completion != nil, let candidate = candidates.first else { return }
-        let connected = shard.bootstrap.resolver(HostResolver(eventLoop: shard.eventLoop))
-            .connect(host: route.proxy.host, port: Int(route.proxy.port))
-        connected.assumeIsolated().whenComplete { [self] result in
+        onStep(.proxyLookup)
+        dial = HostDial(to: route.proxy, shard: shard)
+        dial?.start(for: 0, isAllowed: nil) { [self] in
+            onStep(.proxyTCP)
+        } completion: { [self] result in
             switch result {
             case .success(let channel): request(candidate, on: channel, else: candidates.dropFirst())
             case .failure(let error): fail("the proxy is unreachable: \(ConnectFailure.words(error))")
@@ -82,6 +87,7 @@ final class ProxyDial {
     private func request(_ candidate: NodeEndpoint, on channel: any Channel, else others: ArraySlice<NodeEndpoint>) {
         guard completion != nil else { return channel.close(promise: nil) }
         self.channel = channel
+        onStep(.proxy)
         let handshake = ProxyHandshake(to: candidate, authorization: route.authorization) { [self] problem in
             self.channel = nil
             guard let problem else { return finish(.tunnel(channel)) }

@@ -81,10 +81,10 @@ struct WaitingStreams {
     /// Removes one request.
     mutating func remove(_ stream: ClientStream) { _ = removeAll { $0 === stream } }
 
-    /// Removes and returns the requests whose time is up.
-    mutating func removeExpired(_ now: UInt64) -> [ClientStream] {
+    /// Removes and returns the requests whose time is up, except those that may stay.
+    mutating func removeExpired(_ now: UInt64, mayStay: (ClientStream) -> Bool = { _ in false }) -> [ClientStream] {
         guard lines.values.contains(where: { $0.streams.contains { $0.deadline <= now } }) else { return [] }
-        return removeAll { $0.deadline <= now }
+        return removeAll { $0.deadline <= now && !mayStay($0) }
     }
 
     /// Removes and returns the requests that match.

@@ -57,6 +57,9 @@ public struct HTTPServerConfiguration: Sendable, Hashable {
     /// Bytes that a client must accept in each ``writeTimeout`` while output waits for its socket or its HTTP/2 windows. Otherwise
     /// the connection closes.
     public var minimumWriteBytes: Int = 1024
+    /// Whether the deadlines of HTTP/2 follow progress: ``bodyTimeout`` applies to each 16 KB of a body, and output counts as
+    /// accepted when TCP acknowledges it.
+    public var toleratesSlowLinks: Bool = false
     /// How long a handler may take for an HTTP/1.x request when the client has ended its side of the connection. After this time
     /// the reply is cancelled and the connection closes. The server cannot know whether such a client is gone or still reads.
     public var halfCloseGrace: Duration = .seconds(1)
@@ -126,6 +129,7 @@ public struct HTTPServerConfiguration: Sendable, Hashable {
         settings.maximumHeaderListBytes = maximumHeaderBytes
         settings.maximumHeaderCount = maximumHeaderCount
         settings.maximumBodyBytes = maximumBodyBytes
+        if toleratesSlowLinks { settings.bodyProgressBytes = 16 << 10 }
         return settings
     }
 

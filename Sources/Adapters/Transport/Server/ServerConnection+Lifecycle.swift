@@ -1,3 +1,4 @@
+import Glibc
 import HTTP2
 import NIOCore
 import SansIO
@@ -111,7 +112,11 @@ extension ServerConnection: HTTPConnection {
             shard.counters.hit(.bodyTime)
             session.reset(stream: stream, code: 0x8)
         }
-        let stalled = session.stalledStreams(now: now, limit: nanoseconds(configuration.writeTimeout))
+        // A slow link takes output in large steps, minutes apart. ``outputFlows(_:)`` sees the progress between them.
+        let waitsForLink = configuration.toleratesSlowLinks && stalledSince != nil
+        if waitsForLink { progress = nil }
+        let stalled =
+            waitsForLink ? [] : session.stalledStreams(now: now, limit: nanoseconds(configuration.writeTimeout))
         for stream in stalled {
             shard.counters.hit(.writeTime)
             session.reset(stream: stream, code: 0x8)
@@ -140,13 +145,24 @@ extension ServerConnection: HTTPConnection {
     /// False when the socket has accepted too little of the waiting output for too long.
     private func outputFlows(_ now: UInt64) -> Bool {
         guard let since = stalledSince else { return true }
-        let waiting = (try? context?.channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
+        var waiting = (try? context?.channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
+        if shard.configuration.toleratesSlowLinks { waiting += unacknowledgedBytes }
         if waiting <= stalledBytes - shard.configuration.minimumWriteBytes {
             stalledBytes = waiting
             stalledSince = now
             return true
         }
         return !hasPassed(shard.configuration.writeTimeout, since: since, now)
+    }
+
+    /// The output that the kernel holds. It shrinks with each acknowledgement, long before the socket takes more.
+    private var unacknowledgedBytes: Int {
+        let count: CInt? = try? context?.pipeline.syncOperations.withUnsafeTransportIfAvailable(of: CInt.self) {
+            socket in
+            var count: CInt = 0
+            return ioctl(socket, UInt(TIOCOUTQ), &count) == 0 ? count : 0
+        }
+        return Int(count ?? 0)
     }
 
     /// Waits until the client has accepted the last answer, and then until it closes.

@@ -37,6 +37,7 @@ extension CellRelay {
         settings.maximumPendingBytes = (64 << 20) + Upload.bufferBytes
         // Members are near each other, and the next active one may be one that could not be reached a moment ago.
         settings.connectTimeout = .seconds(2)
+        settings.toleratesSlowLinks = false
         settings.reconnectCap = .milliseconds(300)
         settings.pingInterval = .seconds(2)
         settings.pingTimeout = .seconds(3)

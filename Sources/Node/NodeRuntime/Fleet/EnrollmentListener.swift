@@ -8,7 +8,8 @@ final class EnrollmentListener: HTTPRequestHandler {
         limits.maximumConnections = 1_024
         limits.maximumBodyBytes = EnrollmentRequest.maximumBytes
         (limits.maximumClientBufferedBytes, limits.maximumLoopBufferedBytes) = (1 << 20, 16 << 20)
-        limits.idleTimeout = .seconds(10)
+        // A round trip to an edge can take seconds, and a lost packet several of them.
+        (limits.handshakeTimeout, limits.idleTimeout) = (.seconds(30), .seconds(30))
         return limits
     }
 

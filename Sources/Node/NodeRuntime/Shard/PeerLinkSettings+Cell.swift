@@ -6,6 +6,7 @@ extension PeerLinkSettings {
     static var cell: PeerLinkSettings {
         var settings = PeerLinkSettings()
         settings.connectTimeout = .seconds(2)
+        settings.toleratesSlowLinks = false
         settings.reconnectCap = .milliseconds(500)
         settings.pingInterval = .seconds(1)
         settings.pingTimeout = .seconds(2)
