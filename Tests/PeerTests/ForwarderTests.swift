@@ -78,19 +78,6 @@ import Testing
         #expect(links.requests.map(\.events) == [7, 3])
     }
 
-    /// A megabyte takes over a minute at 128 kbit/s.
-    @Test func aLargeEventHasTheTimeThatASlowLinkNeeds() {
-        links.serviceTime = .seconds(66)
-        let forwarder = forwarder()
-        var verdicts: [PeerVerdict] = []
-        send(1, by: forwarder, bytes: 1 << 20) { if case .success(let verdict) = $0 { verdicts.append(verdict) } }
-        shard.advance(by: .seconds(70))
-        #expect(verdicts == [.accepted])
-        send(1, by: forwarder) { _ in }
-        shard.run()
-        #expect(links.requests.last.map { $0.timeout < .seconds(11) } == true)
-    }
-
     /// Compression reduces 100 KB per second to about 15. If the compressed bytes counted, the link would always seem slow.
     @Test func compressionEndsOnALinkThatIsFastEnough() {
         links.compressor = ZlibCompressor()

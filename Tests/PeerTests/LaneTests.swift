@@ -64,30 +64,6 @@ import Testing
         .success(VerdictFrame(verdicts: [PeerVerdict](repeating: .accepted, count: request.events)))
     }
 
-    /// A megabyte takes over a minute at 128 kbit/s, and delays the events behind it.
-    @Test func aSmallEventHasTheTimeOfALargeOneBeforeIt() {
-        links.serviceTime = .seconds(66)
-        let forwarder = forwarder()
-        let large = ForwardEntry(
-            id: DeliveryID(event: 100, target: 1),
-            sourceAccount: PeerScene.a,
-            principal: "p",
-            bus: "b",
-            envelope: [UInt8](repeating: 32, count: 1 << 20)
-        )
-        var verdicts: [PeerVerdict] = []
-        forwarder.forward(large, to: PeerScene.b) { if case .success(let verdict) = $0 { verdicts.append(verdict) } }
-        shard.advance(by: .seconds(1))
-        links.serviceTime = .milliseconds(10)
-        send(1, by: forwarder) { if case .success(let verdict) = $0 { verdicts.append(verdict) } }
-        shard.advance(by: .seconds(70))
-        #expect(verdicts == [.accepted, .accepted])
-        send(1, by: forwarder)
-        shard.advance(by: .seconds(1))
-        #expect(links.requests.map(\.events) == [1, 1, 1])
-        #expect(links.requests.last?.timeout == .seconds(10), "nothing is before this one")
-    }
-
     @Test func anAccountThatFloodsDoesNotHoldUpAnother() {
         let forwarder = forwarder { $0.batches.maximumInFlight = 2 }
         var done = (flood: 0, other: 0)

@@ -16,4 +16,15 @@ import Testing
         }
         #expect(ForwardFailure(expired).message == "TLS with the other node: certificate has expired")
     }
+
+    @Test(arguments: [
+        ("the name lookup timed out after 30.0 seconds", "the name lookup failed"),
+        ("the TCP handshake with the proxy timed out after 10.0 seconds", "the proxy opened no tunnel"),
+        ("the TLS handshake has not finished in time", "the TLS handshake timed out"),
+        ("connection refused", "the connection was refused"),
+    ])
+    func tenantsLearnTheStepThatFailed(words: String, cause: String) {
+        let failure = ForwardFailure(PeerLinkError(.unreachable, "cannot connect to east.internal:7443: \(words)"))
+        #expect(failure.message == "No connection to the other cell could be made: \(cause).")
+    }
 }

@@ -3,6 +3,7 @@ import Delivery
 import EventModel
 import PeerProtocol
 import Queues
+import Router
 import SansIO
 import Simulation
 import Testing
@@ -74,7 +75,8 @@ import Testing
         #expect(scene.offer([entries[0]], to: 1, as: 0) == [.accepted])
         scene.run(.seconds(5))
         let verdicts = scene.offer(Array(entries.dropFirst()), to: 1, as: 0)
-        #expect(verdicts == [PeerVerdict](repeating: .throttled(retryAfter: .seconds(5)), count: 9))
+        let full = PeerVerdict.throttled(retryAfter: .seconds(5), reason: PeerVerdict.fullTargetReason)
+        #expect(verdicts == [PeerVerdict](repeating: full, count: 9))
         #expect(scene.cell(1).router.statistics.peers.beyondRate == 0)
     }
 

@@ -84,7 +84,7 @@ import Testing
         channels[greeting].hear(.greeting, 0, UplinkGreeting(accounts: [PeerScene.b]).encoded)
         send(1) { _ in }
         #expect(channels.map { ids($0).count } == (0..<3).map { $0 == greeting ? 1 : 0 })
-        shard.advance(by: .seconds(11))
+        shard.advance(by: .seconds(31))
         #expect(channels.map(\.isClosed) == (0..<3).map { $0 != greeting }, "the others said nothing in time")
     }
 

@@ -98,46 +98,29 @@ import Testing
         )
     }
 
-    /// The other side only answers pings.
-    private func wait(seconds: Int) {
-        for _ in 0..<seconds / 10 {
-            clock.shard.advance(by: .seconds(10))
-            channel.hear(.pong, 0, [])
+    /// Returns the results of a request after a time in which the other side sends only pongs with this number.
+    private func ask(for seconds: Int, pong: () -> Int) -> () -> [ForwardFailure.Code?] {
+        let forwarder = forwarder()
+        var results: [ForwardFailure.Code?] = []
+        forwarder.forward(entry(1), to: PeerScene.b) {
+            if case .failure(let failure) = $0 { results.append(failure.code) } else { results.append(nil) }
         }
+        for _ in 0..<seconds * 10 {
+            clock.shard.advance(by: .milliseconds(100))
+            channel.hear(.pong, UInt64(pong()), [])
+        }
+        return { withExtendedLifetime(forwarder) { results } }
     }
 
-    private func accept(_ number: UInt64) {
-        channel.hear(.answer, number, VerdictFrame(verdicts: [.accepted]).encoded())
-        clock.shard.run()
-    }
-
+    /// The latest pings still wait behind other bytes, and so may the request.
     @Test func anAnswerMayTakeAsLongAsTheBytesBeforeItNeed() {
-        let forwarder = forwarder()
-        var results: [Result<PeerVerdict, ForwardFailure>] = []
-        for (number, unsent) in [(UInt64(1), 0), (2, 4 << 20)] {
-            channel.unsentBytes = unsent
-            forwarder.forward(entry(number), to: PeerScene.b) { results.append($0) }
-            clock.shard.advance(by: .seconds(1))
-            wait(seconds: 10)
-        }
-        #expect(results.count == 1, "a small one that nothing is before has ten seconds")
-        wait(seconds: 300)
-        accept(2)
-        #expect(results.last == .success(.accepted))
+        let results = ask(for: 300) { 0 }
+        channel.hear(.answer, 1, VerdictFrame(verdicts: [.accepted]).encoded())
+        #expect(results() == [nil])
     }
 
-    /// Bytes that the connection has accepted may not have arrived yet.
-    @Test func aSmallEventHasTheTimeOfALargeOneThatHasLeftBeforeIt() {
-        let forwarder = forwarder()
-        var results: [Result<PeerVerdict, ForwardFailure>] = []
-        for (number, bytes) in [(UInt64(1), 1 << 20), (2, 1)] {
-            forwarder.forward(entry(number, bytes: bytes), to: PeerScene.b) { results.append($0) }
-            clock.shard.advance(by: .seconds(1))
-        }
-        #expect(channel.questions.count == 2)
-        wait(seconds: 60)
-        for number in [UInt64](1...2) { accept(number) }
-        #expect(results == [.success(.accepted), .success(.accepted)])
+    @Test func aRequestThatHasArrivedGetsNoMoreTime() {
+        #expect(ask(for: 12) { channel.pings }() == [.timedOut])
     }
 
     @Test func whatTheUplinkHasNoRoomForSaysNothingOfTheCell() {

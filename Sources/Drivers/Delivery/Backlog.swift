@@ -225,9 +225,12 @@ extension Backlog {
         if awaited > 0 {
             // What is on its way to the dead letters is waited for.
             guard let batch, batch.remaining == awaited else { return .wait }
-            let isSlow = !(batch.began..<batch.began + settings.patience).contains(now) && (isAnswered || !isFailing)
+            let isOverdue = !(batch.began..<batch.began + settings.patience).contains(now)
+            let isSlow = batch.isLong || (isOverdue && (isAnswered || !isFailing))
             guard isSlow || batch.remaining * 4 <= batch.attempts.count else { return .wait }
-            guard underWay.count <= few.count, underWay.bytes <= few.bytes else { return .lookAgain }
+            // One event of the largest size exceeds these bytes.
+            let isSingle = underWay.count == 1 && few.bytes >= settings.drainBytes / 2
+            guard underWay.count <= few.count, underWay.bytes <= few.bytes || isSingle else { return .lookAgain }
             for attempt in batch.underWay { late[attempt.ref.event] = attempt.acceptedAt }
             awaited = 0
         }

@@ -17,6 +17,8 @@ final class DeliveryBatch {
     private(set) var remaining: Int
     /// What the outcomes so far say of the target.
     var verdict = Verdict()
+    /// Whether it takes long because of a large event, which says nothing about the target.
+    var isLong: Bool = false
 
     /// A batch counts as one attempt for the breaker. It succeeded with the first attempt that the target did its part in, and
     /// failed when all have ended and nothing but the target's troubles came of them.

@@ -311,6 +311,7 @@ public final class DeliveryDriver {
             due.set(clock.now + settings.patience, for: queue.target)
             armTimer()
         }
+        watchLongAttempts(of: batch, on: queue)
         dispatcher.dispatch(attempts, target: queue.target) { [self] results in
             settle(results, of: batch, on: queue)
         }

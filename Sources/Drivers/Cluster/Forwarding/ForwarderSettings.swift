@@ -14,11 +14,8 @@ public struct ForwarderSettings: Sendable {
     public var batches: BatchLimits
     /// How long events wait for a batch to fill while a request is under way. Default 2 ms.
     public var gatherTime = Duration.milliseconds(2)
-    /// How long a request of up to 64 KB may take, including connecting. Default 10 s.
+    /// How long a request may make no progress, whatever its size. Default 10 s.
     public var timeout = Duration.seconds(10)
-    /// The slowest link over which an event of any size still gets its verdict: larger requests may take
-    /// correspondingly longer. Default 8 KB a second, or 64 kbit/s.
-    public var leastBytesPerSecond = 8 << 10
     /// How long a node that failed is avoided while there is another one. Default 1 s, doubled with each failure, up to
     /// 32 times.
     public var coolDown = Duration.seconds(1)
@@ -49,23 +46,6 @@ public struct ForwarderSettings: Sendable {
         /// Never.
         case never
     }
-
-    /// The longest time that a request may take, whatever else is under way to the node.
-    public var longestTimeout: Duration { timeout(exceeding: .max) }
-
-    /// How long a request may take if this request and those before it exceed small ones by a number of bytes. At most
-    /// 2 MB count, so that a node that answers nothing does not delay requests for too long.
-    func timeout(exceeding bytes: Int) -> Duration { timeout + time(for: min(bytes, 2 << 20)) }
-
-    /// How long a request may take if this number of bytes, including its own, still has to leave this node.
-    func timeout(sending bytes: Int) -> Duration { timeout + time(for: Self.excess(of: bytes)) }
-
-    private func time(for bytes: Int) -> Duration {
-        .milliseconds(Int64(bytes) * 1_000 / Int64(max(1, leastBytesPerSecond)))
-    }
-
-    /// How many bytes larger a request is than a small one.
-    static func excess(of bytes: Int) -> Int { max(0, bytes - 64 << 10) }
 
     /// The defaults for a trust domain.
     public init(trustDomain: String) {
@@ -189,4 +169,6 @@ public struct CellStatus: Sendable, Equatable {
     public var trouble: String?
     /// Whether requests to the cell are compressed now, if its nodes support it.
     public var isCompressing: Bool = false
+    /// How slow the link is, while events wait for that reason.
+    public var slowness: String?
 }

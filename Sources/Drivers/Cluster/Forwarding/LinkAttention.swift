@@ -29,9 +29,9 @@ struct LinkAttention {
     /// Whether a ping should ask, because nothing came for a while.
     func mayDoubt(at now: Timestamp) -> Bool { now - heardAt >= Self.patience && pingedAt == nil }
 
-    /// How long the other side has been silent; nil while it answers in time.
-    func silence(at now: Timestamp) -> Duration? {
-        guard let pingedAt, now - pingedAt >= Self.patience else { return nil }
+    /// How long the other side has been silent; nil while it answers in time. A slow link gets `grace` on top.
+    func silence(at now: Timestamp, grace: Duration = .zero) -> Duration? {
+        guard let pingedAt, now - pingedAt >= Self.patience + grace else { return nil }
         return now - heardAt
     }
 }

@@ -56,7 +56,7 @@ extension PeerForwarder {
     ///
     /// - Parameters:
     ///   - call: the request.
-    ///   - timeout: how long the call may take, including retries.
+    ///   - timeout: how long the call is retried, and how long an attempt may make no progress.
     ///   - isIdempotent: whether the call is also retried when the handler may have run.
     ///   - completion: receives the body of the response, on a later turn.
     public func call(

@@ -11,7 +11,7 @@ extension PeerForwarder {
     /// - Parameters:
     ///   - entry: the event, as it would be sent.
     ///   - account: the owner of the receiving bus.
-    ///   - timeout: how long the answer may take.
+    ///   - timeout: how long the question may make no progress. A slow link gets three times as long, because a person waits.
     ///   - told: receives what the cell says besides its verdict, such as what became of the event there.
     ///   - completion: receives the verdict that the event would get, as far as permissions are concerned, or why there
     ///     is none.
@@ -22,7 +22,15 @@ extension PeerForwarder {
         told: @escaping (String) -> Void = { _ in },
         completion: @escaping Completion
     ) {
+        var isOver = false
+        let limit = clock.schedule(after: timeout * 3) {
+            isOver = true
+            let text = "The link to the cell of account \(account) is slow: the query is still on its way."
+            completion(.failure(ForwardFailure(.timedOut, text)))
+        }
         ask(cellOf: account, timeout: timeout, frame: { [self] in question(entry, $0) }) { [self] result in
+            guard !isOver else { return }
+            clock.cancel(limit)
             completion(result.flatMap { verdict($0, told) })
         }
     }

@@ -13,9 +13,12 @@ final class OpenBatch {
     var wasSent = false
     /// When the batch was taken from the queue.
     let began: Timestamp
+    /// Whether it is one event of the ``LargeLane``.
+    let isLarge: Bool
 
-    init(_ open: Int, at now: Timestamp) {
+    init(_ open: Int, at now: Timestamp, isLarge: Bool = false) {
         self.open = open
+        self.isLarge = isLarge
         began = now
     }
 }
@@ -37,8 +40,6 @@ struct PeerRequest {
     var isCompressed = false
     /// The size of the frame before compression.
     var bytes = 0
-    /// The size that the frame, as it was sent, adds to ``PeerForwarder/Lane/excessBytes`` of the lane.
-    var excessBytes = 0
 
     /// How many nodes are asked for one request before its events fail for now.
     static let attempts = 3
@@ -47,9 +48,16 @@ struct PeerRequest {
 /// Requests and their answers.
 extension PeerForwarder {
     /// The two kinds of destination.
-    private enum Destination {
+    enum Destination {
         case uplink(UplinkSession)
         case node(PeerNode)
+
+        var peer: NodeIdentity {
+            switch self {
+            case .uplink(let session): session.peer
+            case .node(let node): node.identity
+            }
+        }
     }
 
     func send(_ request: PeerRequest) {
@@ -108,25 +116,8 @@ extension PeerForwarder {
     private func send(_ request: PeerRequest, _ destination: Destination) {
         var request = request
         guard !request.items.isEmpty else { return }
-        switch destination {
-        case .uplink(let session):
-            let body = encode(&request, session.peer)
-            // Bytes that have left this node may still be on their way.
-            let timeout = max(
-                settings.timeout(sending: body.count + session.unsentBytes),
-                settings.timeout(exceeding: request.lane.excessBytes)
-            )
-            session.ask(body, timeout: timeout, completion: completion(of: request))
-        case .node(let node):
-            let body = encode(&request, node.identity)
-            links.exchange(
-                body,
-                path: PeerPath.events,
-                with: node.address,
-                timeout: settings.timeout(exceeding: request.lane.excessBytes),
-                completion: completion(of: request)
-            )
-        }
+        let body = encode(&request, destination.peer)
+        transmit(body, of: request, to: destination, completion: completion(of: request))
     }
 
     private func completion(of request: PeerRequest) -> (Result<PeerReply, PeerLinkError>) -> Void {
@@ -159,8 +150,6 @@ extension PeerForwarder {
         }
         statistics.requests += 1
         statistics.bytes += UInt64(body.count)
-        request.excessBytes = ForwarderSettings.excess(of: body.count)
-        request.lane.excessBytes += request.excessBytes
         return body
     }
 
@@ -199,7 +188,6 @@ extension PeerForwarder {
     /// Stops counting a request as in flight.
     func release(_ request: PeerRequest) {
         if let node = request.node { table.ended(node) }
-        request.lane.excessBytes -= request.excessBytes
     }
 
     private func finish(_ request: PeerRequest, _ result: Result<PeerReply, PeerLinkError>) {
@@ -309,7 +297,10 @@ extension PeerForwarder {
 
     private func noteAnswer(_ answer: VerdictFrame, _ request: PeerRequest) {
         if let node = request.node { table.takes(node, compressed: answer.takesCompressed) }
-        let moreWaits = request.lane.batcher.waitingItems > 0
+        let time = clock.now - request.batch.began
+        if !request.batch.isLarge { request.lane.latestResponse = (time, clock.now) }
+        if time > settings.timeout { request.lane.gauge.timedOut(at: clock.now) }
+        let moreWaits = request.lane.waitingItems > 0
         request.lane.gauge.answered(request.bytes, moreWaits: moreWaits, at: clock.now)
     }
 
@@ -403,7 +394,9 @@ extension PeerForwarder {
         request.batch.open -= 1
         let batch = request.batch
         guard batch.open == 0 else { return }
-        if batch.wasSent {
+        if batch.isLarge {
+            request.lane.large.inFlight -= 1
+        } else if batch.wasSent {
             request.lane.batcher.batchFinished(inTime: !batch.isLate, began: batch.began, now: clock.now)
         } else {
             request.lane.batcher.batchDropped()

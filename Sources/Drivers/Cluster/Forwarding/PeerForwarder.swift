@@ -53,8 +53,9 @@ public final class PeerForwarder {
         var sponsors: [NodeIdentity] = []
         var batcher: AdaptiveBatcher<Item>
         var gauge: LinkGauge
-        /// How many bytes larger the requests under way are than small ones; all other requests wait for these bytes.
-        var excessBytes = 0
+        var large: LargeLane
+        /// How long the latest batch waited for its response, and when that came.
+        var latestResponse: (time: Duration, at: Timestamp)?
         /// Whether events with a deadline may be waiting.
         var hasDeadlines = false
         var isScheduled = false
@@ -64,13 +65,14 @@ public final class PeerForwarder {
         var trouble: String?
         var failover: LaneFailover = LaneFailover()
 
-        init(_ cell: CellIdentity, _ settings: ForwarderSettings) {
+        init(_ cell: CellIdentity, _ settings: ForwarderSettings, clock: any ClockPort) {
             self.cell = cell
+            large = LargeLane(settings.batches, clock: clock)
             batcher = AdaptiveBatcher(limits: settings.batches)
             gauge = LinkGauge(slowBytesPerSecond: settings.slowBytesPerSecond)
         }
 
-        var isIdle: Bool { batcher.inFlight == 0 && batcher.waitingItems == 0 && !isScheduled }
+        var isIdle: Bool { batcher.inFlight + large.inFlight == 0 && waitingItems == 0 && !isScheduled }
     }
 
     /// Identifies the store that the delivery ids belong to; set before the first event.
@@ -196,7 +198,7 @@ public final class PeerForwarder {
         let lane = lane(to: cell, of: account, route: route, isListed: listed != nil)
         if deadline != nil { lane.hasDeadlines = true }
         for item in items {
-            switch lane.batcher.add(item, of: item.entry.sourceAccount, bytes: item.entry.size) {
+            switch lane.add(item) {
             case .taken: break
             case .evicting(let items):
                 for item in items { fail(item, .full(item.entry.sourceAccount, cell)) }
@@ -216,12 +218,13 @@ public final class PeerForwarder {
         lanes.values.sorted { $0.cell < $1.cell }.map { lane in
             CellStatus(
                 cell: lane.cell,
-                waiting: lane.batcher.waitingItems,
-                requests: lane.batcher.inFlight,
+                waiting: lane.waitingItems,
+                requests: lane.batcher.inFlight + lane.large.inFlight,
                 allowedRequests: lane.batcher.allowedInFlight,
                 hasUplink: uplinks?.hasSession(of: lane.cell) == true,
                 trouble: lane.trouble,
-                isCompressing: isCompressing(lane)
+                isCompressing: isCompressing(lane),
+                slowness: lane.slowness(at: clock.now)
             )
         }
     }
@@ -243,12 +246,13 @@ public final class PeerForwarder {
             }
             send(PeerRequest(lane: lane, items: items, batch: OpenBatch(items.count, at: clock.now)))
         }
+        pumpLarge(lane)
         // If the limit allows no further request, the end of a request starts the next one.
         if lane.batcher.waitingItems > 0, lane.batcher.hasPermit { gather(lane) }
     }
 
     /// Fails the events whose deadline passed while they waited here; returns the others.
-    private func dropLate(_ items: [Item], _ lane: Lane) -> [Item] {
+    func dropLate(_ items: [Item], _ lane: Lane) -> [Item] {
         if lane.batcher.waitingItems == 0 { lane.hasDeadlines = false }
         let now = clock.now
         return items.filter { item in
@@ -288,7 +292,7 @@ extension PeerForwarder {
 
     private func lane(to cell: CellIdentity) -> Lane {
         if let lane = lanes[cell] { return lane }
-        let lane = Lane(cell, settings)
+        let lane = Lane(cell, settings, clock: clock)
         lane.failover.cell = follower?[cell]
         lanes[cell] = lane
         scheduleSweep()

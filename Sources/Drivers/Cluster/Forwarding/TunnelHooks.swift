@@ -23,6 +23,9 @@ protocol TunnelRoutes: AnyObject {
     /// The open session whose certificate covers an account, and whose cell hosts it.
     func session(for account: AccountID) -> UplinkSession?
 
+    /// The cell at the end of the latest tunnel to an account.
+    func cell(of account: AccountID) -> CellIdentity?
+
     func session(with cell: CellIdentity) -> UplinkSession?
 
     /// Opens a session for an account, and completes on a later turn with nil or a failure.

@@ -38,6 +38,8 @@ public final class UplinkKeeper {
         public var isUp: Bool
         /// How long the node has not answered over the uplink; nil while it answers in time.
         public var silence: Duration?
+        /// Why the address has no uplink; nil while it has one, and before the first attempt has ended.
+        public var trouble: String?
     }
 
     private final class Uplink {
@@ -47,6 +49,8 @@ public final class UplinkKeeper {
         var former: UplinkSession?
         /// The node that this address led to last.
         var peer: NodeIdentity?
+        /// Why the last attempt failed, or the last uplink ended.
+        var trouble: String?
         /// Attempts that did not lead to a lasting uplink.
         var failures = 0
         /// The timer of the next attempt, or of the next check whether one is needed.
@@ -214,7 +218,9 @@ public final class UplinkKeeper {
             let peer = uplink.session?.peer ?? cell(of: uplink)?.node(at: uplink.address.endpoint) ?? uplink.peer
             let shared = uplinks.first { $0.session != nil && $0.session?.peer == peer }?.session
             let session = uplink.session ?? shared ?? cellSession(of: uplink)
-            return Status(address: uplink.address, peer: peer, isUp: session != nil, silence: session?.silentFor)
+            var status = Status(address: uplink.address, peer: peer, isUp: session != nil, silence: session?.silentFor)
+            if session == nil { status.trouble = uplink.trouble }
+            return status
         }
     }
 
@@ -402,6 +408,7 @@ public final class UplinkKeeper {
         guard !isStopped, !uplink.isAbandoned else { return }
         // The replacement of an open uplink could not be opened.
         guard uplink.session == nil else { return watch(uplink) }
+        uplink.trouble = reason
         if !isStandby(uplink) { onChange(.down(uplink.address, reason: reason)) }
         retry(uplink)
         announceChangedPresence()

@@ -19,8 +19,8 @@ public final class UplinkSession {
         public var unsentBytes = 8 << 20
         /// The maximum number of simultaneous requests of the other side; more are refused. Default 1,024.
         public var questions = 1_024
-        /// How long the other side may take to send its greeting. Default 10 s.
-        public var greetingTimeout = Duration.seconds(10)
+        /// How long the other side may take to send its greeting. Default 30 s.
+        public var greetingTimeout = Duration.seconds(30)
         /// The limits for messages.
         public var limits = FrameLimits()
 
@@ -31,7 +31,8 @@ public final class UplinkSession {
     /// A request that waits for its answer.
     private struct Question {
         let completion: (Result<PeerReply, PeerLinkError>) -> Void
-        let timer: TimerToken
+        var timer: TimerToken
+        var wait: LinkProgress.Wait
         /// The total number of bytes given to the channel, up to the end of the request.
         let end: Int
     }
@@ -74,6 +75,9 @@ public final class UplinkSession {
     /// The bytes that wait to be sent, as ``watch()`` and ``attend()`` see them.
     private var progress = (ofWatch: SendProgress(), ofAttention: SendProgress())
     private var attention: LinkAttention
+    private var link: LinkProgress = LinkProgress()
+    /// How many of the given bytes are known to have arrived, and how many were given before the last ping.
+    private var confirmedBytes: (now: Int, byPong: Int) = (0, 0)
     private var attendedBytes = 0
     private var isAttending = false
     /// The last ping, and how often ``watch()`` has run since then.
@@ -126,7 +130,7 @@ public final class UplinkSession {
         send(ChannelMessage(.hosting, body: accounts))
     }
 
-    /// Sends a request, which is a question or an inquiry; completes on a later turn.
+    /// Sends a request, which is a question or an inquiry; completes on a later turn. It fails after `timeout` without progress.
     func ask(
         _ body: [UInt8],
         kind: ChannelMessage.Kind = .question,
@@ -143,15 +147,41 @@ public final class UplinkSession {
         }
         lastNumber += 1
         let number = lastNumber
-        let timer = clock.schedule(after: timeout) { [weak self] in
-            self?.answer(number, .failure(PeerLinkError(.timedOut, "No response on the uplink.", mayHaveArrived: true)))
-        }
+        let timer = clock.schedule(after: timeout) { [weak self] in self?.review(number, round: 0) }
+        let wait = LinkProgress.Wait(timeout: timeout, began: clock.elapsed)
         let bytes = ChannelMessage(kind, number: number, body: body).encoded
         // The request is recorded first, because the channel may close while it accepts the message.
-        questions[number] = Question(completion: completion, timer: timer, end: givenBytes + bytes.count + Self.framing)
+        let end = givenBytes + bytes.count + Self.framing
+        questions[number] = Question(completion: completion, timer: timer, wait: wait, end: end)
         send(bytes)
         attend()
     }
+
+    /// Fails a request whose timeout has passed, unless it or its answer may still be on the way.
+    private func review(_ number: UInt64, round: Int) {
+        guard var question = questions[number] else { return }
+        if channel.receivedBytes != attendedBytes { noteArrival() }
+        // While a long message arrives, the other side sends only its regular pings. A slow link carries 1 KB a second.
+        let hidden = Duration.seconds(max(0, givenBytes - confirmedBytes.now - 4_096) >> 10)
+        let grace = link.allowance + min(hidden, settings.pingAfter * 2)
+        let verdict = link.judge(&question.wait, grace: grace, now: clock.elapsed)
+        guard verdict == .wait || verdict == .probe else {
+            let text =
+                verdict == .stalled ? "No response on the uplink, which is silent." : "No response on the uplink."
+            return answer(number, .failure(PeerLinkError(.timedOut, text, mayHaveArrived: true)))
+        }
+        question.timer = clock.schedule(after: .milliseconds(round < 10 ? 20 : 500)) { [weak self] in
+            self?.review(number, round: round + 1)
+        }
+        questions[number] = question
+        if verdict == .probe { ping() }
+    }
+
+    /// Records a round trip that was measured before the session began.
+    func assume(roundTrip: Duration) { link.measured(roundTrip: roundTrip) }
+
+    /// Whether something has arrived within a time, or longer ago on a slow link.
+    func wasHeard(within time: Duration) -> Bool { link.silence(at: clock.elapsed) < time + link.allowance }
 
     func send(_ message: ChannelMessage) {
         send(message.encoded)
@@ -218,6 +248,7 @@ public final class UplinkSession {
             onHosting?(hosting.accounts)
         case .question, .inquiry: takeQuestion(message)
         case .answer:
+            confirmedBytes.now = max(confirmedBytes.now, questions[message.number]?.end ?? 0)
             answer(message.number, .success(PeerReply(status: 200, body: message.body, identity: identity)))
         case .ping:
             // Earlier releases send no time and ignore it.
@@ -225,6 +256,8 @@ public final class UplinkSession {
             time.appendInteger(clock.wall.milliseconds)
             send(ChannelMessage(.pong, number: message.number, body: time))
         case .pong:
+            link.answered(probe: message.number, at: clock.elapsed)
+            if message.number == lastPing.number { confirmedBytes.now = max(confirmedBytes.now, confirmedBytes.byPong) }
             compareClocks(message)
             multiplexer?.receivedPong()
         case .tunnel:
@@ -254,11 +287,12 @@ public final class UplinkSession {
 
     /// How long the other side has been silent although it was asked for an answer; nil while it answers in time.
     var silentFor: Duration? {
-        channel.receivedBytes == attendedBytes ? attention.silence(at: clock.now) : nil
+        channel.receivedBytes == attendedBytes ? attention.silence(at: clock.now, grace: link.allowance) : nil
     }
 
     private func noteArrival() {
         attention.heard(at: clock.now)
+        link.heard(at: clock.elapsed)
         attendedBytes = channel.receivedBytes
     }
 
@@ -287,7 +321,7 @@ public final class UplinkSession {
                 noteArrival()
             }
             let time = settings.pingAfter * min(silence.ofBytes, silence.ofMessages)
-            if time >= settings.closeAfter {
+            if time >= settings.closeAfter + link.allowance {
                 return breakOff("The other side of the uplink has been silent for \(time.milliseconds / 1000) s.")
             }
             // A ping is also sent while a long message arrives: the other side receives nothing in the meantime, and
@@ -304,6 +338,8 @@ public final class UplinkSession {
     func ping() {
         lastPing = (lastPing.number + 1, clock.wall, 0)
         attention.pinged(at: clock.now)
+        link.probed(at: clock.elapsed)
+        confirmedBytes.byPong = givenBytes
         send(ChannelMessage(.ping, number: lastPing.number))
     }
 

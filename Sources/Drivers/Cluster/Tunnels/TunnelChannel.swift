@@ -31,9 +31,14 @@ final class TunnelChannel: PeerChannel {
     private var unconsumed: Int = 0
     private(set) var isEstablished: Bool = false
     private var isClosing: Bool = false
+    /// How long the handshake and the first exchange took, which are two round trips.
+    private(set) var openingTime: Duration?
+    private let began: Duration
+    private var arrivals: Int = 0
 
-    /// How long the handshake and the first exchange may take, and how long the close.
+    /// How long the handshake and the first exchange may make no progress, and how long the close may take.
     static let patience: Duration = .seconds(20)
+    private static let openingRounds: Int = 6
     private static let maximumMessageBytes: Int = FrameLimits().frameBytes + 1_024
     private static let maximumUnsentBytes: Int = 16 << 20
     private static let trustInterval: Duration = .seconds(2)
@@ -41,20 +46,31 @@ final class TunnelChannel: PeerChannel {
 
     init(_ stream: TunnelStream, cipher: any TunnelCipher, clock: any ClockPort) {
         (self.stream, self.cipher, self.clock) = (stream, cipher, clock)
+        began = clock.elapsed
     }
 
     var unsentBytes: Int { stream.unsentBytes }
 
     var isRetired: Bool { stream.isRetired }
 
-    /// Starts the handshake. The channel fails after ``patience`` unless the returned timer is cancelled.
-    func start() -> TimerToken {
+    /// Starts the handshake. Until ``finishOpening()``, the channel fails if nothing arrives for ``patience``.
+    func start() {
         stream.onData = { [self] in receive($0) }
         stream.onSent = { [self] _ in if unsentBytes == 0 { onDrained?() } }
         stream.onEnd = { [self] in ended($0) }
         receive([])
-        return clock.schedule(after: Self.patience) { [weak stream] in
-            stream?.fail(TunnelEnd(.unreachable, "The handshake of the tunnel timed out."))
+        watchOpening(rounds: Self.openingRounds)
+    }
+
+    func finishOpening() { openingTime = clock.elapsed - began }
+
+    private func watchOpening(rounds: Int) {
+        _ = clock.schedule(after: Self.patience) { [weak self, before = arrivals] in
+            guard let self, openingTime == nil else { return }
+            guard rounds > 1, arrivals > before else {
+                return stream.fail(TunnelEnd(.unreachable, "The handshake of the tunnel timed out."))
+            }
+            watchOpening(rounds: rounds - 1)
         }
     }
 
@@ -93,6 +109,7 @@ final class TunnelChannel: PeerChannel {
 
     private func receive(_ bytes: [UInt8]) {
         unconsumed += bytes.count
+        arrivals += 1
         useCipher {
             let decrypted = try cipher.decrypt(bytes)
             receivedBytes += decrypted.count

@@ -53,9 +53,9 @@ final class TunnelDialler {
             stream.close(end)
             return completion(.failure(end))
         }
-        let timer = channel.start()
+        channel.start()
         channel.onClose = { [unowned channel] _ in completion(.failure(channel.end ?? .noRoute(to: account))) }
-        channel.onHandshake = { [unowned channel, trustDomain, clock] in
+        channel.onHandshake = { [unowned channel, trustDomain] in
             guard let peer = NodeIdentity(channel.identity, trustDomain: trustDomain),
                 AccountScope(channel.identity, trustDomain: trustDomain).covers(account),
                 cell == nil || cell == CellIdentity(of: peer)
@@ -68,7 +68,7 @@ final class TunnelDialler {
                 guard response.isEmpty else {
                     return stream.fail(TunnelEnd(.unreachable, "Node \(peer.label) refused the tunnel."))
                 }
-                clock.cancel(timer)
+                channel.finishOpening()
                 (channel.onMessage, channel.onClose) = (nil, nil)
                 completion(.success(Opened(channel: channel, peer: peer, firstHop: hop)))
             }

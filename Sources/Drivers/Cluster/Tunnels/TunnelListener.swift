@@ -60,10 +60,10 @@ final class TunnelListener {
             if !channel.isEstablished { self?.endHandshake(from: neighbour) }
             self?.release(channel)
         }
-        let timer = channel.start()
+        channel.start()
         channel.onHandshake = { [weak self, unowned channel] in
             self?.endHandshake(from: neighbour)
-            self?.admit(channel, timer: timer)
+            self?.admit(channel)
         }
         stream.accept()
     }
@@ -72,7 +72,7 @@ final class TunnelListener {
         handshakes[neighbour] = handshakes[neighbour].flatMap { $0 > 1 ? $0 - 1 : nil }
     }
 
-    private func admit(_ channel: TunnelChannel, timer: TimerToken) {
+    private func admit(_ channel: TunnelChannel) {
         guard let peer = NodeIdentity(channel.identity, trustDomain: trustDomain) else {
             return channel.stream.fail(TunnelEnd(.untrusted, "The certificate names no node of \(trustDomain)."))
         }
@@ -80,7 +80,7 @@ final class TunnelListener {
         channels[peer, default: []].append(channel)
         channel.onMessage = { [weak self, unowned channel] request in
             channel.onMessage = nil
-            self?.clock.cancel(timer)
+            channel.finishOpening()
             self?.serve(request, on: channel, of: peer)
         }
     }
@@ -120,6 +120,7 @@ final class TunnelListener {
 
     private func beginSession(on channel: TunnelChannel, with peer: NodeIdentity) {
         let session = UplinkSession(channel, peer: peer, clock: clock, settings: .init(), handler: handler)
+        session.assume(roundTrip: (channel.openingTime ?? .zero) / 2)
         lastNumber += 1
         sessions[lastNumber] = session
         session.onEnd = { [weak self, number = lastNumber] _ in self?.sessions[number] = nil }

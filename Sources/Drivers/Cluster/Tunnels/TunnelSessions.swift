@@ -76,6 +76,8 @@ final class TunnelSessions: TunnelRoutes {
         return tunnel.session
     }
 
+    func cell(of account: AccountID) -> CellIdentity? { cells[account] }
+
     func session(with cell: CellIdentity) -> UplinkSession? { tunnels[cell].flatMap { $0.isOpen ? $0.session : nil } }
 
     func connect(to account: AccountID, within timeout: Duration?, completion: @escaping (ForwardFailure?) -> Void)
@@ -160,6 +162,7 @@ final class TunnelSessions: TunnelRoutes {
             return opened.channel.close()
         }
         let session = UplinkSession(opened.channel, peer: opened.peer, clock: clock, settings: .init(), handler: nil)
+        session.assume(roundTrip: (opened.channel.openingTime ?? .zero) / 2)
         let tunnel = Tunnel(session, opened, to: account, now: former?.usedAt ?? clock.now)
         tunnel.used = (former?.used ?? []).union([account])
         tunnels[cell] = tunnel

@@ -25,6 +25,7 @@ final class TunnelTrunk: UplinkMultiplexer {
     private var openings: Pacer
 
     private static let maximumStreams: Int = 16_384
+    private static let openingRounds: Int = 6
 
     /// Attaches a trunk to a session that has not started yet.
     init(on session: UplinkSession, isDialler: Bool, clock: any ClockPort) {
@@ -51,21 +52,27 @@ final class TunnelTrunk: UplinkMultiplexer {
         let stream = TunnelStream(nextNumber, on: self)
         nextNumber += 2
         streams[stream.number] = stream
-        let timer = clock.schedule(after: timeout) { [weak stream, peer] in
-            stream?.fail(TunnelEnd(.unreachable, "Node \(peer.label) did not open a tunnel in time."))
-        }
-        stream.onEnd = { [clock] in
-            clock.cancel(timer)
-            completion(.failure($0))
-        }
-        stream.onAccept = { [clock] in
-            clock.cancel(timer)
+        stream.onEnd = { completion(.failure($0)) }
+        stream.onAccept = {
             stream.onEnd = nil
             completion(.success(stream))
         }
+        watchOpening(of: stream, timeout: timeout, rounds: Self.openingRounds)
         send(.open(account, relays: relays), on: stream.number)
         // An earlier release ignores the frame. Its pong, without a hello before it, shows that at once.
         session?.ping()
+    }
+
+    /// Fails a stream that is not accepted in time. While the other side is alive, a slow link further on may be the reason.
+    private func watchOpening(of stream: TunnelStream, timeout: Duration, rounds: Int) {
+        _ = clock.schedule(after: timeout) { [weak self, weak stream] in
+            guard let self, let stream, stream.onAccept != nil else { return }
+            guard rounds > 1, let session, session.wasHeard(within: timeout) else {
+                return stream.fail(TunnelEnd(.unreachable, "Node \(peer.label) did not open a tunnel in time."))
+            }
+            session.ping()
+            watchOpening(of: stream, timeout: timeout, rounds: rounds - 1)
+        }
     }
 
     private var overload: TunnelEnd { TunnelEnd(.quota, "The link to node \(peer.label) has too many tunnels.") }

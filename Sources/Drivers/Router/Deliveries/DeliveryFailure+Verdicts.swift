@@ -2,6 +2,16 @@ import Cluster
 import Delivery
 import PeerProtocol
 
+extension PeerVerdict {
+    /// The reason of `throttled` when the bus works, but a target of the event is full. The sender may belong to another
+    /// account, so the target is not named.
+    package static let fullTargetReason: String = "A target of the receiving bus has a full backlog."
+
+    static func fullDisk(retryAfter delay: Duration) -> PeerVerdict {
+        .throttled(retryAfter: delay, reason: "The store of the receiving cell is full.")
+    }
+}
+
 extension DeliveryFailure {
     static func missing(_ arn: String) -> DeliveryFailure { .permanent("NO_RESOURCE", "\(arn) does not exist.") }
 
@@ -37,6 +47,8 @@ extension DeliveryFailure {
             let text = reason.isEmpty ? "The receiving cell has too much to do." : reason
             self.init(code: "THROTTLING", message: text, isRetryable: true, retryAfter: delay)
             self = waitingForKey()
+            // Events for other targets of the bus must go on. Earlier releases give no reason, and ask for 5 s.
+            isOfEvent = reason == PeerVerdict.fullTargetReason || (reason.isEmpty && delay == .seconds(5))
         case .busPending(let delay):
             // A moved account arrives before its buses. If the bus never follows, the remote cell answers `unknownBus` later.
             self.init(

@@ -229,6 +229,7 @@ final class PeerBatch {
         case .unknownBus: return .unknownBus
         case .loop(let failure): return .loop(failure.message)
         case .denied(let failure): return .denied(failure.message)
+        case .later(settings.retryAfterFull, nil): return .fullDisk(retryAfter: settings.retryAfterFull)
         case .later(let delay, let excess): return .throttled(retryAfter: delay, reason: excess?.description ?? "")
         case .underWay: return .throttled(retryAfter: settings.retryAfter)
         case .overQuota(let excess) where excess.quota == .unwrittenMegabytes:
@@ -240,7 +241,7 @@ final class PeerBatch {
             return .throttled(retryAfter: settings.retryAfterFull, reason: excess.description)
         case .queueFull:
             giveBack(bytes, entry)
-            return .throttled(retryAfter: settings.retryAfterFull)
+            return .throttled(retryAfter: settings.retryAfterFull, reason: PeerVerdict.fullTargetReason)
         case .key(let fault): return PeerVerdict(fault)
         case .tooComplex:
             giveBack(bytes, entry)
@@ -279,7 +280,7 @@ final class PeerBatch {
             let verdict: PeerVerdict =
                 switch result {
                 case .success: .accepted
-                case .failure(let error) where error.code == .full: .throttled(retryAfter: settings.retryAfterFull)
+                case .failure(let error) where error.code == .full: .fullDisk(retryAfter: settings.retryAfterFull)
                 case .failure(let error): .failed(error.reason)
                 }
             for one in taken {

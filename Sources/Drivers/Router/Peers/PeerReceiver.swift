@@ -26,6 +26,11 @@ public final class PeerReceiver: PeerFrameHandler {
     var quotas: AccountQuotas
     /// Takes the entries for queues and functions.
     private(set) lazy var targets: TargetReceiver = TargetReceiver(self)
+    /// The large frames that arrive in parts.
+    private(set) lazy var parts: PartCollector = PartCollector(
+        clock: router.clock,
+        frameBytes: settings.limits.frameBytes
+    )
     private let held: HeldAnswers
     private var scopes: AccountScopes
 
@@ -107,12 +112,13 @@ public final class PeerReceiver: PeerFrameHandler {
         handle(frame, from: identity, isQuestion: true) { [self] in completion(encode($0)) }
     }
 
-    /// Handles a call. Returns false for other frames, and if this node refuses every frame of the sender.
+    /// Handles a call or a part of a frame. Returns false for other frames, and if this node refuses every frame of the sender.
     private func takeCall(
         _ bytes: [UInt8],
         from identity: CertificateIdentity,
         completion: @escaping ([UInt8]) -> Void
     ) -> Bool {
+        if takePart(bytes, from: identity, completion: completion) { return true }
         guard CallFrame.isCall(bytes), router.isServing,
             let node = NodeIdentity(identity, trustDomain: settings.trustDomain)
         else { return false }

@@ -28,6 +28,8 @@ public final class Network {
     public private(set) lazy var certificates = CertificateRegistry(world: world)
 
     unowned let world: World
+    /// The slow lines, by the index of their machine.
+    var lines: [Int: SimulatedLine] = [:]
     private var observers: [Observer] = []
     private var prepared = Prepared(.lan)
     private var addresses: [NodeEndpoint: Int] = [:]

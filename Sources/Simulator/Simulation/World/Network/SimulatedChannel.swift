@@ -43,8 +43,8 @@ final class SimulatedChannel: PeerChannel {
     var onDrained: (() -> Void)?
 
     /// While the channel is open, bytes count as unsent until they have arrived, as with a small window. After its end,
-    /// only bytes that were never sent count.
-    var unsentBytes: Int { closing == nil ? waitingBytes : heldBytes }
+    /// and in front of the buffer of a slow line, only bytes that were never sent count.
+    var unsentBytes: Int { closing == nil && connection.line == nil ? waitingBytes : heldBytes }
 
     private(set) var receivedBytes = 0
 
@@ -55,7 +55,9 @@ final class SimulatedChannel: PeerChannel {
         waitingBytes += message.count
         heldBytes += message.count
         let onLeave: () -> Void = { [weak self] in self?.heldBytes -= message.count }
-        connection.send(toServer: isClient, onLeave: onLeave) { [weak self] in
+        let onSegment: (Int) -> Void = { other.receivedBytes += $0 }
+        connection.send(toServer: isClient, bytes: message.count, onLeave: onLeave, onSegment: onSegment) {
+            [weak self] in
             other.received(message)
             self?.arrived(message.count)
         }
@@ -83,7 +85,7 @@ final class SimulatedChannel: PeerChannel {
             if unread.isEmpty { machine.onceItAnswers { [weak self] in self?.readOn() } }
             return unread.append(message)
         }
-        receivedBytes += message.count
+        if connection.line == nil { receivedBytes += message.count }
         if let onMessage, early.isEmpty { onMessage(message) } else { early.append(message) }
     }
 

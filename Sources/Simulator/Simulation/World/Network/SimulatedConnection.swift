@@ -16,9 +16,22 @@ final class SimulatedConnection {
     /// True if the connection is half open: both ends consider it open, but no message arrives any more.
     var isDead = false
 
+    /// The slow line of one end, if there is one.
+    let line: SimulatedLine?
+    /// What the client knows of the progress on that line.
+    private var progress: LinkProgress = LinkProgress()
+    private var probes: UInt64 = 0
+
+    private struct Message {
+        let bytes: Int
+        let onLeave: (() -> Void)?
+        let onSegment: ((Int) -> Void)?
+        let action: () -> Void
+    }
+
     /// One direction.
     private struct Lane {
-        var waiting: [(action: () -> Void, onLeave: (() -> Void)?)] = []
+        var waiting: [Message] = []
         var lastArrival: Int64 = 0
         var isRetrying = false
     }
@@ -49,7 +62,22 @@ final class SimulatedConnection {
         self.server = server
         self.lives = lives
         self.certificates = certificates
+        line = client.world.network.lines[client.index] ?? client.world.network.lines[server.index]
+        if let line { progress.measured(roundTrip: line.shape.roundTrip) }
         world.after(.seconds(2)) { [self] in watch() }
+    }
+
+    /// Whether a request whose timeout has passed may continue, as the transport decides it. Without a slow line, none may.
+    func mayContinue(_ wait: inout LinkProgress.Wait) -> Bool {
+        guard line != nil else { return false }
+        let verdict = progress.judge(&wait, grace: progress.allowance, now: .microseconds(world.time))
+        guard verdict == .probe else { return verdict == .wait }
+        progress.probed(at: .microseconds(world.time))
+        probes += 1
+        send(toServer: true) { [self, probes] in
+            send(toServer: false) { [self] in progress.answered(probe: probes, at: .microseconds(world.time)) }
+        }
+        return true
     }
 
     /// Makes a request. The exchange finishes with the answer, or when the connection is lost.
@@ -60,10 +88,11 @@ final class SimulatedConnection {
         let use = nextUse()
         clientUses[use] = { error in exchange.finish(.failure(error)) }
         exchange.isSent = true
+        exchange.sent = (self, .microseconds(world.time))
         let reply = SimulatedReply { [weak self] response in
             guard let self else { return }
             serverUses[use] = nil
-            send(toServer: false) { [weak self] in
+            send(toServer: false, bytes: response.body.count) { [weak self] in
                 guard let self else { return }
                 clientUses[use] = nil
                 let identity = certificates.server.identity
@@ -74,7 +103,15 @@ final class SimulatedConnection {
             self?.clientUses[use] = nil
             self?.send(toServer: true) { reply.cancel() }
         }
-        send(toServer: true) { [weak self] in
+        // The transport puts a ping behind each 16 KB of a body.
+        var unmarked = 0
+        let mark: (Int) -> Void = { [weak self] count in
+            unmarked += count
+            guard unmarked >= 16 << 10 else { return }
+            unmarked = 0
+            self?.send(toServer: false) {}
+        }
+        send(toServer: true, bytes: body.count, onSegment: mark) { [weak self] in
             guard let self, !reply.isOver, !server.isMute else { return }
             serverUses[use] = { _ in reply.cancel() }
             guard let handler = server.requestHandler else { return reply.send(HTTPResponse(status: 503)) }
@@ -96,7 +133,7 @@ final class SimulatedConnection {
         near.other = far
         far.other = near
         // The transport has the same time limit.
-        client.later(Self.channelTimeout, life: lives.client) { [weak self] in
+        client.later(Self.channelTimeout + progress.allowance.microseconds, life: lives.client) { [weak self] in
             guard let self, isOpen, !isAnswered.value else { return }
             clientUses[use] = nil
             isAnswered.value = true
@@ -129,11 +166,18 @@ final class SimulatedConnection {
     }
 
     /// Runs `action` on the shard of the other end, after everything that was sent before, and `onLeave` when the
-    /// message is on its way.
-    func send(toServer: Bool, onLeave: (() -> Void)? = nil, _ action: @escaping () -> Void) {
+    /// message is on its way. On a slow line, `onSegment` runs there with the size of each part that arrives.
+    func send(
+        toServer: Bool,
+        bytes: Int = 0,
+        onLeave: (() -> Void)? = nil,
+        onSegment: ((Int) -> Void)? = nil,
+        _ action: @escaping () -> Void
+    ) {
         guard isOpen, !isDead else { return }
         world.network.statistics.linkMessages += 1
-        if toServer { up.waiting.append((action, onLeave)) } else { down.waiting.append((action, onLeave)) }
+        let message = Message(bytes: bytes, onLeave: onLeave, onSegment: onSegment, action: action)
+        if toServer { up.waiting.append(message) } else { down.waiting.append(message) }
         pump(toServer: toServer)
     }
 
@@ -182,11 +226,20 @@ final class SimulatedConnection {
             return
         }
         var lane = toServer ? up : down
-        for (action, onLeave) in lane.waiting {
-            onLeave?()
-            let arrival = world.time + world.network.reliableDelay(from: sender, to: receiver)
-            lane.lastArrival = max(lane.lastArrival, arrival)
-            receiver.later(lane.lastArrival - world.time, life: life, action)
+        for message in lane.waiting {
+            message.onLeave?()
+            for segment in line?.carry(message.bytes, from: sender) ?? [] {
+                lane.lastArrival = max(lane.lastArrival, segment.arrival)
+                receiver.later(lane.lastArrival - world.time, life: life) { [self] in
+                    if !toServer { progress.heard(at: .microseconds(world.time)) }
+                    message.onSegment?(segment.bytes)
+                }
+            }
+            if line == nil {
+                let arrival = world.time + world.network.reliableDelay(from: sender, to: receiver)
+                lane.lastArrival = max(lane.lastArrival, arrival)
+            }
+            receiver.later(lane.lastArrival - world.time, life: life, message.action)
         }
         lane.waiting = []
         if toServer { up = lane } else { down = lane }

@@ -41,11 +41,8 @@ public final class SimulatedLinks: PeerLinkPort {
             exchanges[target, default: 1] -= 1
             completion(result)
         }
-        exchange.timer = machine.schedule(after: timeout) {
-            let message = "no answer within \(timeout)"
-            exchange.finish(.failure(PeerLinkError(.timedOut, message, mayHaveArrived: exchange.isSent)))
-        }
         exchange.clock = machine
+        exchange.review(after: timeout, timeout: timeout)
         connect(to: peer) { result in
             switch result {
             case .failure(let error): exchange.finish(.failure(error))
@@ -195,6 +192,9 @@ final class SimulatedExchange {
     weak var clock: Machine?
     /// Set once the request is on its way.
     var isSent = false
+    /// The connection that has taken the request, and when.
+    var sent: (connection: SimulatedConnection, at: Duration)?
+    private var wait: LinkProgress.Wait?
     /// Tells the server that nobody waits for the answer any more.
     var onAbandon: (() -> Void)?
     private var completion: ((Result<PeerReply, PeerLinkError>) -> Void)?
@@ -205,12 +205,24 @@ final class SimulatedExchange {
 
     var isFinished: Bool { completion == nil }
 
+    /// Fails the request after a delay, unless its connection makes progress.
+    func review(after delay: Duration, timeout: Duration) {
+        timer = clock?.schedule(after: delay) { [self] in
+            if let sent {
+                var wait = self.wait ?? LinkProgress.Wait(timeout: timeout, began: sent.at)
+                defer { self.wait = wait }
+                if sent.connection.mayContinue(&wait) { return review(after: .milliseconds(500), timeout: timeout) }
+            }
+            finish(.failure(PeerLinkError(.timedOut, "no answer within \(timeout)", mayHaveArrived: isSent)))
+        }
+    }
+
     func finish(_ result: Result<PeerReply, PeerLinkError>) {
         guard let completion else { return }
         self.completion = nil
         if let timer { clock?.cancel(timer) }
         if case .failure = result { onAbandon?() }
-        onAbandon = nil
+        (onAbandon, sent) = (nil, nil)
         completion(result)
     }
 }

@@ -1,0 +1,83 @@
+import EventModel
+import Membership
+import PeerProtocol
+import SansIO
+
+/// The large events for one cell. They wait apart from the others and use none of their requests, so that small events pass them.
+struct LargeLane {
+    /// An event is large above this size, which takes 8 s at 16 kbit/s.
+    static let leastBytes: Int = 16 << 10
+
+    var queue: FairQueue<PeerForwarder.Item>
+    /// The events that have left the queue and have no result yet.
+    var inFlight: Int = 0
+    let sender: PartSender
+
+    init(_ limits: BatchLimits, clock: any ClockPort) {
+        var limits = limits
+        limits.maximumItems = 1
+        queue = FairQueue(limits)
+        sender = PartSender(clock: clock)
+    }
+}
+
+extension PeerForwarder.Lane {
+    var waitingItems: Int { batcher.waitingItems + large.queue.count }
+
+    func add(_ item: PeerForwarder.Item) -> FairQueue<PeerForwarder.Item>.Admission {
+        let (account, size) = (item.entry.sourceAccount, item.entry.size)
+        return size > LargeLane.leastBytes
+            ? large.queue.add(item, of: account, bytes: size) : batcher.add(item, of: account, bytes: size)
+    }
+
+    /// How slow the link is, in words; nil unless events are waiting for that reason.
+    func slowness(at now: Timestamp) -> String? {
+        if let text = large.sender.slowness { return text }
+        guard batcher.inFlight > 0, let latest = latestResponse, latest.time >= .seconds(2),
+            now - latest.at < latest.time + .seconds(60)
+        else { return nil }
+        return "the latest response took \(latest.time.milliseconds / 1_000) s"
+    }
+}
+
+extension PeerForwarder {
+    /// How slow the link to the cell of an account is, in words; nil unless events are waiting for that reason.
+    package func slowness(to account: AccountID) -> String? {
+        let cell = uplinks?.cell(hosting: account) ?? directory.route(to: account)?.cell ?? tunnels?.cell(of: account)
+        return cell.flatMap { lanes[$0]?.slowness(at: clock.now) }
+    }
+
+    /// Starts large events, one in each request.
+    func pumpLarge(_ lane: Lane) {
+        while lane.large.queue.count > 0, lane.large.sender.hasRoom,
+            lane.large.inFlight < settings.batches.maximumInFlight
+        {
+            let items = dropLate(lane.large.queue.take(), lane)
+            guard !items.isEmpty else { continue }
+            lane.large.inFlight += 1
+            send(PeerRequest(lane: lane, items: items, batch: OpenBatch(items.count, at: clock.now, isLarge: true)))
+        }
+    }
+
+    /// Sends the encoded frame of a request.
+    func transmit(
+        _ body: [UInt8],
+        of request: PeerRequest,
+        to destination: Destination,
+        completion: @escaping PartSender.Completion
+    ) {
+        let transmit: PartSender.Transmit = { [links, timeout = settings.timeout] body, isPart, completion in
+            switch destination {
+            case .uplink(let session):
+                session.ask(body, kind: isPart ? .inquiry : .question, timeout: timeout, completion: completion)
+            case .node(let node):
+                let path = isPart ? PeerPath.explain : PeerPath.events
+                links.exchange(body, path: path, with: node.address, timeout: timeout, completion: completion)
+            }
+        }
+        guard request.batch.isLarge, let node = request.node, let event = request.items.first?.entry.id.event else {
+            return transmit(body, false, completion)
+        }
+        request.lane.large.sender.send(body, of: event, to: node, by: transmit, completion: completion)
+    }
+}
