@@ -64,6 +64,21 @@ import Testing
         )
     }
 
+    @Test func findingsNameWhyTrafficDoesNotFlow() throws {
+        let text = """
+            {"links": [{"cell": "d/east", "slowness": "the latest response took 9 s"}],
+             "dialled": [{"address": "h:1", "isUp": false, "trouble": "the name lookup timed out"}]}
+            """
+        let own = try #require(NodeIdentity(authority: "d", cell: "west", node: "w1"))
+        let view = try ClusterView(json: #require(try JSONValue(parsing: text).object))
+        #expect(
+            RemoteChecks(view, own: own, now: .zero).diagnosis.findings.map(\.problem) == [
+                "the link is slow: the latest response took 9 s",
+                "its uplink to h:1 is down: the name lookup timed out",
+            ]
+        )
+    }
+
     @Test func anUnreachableNodeIsAnErrorOnlyIfItsWholeCellIs() {
         let probes = [("a/node/1", nil), ("a/node/2", "refused"), ("b/node/1", "refused")].map {
             (name: String, failure: String?) in

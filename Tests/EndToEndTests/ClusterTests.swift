@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 extension NodeTests {
@@ -20,6 +21,18 @@ extension NodeTests {
         @Test func aTenantIsAddedUsedMovedAndRemovedByFiveCommands() async throws {
             let nodes = ["west/west-1=*", "east/east-1=*", "edge/edge-1=111122223333", "other/other-1=*"]
             let result = try await runWithCluster("tenant_life.py", nodes, with: [try Tools.aws().path])
+            expectSuccess(result)
+            reportFigures(result)
+        }
+
+        @Test(.enabled(if: TestScale.isLong, "runs with --long"), arguments: ["1800", "4000"])
+        func aThinLinkCarriesALargeEventOnce(roundTrip: String) async throws {
+            let result = try await runWithCluster(
+                "thin_link.py",
+                Self.chain,
+                with: ["32", roundTrip, "250"],
+                within: 500
+            )
             expectSuccess(result)
             reportFigures(result)
         }

@@ -116,7 +116,8 @@ extension Cluster.CellStatus {
             allowedRequests: allowedRequests,
             hasUplink: hasUplink,
             isCompressing: isCompressing,
-            trouble: trouble
+            trouble: trouble,
+            slowness: slowness
         )
     }
 }

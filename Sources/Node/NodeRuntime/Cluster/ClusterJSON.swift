@@ -41,6 +41,7 @@ extension UplinkKeeper.Status {
             accountCount: count
         )
         view.silentSeconds = silence.map { Int($0.milliseconds / 1_000) }
+        view.trouble = trouble
         return view
     }
 }

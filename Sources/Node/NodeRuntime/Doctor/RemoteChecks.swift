@@ -11,6 +11,8 @@ struct RemoteChecks {
     /// Gossip tells only when a certificate ends, not how long it lasts.
     private static let certificateNotice: Duration = .seconds(7 * 86_400)
     private static let lookThere: String = "Check that it runs and is reachable, and run `busbar doctor` there."
+    private static let slowRemedy: String =
+        "Events still arrive. If their backlog grows, send less or use a faster link."
 
     init(_ view: ClusterView, own: NodeIdentity, now: Timestamp) { (self.view, self.own, self.now) = (view, own, now) }
 
@@ -54,6 +56,15 @@ struct RemoteChecks {
             )
         }
         return diagnosis
+    }
+
+    /// Judges the test connections that have neither succeeded nor failed after a time.
+    static func check(unfinished peers: [PeerAddress], after time: Duration) -> [Finding] {
+        peers.map { peer in
+            let subject = peer.uri.flatMap { NodeIdentity(uri: $0) }.map(name) ?? peer.endpoint.description
+            let problem = "the link is slow: a test request to \(peer.endpoint) is still on its way after \(time)"
+            return Finding(.warning, "link", subject, problem, remedy: slowRemedy)
+        }
     }
 
     private func nodes(_ list: [ClusterView.Node]?) -> [(identity: NodeIdentity, fields: ClusterView.Node)] {
@@ -102,7 +113,11 @@ struct RemoteChecks {
 
     private func checkLinks() -> [Finding] {
         var findings = view.links.compactMap { link -> Finding? in
-            guard let trouble = link.trouble else { return nil }
+            guard let trouble = link.trouble else {
+                return link.slowness.map {
+                    Finding(.warning, "link", link.cell, "the link is slow: \($0)", remedy: Self.slowRemedy)
+                }
+            }
             let problem = "the last attempt to forward events to it failed: \(trouble)"
             return Finding(.warning, "link", link.cell, problem, remedy: Self.lookThere)
         }
@@ -113,8 +128,9 @@ struct RemoteChecks {
         }
         let down = (view.dialled ?? []).filter { !$0.isUp || $0.silentSeconds != nil }
         for uplink in down {
-            let problem = "its uplink to \(uplink.address) is \(uplink.isUp ? "silent" : "down")"
-            let remedy = "Check the network, uplink.seeds and the certificates. The log of the edge has the reason."
+            let reason = uplink.trouble.map { ": \($0)" } ?? ""
+            let problem = "its uplink to \(uplink.address) is \(uplink.isUp ? "silent" : "down")\(reason)"
+            let remedy = "Check the network, uplink.seeds and the certificates."
             let severity: Finding.Severity = down.count == view.dialled?.count ? .error : .warning
             findings.append(Finding(severity, "uplink", own.node, problem, remedy: remedy))
         }

@@ -2,6 +2,7 @@ import Authorization
 import EmbeddedStore
 import EventModel
 import NodeSettings
+import PeerProtocol
 import Router
 import SansIO
 import StorePorts
@@ -9,7 +10,9 @@ import Transport
 
 /// The checks of `busbar doctor` that need a serving node.
 extension NodeCore {
-    private static let probeTimeout: Duration = .seconds(3)
+    /// Applies to each step, so it must exceed the round trip of a slow link.
+    private static let probeTimeout: Duration = .seconds(5)
+    private static let allProbesTimeout: Duration = .seconds(10)
     private static let maximumTargets: Int = 20
     private static let maximumProbes: Int = 256
 
@@ -73,6 +76,16 @@ extension NodeCore {
         let peers = (configured + remote.addresses).filter { seen.insert($0).inserted }.prefix(Self.maximumProbes)
         guard !peers.isEmpty else { return completion(diagnosis) }
         var probes: [(peer: PeerAddress, failure: String?)] = []
+        var isOver = false
+        let finish = {
+            guard !isOver else { return }
+            isOver = true
+            diagnosis.add(RemoteChecks.check(probes: probes))
+            let unfinished = peers.filter { peer in !probes.contains { $0.peer == peer } }
+            diagnosis.findings += RemoteChecks.check(unfinished: Array(unfinished), after: Self.allProbesTimeout)
+            completion(diagnosis)
+        }
+        _ = router.clock.schedule(after: Self.allProbesTimeout, finish)
         for peer in peers {
             // Any response, even status 404, proves the address and both certificates.
             cluster.links.exchange([], path: "/", with: peer, timeout: Self.probeTimeout) { result in
@@ -81,9 +94,7 @@ extension NodeCore {
                 } else {
                     probes.append((peer, nil))
                 }
-                guard probes.count == peers.count else { return }
-                diagnosis.add(RemoteChecks.check(probes: probes))
-                completion(diagnosis)
+                if probes.count == peers.count { finish() }
             }
         }
     }
@@ -113,7 +124,9 @@ extension NodeCore {
         for target in router.waitingTargets.filter({ $0.parked > 0 && $0.trouble != nil }).prefix(Self.maximumTargets) {
             let problem = "events in its retry queue: \(target.parked); \(target.trouble ?? "")"
             let remedy =
-                "Check that its cell runs, and that gossip.seeds, uplink.seeds or cells lead to a present member."
+                problem.contains(PeerVerdict.fullTargetReason)
+                ? "Run `busbar doctor` in the receiving cell, whose log names the full target. Other events go on."
+                : "Check that its cell runs, and that gossip.seeds, uplink.seeds or cells lead to a present member."
             findings.append(Finding(.warning, "forwarding", target.target, problem, remedy: remedy))
         }
         for account in router.catalog.state.paused.sorted() {

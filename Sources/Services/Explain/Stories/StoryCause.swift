@@ -249,7 +249,13 @@ extension StoryCause {
 
     private func inFlight(_ target: EventStory.TargetPart) -> Cause {
         var cause = Cause(kind: .underWay, text: "The delivery to \(short(target.arn)) is in flight.")
-        if router.isInAnotherCell(target.arn) {
+        guard router.isInAnotherCell(target.arn) else { return cause }
+        if let owner = ARN(target.arn).flatMap({ AccountID($0.account) }),
+            let slowness = router.forwarder?.slowness(to: owner)
+        {
+            cause.text += " The link to its cell is slow: \(slowness)."
+            cause.advice = "wait: the attempt continues as long as the link makes progress."
+        } else {
             cause.advice =
                 "ask again shortly: an attempt waits for an unreachable cell before it fails. `busbar doctor` shows whether "
                 + "the link is down or refused."

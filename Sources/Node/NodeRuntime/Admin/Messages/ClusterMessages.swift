@@ -27,6 +27,7 @@ package struct ClusterView: AdminView {
         var accounts: [String]
         package var accountCount: Int
         package var silentSeconds: Int?
+        var trouble: String?
     }
 
     /// A source of datagrams under a key that the ring does not have.
@@ -41,7 +42,7 @@ package struct ClusterView: AdminView {
         var cell: String
         var waiting, requests, allowedRequests: Int
         var hasUplink, isCompressing: Bool
-        var trouble: String?
+        var trouble, slowness: String?
     }
 
     struct Remote: JSONFields {
