@@ -11,7 +11,8 @@ import Testing
 
 /// A link that works carries every event once, however slow it is.
 @Suite struct SlowLinkTests {
-    private let (centre, edge) = (PeerScene.a, PeerScene.b)
+    private let centre = PeerScene.a
+    private let edge = PeerScene.b
     private let scene = PeerScene()
 
     /// Connects an edge, and forwards its events to the centre, or those of the centre to it.
