@@ -100,7 +100,7 @@ import Testing
         put("large", bytes: 250_000, on: from)
         scene.run(.seconds(20))
         scene.machines[to].isMute = true
-        scene.run(.seconds(70))
+        scene.run(.seconds(130))
         #expect(scene.cell(from).forwarder.statistics.failures.values.reduce(0, +) > 0)
     }
 

@@ -177,6 +177,9 @@ public final class UplinkSession {
         if verdict == .probe { ping() }
     }
 
+    /// How much longer than a fast link this one may be silent.
+    var allowance: Duration { link.allowance }
+
     /// Records a round trip that was measured before the session began.
     func assume(roundTrip: Duration) { link.measured(roundTrip: roundTrip) }
 

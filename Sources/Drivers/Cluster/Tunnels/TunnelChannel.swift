@@ -65,7 +65,7 @@ final class TunnelChannel: PeerChannel {
     func finishOpening() { openingTime = clock.elapsed - began }
 
     private func watchOpening(rounds: Int) {
-        _ = clock.schedule(after: Self.patience) { [weak self, before = arrivals] in
+        _ = clock.schedule(after: Self.patience + stream.grace) { [weak self, before = arrivals] in
             guard let self, openingTime == nil else { return }
             guard rounds > 1, arrivals > before else {
                 return stream.fail(TunnelEnd(.unreachable, "The handshake of the tunnel timed out."))

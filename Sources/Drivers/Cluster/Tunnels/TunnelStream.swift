@@ -15,6 +15,8 @@ final class TunnelStream {
     let number: UInt64
     /// Whether the trunk has the stream in its list of senders.
     var isQueued: Bool = false
+    /// How much longer than usual the other end may take to respond, because its path is known to be slow.
+    var grace: Duration = .zero
     private(set) var isRetired: Bool = false
     private weak var trunk: TunnelTrunk?
     private var outgoing: ByteQueue = ByteQueue()

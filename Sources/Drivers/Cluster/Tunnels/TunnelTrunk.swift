@@ -53,7 +53,8 @@ final class TunnelTrunk: UplinkMultiplexer {
         nextNumber += 2
         streams[stream.number] = stream
         stream.onEnd = { completion(.failure($0)) }
-        stream.onAccept = {
+        stream.onAccept = { [clock, began = clock.elapsed] in
+            stream.grace = min(.seconds(60), (clock.elapsed - began) * 4)
             stream.onEnd = nil
             completion(.success(stream))
         }
@@ -128,6 +129,7 @@ final class TunnelTrunk: UplinkMultiplexer {
                 return send(.close(overload), on: number)
             }
             let stream = TunnelStream(number, on: self)
+            stream.grace = session?.allowance ?? .zero
             streams[number] = stream
             onOpen(stream, account, relays)
         case .data(let bytes):

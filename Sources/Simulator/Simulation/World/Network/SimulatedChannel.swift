@@ -55,7 +55,7 @@ final class SimulatedChannel: PeerChannel {
         waitingBytes += message.count
         heldBytes += message.count
         let onLeave: () -> Void = { [weak self] in self?.heldBytes -= message.count }
-        let onSegment: (Int) -> Void = { other.receivedBytes += $0 }
+        let onSegment: (Int) -> Void = { if !other.machine.isMute { other.receivedBytes += $0 } }
         connection.send(toServer: isClient, bytes: message.count, onLeave: onLeave, onSegment: onSegment) {
             [weak self] in
             other.received(message)
