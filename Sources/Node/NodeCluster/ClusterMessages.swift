@@ -28,6 +28,7 @@ package struct ClusterView: AdminView {
         var accounts: [String]
         package var accountCount: Int
         package var silentSeconds: Int?
+        var trouble: String?
     }
 
     /// A source of datagrams under a key that the ring does not have.
@@ -39,10 +40,10 @@ package struct ClusterView: AdminView {
     }
 
     package struct Link: JSONFields {
-        package var cell: String
-        package var waiting, requests, allowedRequests: Int
-        package var hasUplink, isCompressing: Bool
-        package var trouble: String?
+        var cell: String
+        var waiting, requests, allowedRequests: Int
+        var hasUplink, isCompressing: Bool
+        var trouble, slowness: String?
     }
 
     package struct Remote: JSONFields {
