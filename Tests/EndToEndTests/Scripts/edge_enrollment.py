@@ -291,4 +291,5 @@ def tunnel():
     equal(receive(), 5)
 
 
-{"failover": failover, "expiry": expiry, "restore": restore, "tunnel": tunnel}[sys.argv[1]]()
+if __name__ == "__main__":
+    {"failover": failover, "expiry": expiry, "restore": restore, "tunnel": tunnel}[sys.argv[1]]()
