@@ -183,7 +183,7 @@ let modules: [Target] = [
         ]
     ),
     library(.apis, "SourcesAPI", ["ServiceHosting", "WebhookSources"]),
-    library(.adapters, "Compression", ["CZlib", "CZstd", "SansIO"]),
+    library(.adapters, "Compression", ["CZlib", "CZstd", "PeerProtocol"]),
     library(
         .adapters,
         "EmbeddedStore",

@@ -195,6 +195,11 @@ import Transport
         #expect(queues.maximumBytes == 8_192 << 20, "the default of an edge")
         #expect(queues.overflow == .dropOldest)
         #expect(queues.drainRate == 1_000)
+        let sparing = text.replacing("queueEvents: 20", with: "metered: true, bytesPerSecond: 4000")
+        let uplink = try #require(try Self.parse(sparing).cluster?.uplink)
+        #expect(uplink.isMetered && uplink.bytesPerSecond == 4_000)
+        let found = Self.problems(sparing.replacing("Second: 4000", with: "Second: 0"))
+        #expect(found.contains { $0.contains("uplink.bytesPerSecond must be a whole number from 100") }, "\(found)")
     }
 
     @Test(arguments: [

@@ -13,6 +13,10 @@ private let members = (1...3).map { "west/west-\($0)=111122223333" }
         expectSuccess(try await runWithCluster("edge_enrollment.py", members, with: ["expiry"], within: 280))
     }
 
+    @Test func aMeteredEdgeSendsLittle() async throws {
+        expectSuccess(try await runWithCluster("metered_edge.py", members, within: 280))
+    }
+
     @Test func aRestoreTakesNoRevocationBack() async throws {
         expectSuccess(try await runWithCluster("edge_enrollment.py", members, with: ["restore"], within: 280))
     }

@@ -1,4 +1,5 @@
 import Cluster
+import Compression
 import EventModel
 import Membership
 import PeerProtocol
@@ -11,18 +12,32 @@ final class FailoverScene {
     static let west = CellIdentity(authority: domain, cell: "west")
 
     /// The peer listener of a member.
-    final class Member: SimulatedNode, HTTPRequestHandler, PeerChannelAcceptor {
+    final class Member: SimulatedNode, HTTPRequestHandler, PeerChannelAcceptor, PeerFrameHandler {
         var roster: CellRoster
         /// Whether the member behaves like a release without rosters.
         var isEarlier = false
         var isLone = false
         private(set) var requests = 0
+        /// The events that have come over uplinks.
+        private(set) var entries: [ForwardEntry] = []
         let registry: UplinkRegistry
+        let economy: UplinkEconomy?
+        let forwarder: PeerForwarder
         private var publisher: RosterPublisher?
 
-        init(_ machine: Machine, _ roster: CellRoster) {
+        init(_ machine: Machine, _ roster: CellRoster, terms: UplinkTerms?) {
             self.roster = roster
-            registry = UplinkRegistry(trustDomain: domain, clock: machine)
+            economy = FailoverScene.economy(terms, machine)
+            registry = UplinkRegistry(trustDomain: domain, clock: machine, settings: .init(economy: economy))
+            forwarder = PeerForwarder(
+                directory: StaticDirectory(),
+                links: machine.links,
+                clock: machine,
+                seed: 1,
+                settings: ForwarderSettings(trustDomain: domain)
+            )
+            forwarder.uplinks = registry
+            registry.handler = self
             registry.accounts = { [PeerScene.b] }
             publisher = RosterPublisher(trustDomain: domain, clock: machine) { [unowned self] in self.roster }
             (machine.requestHandler, machine.channelAcceptor) = (self, self)
@@ -52,6 +67,15 @@ final class FailoverScene {
         }
 
         func accepted(_ channel: any PeerChannel, path: String) { registry.accepted(channel, path: path) }
+
+        func answer(_ frame: [UInt8], from identity: CertificateIdentity, completion: @escaping ([UInt8]) -> Void) {
+            guard roster.term != nil else { return completion(VerdictFrame(status: .notServing).encoded()) }
+            completion(FailoverScene.accept(frame, into: &entries))
+        }
+
+        func explain(_ frame: [UInt8], from identity: CertificateIdentity, completion: @escaping ([UInt8]) -> Void) {
+            completion(VerdictFrame(status: .notServing).encoded())
+        }
     }
 
     /// An edge, which can also have configured routes.
@@ -60,9 +84,12 @@ final class FailoverScene {
         let routes = UplinkRoutes()
         let follower: CellFollower
         let forwarder: PeerForwarder
+        let economy: UplinkEconomy?
         private(set) var keeper: UplinkKeeper?
+        private(set) var entries: [ForwardEntry] = []
 
-        init(_ machine: Machine, seeds: [PeerAddress], remembered: [RemoteCell]) {
+        init(_ machine: Machine, seeds: [PeerAddress], remembered: [RemoteCell], terms: UplinkTerms?) {
+            economy = FailoverScene.economy(terms, machine)
             let (links, seed) = (machine.links, machine.generator.next())
             let own = CellIdentity(authority: domain, cell: "shop")
             follower = CellFollower(own: own, trustDomain: domain, links: links, clock: machine, seed: seed)
@@ -71,7 +98,8 @@ final class FailoverScene {
                 links: links,
                 clock: machine,
                 seed: seed,
-                settings: ForwarderSettings(trustDomain: domain)
+                settings: ForwarderSettings(trustDomain: domain),
+                dialled: terms == nil ? UplinkRoutes() : routes
             )
             forwarder.follower = follower
             keeper = UplinkKeeper(
@@ -81,6 +109,7 @@ final class FailoverScene {
                 clock: machine,
                 seed: seed,
                 handler: self,
+                settings: .init(economy: economy),
                 routes: routes,
                 accounts: { [PeerScene.a] }
             )
@@ -96,11 +125,11 @@ final class FailoverScene {
         func leave() {}
 
         func answer(_ frame: [UInt8], from identity: CertificateIdentity, completion: @escaping ([UInt8]) -> Void) {
-            completion(VerdictFrame(status: .notServing).encoded())
+            completion(FailoverScene.accept(frame, into: &entries))
         }
 
         func explain(_ frame: [UInt8], from identity: CertificateIdentity, completion: @escaping ([UInt8]) -> Void) {
-            answer(frame, from: identity, completion: completion)
+            completion(VerdictFrame(status: .notServing).encoded())
         }
     }
 
@@ -110,23 +139,36 @@ final class FailoverScene {
     private(set) var accepted = 0
     private(set) var failures: [ForwardFailure.Code] = []
     private var term: UInt64 = 0
+    /// What the members offer to edges; nil makes them a release without terms.
+    private let terms: UplinkTerms?
 
-    init(seed: UInt64 = 1, leader: Int) {
+    init(seed: UInt64 = 1, leader: Int, terms: UplinkTerms? = nil) {
+        self.terms = terms
         world = World(seed: seed)
         for index in 0..<3 { addMember("w\(index)", of: "west") }
         elect(leader)
+    }
+
+    static func economy(_ terms: UplinkTerms?, _ clock: any ClockPort) -> UplinkEconomy? {
+        terms.map { UplinkEconomy(terms: $0, compressor: ZstdPrefixCompressor(), compresses: true, clock: clock) }
+    }
+
+    static func accept(_ bytes: [UInt8], into entries: inout [ForwardEntry]) -> [UInt8] {
+        let items = (try? ForwardFrame(decoding: bytes))?.items ?? []
+        for case .entry(let entry) in items { entries.append(entry) }
+        return VerdictFrame(verdicts: items.map { _ in .accepted }).encoded()
     }
 
     static func endpoint(_ index: Int) -> NodeEndpoint { NodeEndpoint(host: "192.0.2.\(index + 1)", port: 7401) }
 
     func addMember(_ name: String, of cell: String) {
         let members = (0..<3).map { CellRoster.Member(name: "w\($0)", endpoint: Self.endpoint($0)) }
-        add(name, of: cell) { Member($0, CellRoster(members: members)) }
+        add(name, of: cell) { [terms] in Member($0, CellRoster(members: members), terms: terms) }
     }
 
-    func addClient(seeds: [Int], remembered: [RemoteCell] = []) -> Client {
+    func addClient(seeds: [Int], remembered: [RemoteCell] = [], terms: UplinkTerms? = nil) -> Client {
         let addresses = seeds.map { PeerAddress(endpoint: Self.endpoint($0), uri: nil) }
-        add("s\(machines.count)", of: "shop") { Client($0, seeds: addresses, remembered: remembered) }
+        add("s\(machines.count)", of: "shop") { Client($0, seeds: addresses, remembered: remembered, terms: terms) }
         guard let client = machines.last?.node as? Client else { preconditionFailure("the client runs") }
         world.run(for: .seconds(1))
         return client

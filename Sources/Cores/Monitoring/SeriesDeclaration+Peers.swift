@@ -96,6 +96,21 @@ extension SeriesDeclaration {
             labels: ["node"],
             "1 for a node whose clock differs from the majority's clocks by 10 s or more."
         ),
+        .init(
+            "busbar_uplink_bytes_total",
+            .counter,
+            unit: .bytes,
+            labels: ["direction"],
+            "Size of the messages on uplinks, after compression."
+        ),
+        .init("busbar_uplink_context_bytes", .gauge, unit: .bytes, "Memory of the uplinks' compression contexts."),
+        .init(
+            "busbar_peer_link_bytes_total",
+            .counter,
+            unit: .bytes,
+            labels: ["direction"],
+            "TCP payload of the connections that this node opens to other cells."
+        ),
         .init("busbar_uplinks_silent", .gauge, "Unresponsive uplinks."),
         .init(
             "busbar_uplink_silent_seconds",

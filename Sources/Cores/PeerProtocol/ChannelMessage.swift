@@ -29,6 +29,10 @@ public struct ChannelMessage: Sendable, Equatable {
         case hosting = 8
         /// A ``TunnelFrame``. Its number is that of a stream; earlier releases ignore it.
         case tunnel = 16
+        /// The sender's ``UplinkTerms``, once. Its number is 0; earlier releases ignore it.
+        case terms = 32
+        /// To the opener: asks for a report. It has no body, and its number is 0; earlier releases ignore it.
+        case reportRequest = 33
     }
 
     /// The kind of message.

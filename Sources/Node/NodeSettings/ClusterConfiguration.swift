@@ -122,6 +122,10 @@ extension NodeConfiguration {
         package var seeds: [NodeEndpoint]
         /// Nil if the certificate is from an outside CA.
         package var registrar: Registrar?
+        /// Whether the edge saves idle traffic, and notices a lost link later in return.
+        package var isMetered: Bool = false
+        /// The average rate of each direction; nil for no limit.
+        package var bytesPerSecond: Int?
         /// Settings that override those of `peers`.
         package var queues = PeerQueues()
     }

@@ -325,6 +325,8 @@ enum UplinkReader {
         }
         var uplink = NodeConfiguration.Uplink(seeds: seeds)
         uplink.queues = queues(reader)
+        uplink.isMetered = reader.bool("metered") ?? false
+        uplink.bytesPerSecond = reader.integer("bytesPerSecond", in: 100...1_000_000_000)
         uplink.registrar = reader.nested("enrolledBy").flatMap(EnrollmentReader.registrar)
         reader.finish()
         return seeds.isEmpty ? nil : uplink

@@ -1,7 +1,7 @@
 """What an enrolled edge sends over a slow link to a cell of three, beside a NATS leaf node whose stream the hub sources.
 
 trickle: the bytes for each sensor reading, at two a second.
-backlog: the bytes for each reading that has waited during an outage, and the time from the first connection until the last arrives.
+backlog: the bytes for each reading that has waited during an outage, and the time from the first arrival to the last.
 idle: the bytes without events, projected to 30 days; also for an edge with `uplink.metered`.
 Bytes are TCP payload in both directions. With headers, each packet between the edge and the proxy counts 52 bytes more.
 """
@@ -93,12 +93,16 @@ def start_edges(options: argparse.Namespace) -> list[Site]:
     return [BusbarEdge(options, hub, account, is_metered=account != harness.B) for account in accounts]
 
 
-def await_arrival(site: Site, count: int) -> None:
-    deadline = time.monotonic() + 600
-    while (arrived := site.arrived()) < count and time.monotonic() < deadline:
+def await_arrival(site: Site, count: int) -> float:
+    """Returns when the first further reading has arrived."""
+    began = first = time.monotonic()
+    before = site.arrived()
+    while (arrived := site.arrived()) < count and time.monotonic() < began + 600:
+        first = time.monotonic() if arrived == before else first
         time.sleep(0.1)
     if arrived != count:
         sys.exit(f"{site.name}: {arrived} of {count} readings have arrived")
+    return first
 
 
 def per(traffic: Traffic, name: str, divisor: float) -> dict[str, float]:
@@ -124,10 +128,10 @@ def backlog(site: Site, source: Iterator[str], options: argparse.Namespace) -> d
     time.sleep(max(0, began + 20 - time.monotonic()))
     before, mended = site.link.traffic(), time.monotonic()
     site.link.mend()
-    await_arrival(site, total)
-    ended, connected = time.monotonic(), site.link.first_connection or mended
+    first_arrival = await_arrival(site, total)
+    ended = time.monotonic()
     time.sleep(site.link.round_trip)
-    times = {f"seconds to drain {options.events} events": ended - connected, "seconds before that, until it dials": connected - mended}
+    times = {f"seconds to drain {options.events} events": ended - first_arrival, "seconds before the first arrives": first_arrival - mended}
     return per(site.link.traffic() - before, "bytes for an event of a backlog", options.events) | times
 
 

@@ -6,7 +6,6 @@ import ipaddress
 import socket
 import struct
 import threading
-import time
 from dataclasses import dataclass
 
 # IPv4, and TCP with timestamps.
@@ -22,10 +21,9 @@ class Traffic:
     up: int = 0
     down: int = 0
     packets: int = 0
-    connections: int = 0
 
     def __sub__(self, other: "Traffic") -> "Traffic":
-        return Traffic(self.up - other.up, self.down - other.down, self.packets - other.packets, self.connections - other.connections)
+        return Traffic(self.up - other.up, self.down - other.down, self.packets - other.packets)
 
     @property
     def payload(self) -> int:
@@ -47,7 +45,6 @@ class SlowProxy:
     def __init__(self, bits_per_second: int, round_trip: float, target: tuple[str, int] | None = None) -> None:
         self.rate, self.round_trip, self.target = bits_per_second / 8, round_trip, target
         self.is_cut = False
-        self.first_connection: float | None = None
         self._bytes, self._busy_until = [0, 0], [0.0, 0.0]
         self._packets: dict[asyncio.StreamWriter, int] = {}
         self._loop = asyncio.new_event_loop()
@@ -63,7 +60,7 @@ class SlowProxy:
         async def read() -> Traffic:
             for writer in self._packets:
                 self._count_packets(writer)
-            return Traffic(self._bytes[0], self._bytes[1], sum(self._packets.values()), len(self._packets))
+            return Traffic(self._bytes[0], self._bytes[1], sum(self._packets.values()))
 
         return asyncio.run_coroutine_threadsafe(read(), self._loop).result()
 
@@ -74,7 +71,7 @@ class SlowProxy:
             self._loop.call_soon_threadsafe(writer.transport.abort)
 
     def mend(self) -> None:
-        self.first_connection, self.is_cut = None, False
+        self.is_cut = False
 
     def _count_packets(self, writer: asyncio.StreamWriter) -> None:
         # A closed socket keeps its last count.
@@ -85,7 +82,6 @@ class SlowProxy:
         with contextlib.closing(writer), contextlib.suppress(OSError, EOFError):
             if self.is_cut:
                 return
-            self.first_connection = self.first_connection or time.monotonic()
             target = self.target
             if not target:
                 host, _, port = (await reader.readuntil(b"\r\n\r\n")).split()[1].decode().rpartition(":")

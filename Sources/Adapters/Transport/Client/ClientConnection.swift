@@ -132,7 +132,9 @@ final class ClientConnection: ChannelInboundHandler, StreamCarrier {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         isReading = true
-        socketReceived(unwrapInboundIn(data))
+        let bytes = unwrapInboundIn(data)
+        shard.socketBytes.received += UInt64(bytes.readableBytes)
+        socketReceived(bytes)
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
@@ -326,6 +328,7 @@ final class ClientConnection: ChannelInboundHandler, StreamCarrier {
     func flushOutput() {
         guard let writer, let tls, tls.outputBytes > 0 else { return }
         tls.swapOutput(with: &outgoing)
+        shard.socketBytes.sent += UInt64(outgoing.readableBytes)
         writer.write(outgoing)
         outgoing.clear()
     }

@@ -19,6 +19,9 @@ final class ClientShard {
     /// Memory for bytes before encryption, with the same rule.
     let writeScratch: UnsafeMutableRawBufferPointer
 
+    /// What the TLS connections have written to their sockets, and what all connections have read.
+    var socketBytes: (sent: UInt64, received: UInt64) = (0, 0)
+
     /// Writes the headers of requests over HTTP/1.1.
     var header = HTTP1RequestHead()
 

@@ -17,6 +17,8 @@ public final class PeerLinks: PeerLinkPort {
     public var settings: PeerLinkSettings { pools.settings }
     /// What has happened so far. Read it on the loop.
     public var counters: PeerLinkCounters { pools.counters }
+    /// The TCP payload of all connections so far. Read it on the loop.
+    public var socketBytes: (sent: UInt64, received: UInt64) { pools.shard.socketBytes }
 
     let pools: ConnectionPools
 

@@ -24,6 +24,7 @@ public final class CellFollower {
     private var routed: [CellIdentity: [PeerNode]] = [:]
     private var known: [CellIdentity: RemoteCell] = [:]
     private var watches: [RosterWatch] = []
+    private var resting: Set<CellIdentity> = []
     private var isUpdateScheduled: Bool = false
 
     /// The maximum number of cells that are followed because of their routes. Further ones are reached by their routes alone.
@@ -67,6 +68,13 @@ public final class CellFollower {
         for watch in watches where watch.address.endpoint == endpoint { watch.refresh() }
     }
 
+    /// Asks the nodes of these cells only twice a day, and all others as usual. The caller must notice by other means when such a cell
+    /// loses its leader.
+    public func rest(_ cells: Set<CellIdentity>) {
+        resting = cells
+        for watch in watches { watch.isResting = watch.cell.map(cells.contains) ?? false }
+    }
+
     /// Follows a cell through the nodes of its route; nil ends that.
     package func use(route nodes: [PeerNode]?, of cell: CellIdentity) {
         guard routed[cell] != nodes, routed[cell] != nil || routed.count < Self.maximumRouted else { return }
@@ -108,6 +116,7 @@ public final class CellFollower {
         let open = Set(seeds.filter { $0.uri == nil }.map(\.endpoint))
         let nodes = routed.sorted { $0.key < $1.key }.flatMap(\.value) + cells.flatMap(\.members)
         watch(seeds + nodes.filter { !open.contains($0.endpoint) }.map(\.address))
+        rest(resting)
         for cell in Set(former.keys).union(known.keys).sorted() where former[cell] != known[cell] {
             onChange(cell, former[cell])
         }

@@ -16,6 +16,10 @@ final class RosterWatch {
     var term: UInt64?
     /// Called after a change of the properties above.
     var onChange: (RosterWatch) -> Void = { _ in }
+    /// Whether the node is asked only rarely once its roster has stopped changing.
+    var isResting: Bool = false {
+        didSet { if !isResting, isPostponed { hurry() } }
+    }
 
     private let trustDomain: String
     private let links: any PeerLinkPort
@@ -28,6 +32,9 @@ final class RosterWatch {
     /// The number of the latest request; responses to earlier ones are ignored.
     private var number: UInt64 = 0
     private var sentAt: Timestamp?
+    /// Whether the latest request has brought no new roster.
+    private var isSettled: Bool = false
+    private var isPostponed: Bool = false
 
     private static let backoff: RetryBackoff = RetryBackoff(base: .milliseconds(250), cap: .seconds(15))
     /// The least time between requests, whatever the node responds.
@@ -36,6 +43,8 @@ final class RosterWatch {
     private static let loneInterval: Duration = .seconds(300)
     /// How often a node of an earlier release is asked, which does not know the path.
     private static let upgradeInterval: Duration = .seconds(60)
+    /// How often a resting watch asks, to learn of replaced members. Each time costs a TLS handshake.
+    private static let restingInterval: Duration = .seconds(12 * 3_600)
     private static let maximumBytes: Int = 64 << 10
 
     init(_ address: PeerAddress, trustDomain: String, links: any PeerLinkPort, clock: any ClockPort, seed: UInt64) {
@@ -47,13 +56,14 @@ final class RosterWatch {
 
     /// Asks again now, even if a request is open: its connection may have died silently.
     func hurry() {
-        failures = 0
+        (failures, isSettled) = (0, false)
         poll(after: .zero)
     }
 
     /// Asks again now if the node has given no roster, at most once a second.
     func refresh() {
         guard roster == nil, timer != nil, let sentAt else { return }
+        isSettled = false
         poll(after: sentAt + .seconds(1) - clock.now)
     }
 
@@ -64,7 +74,11 @@ final class RosterWatch {
     }
 
     private func send() {
-        (timer, sentAt) = (nil, clock.now)
+        if isResting, isSettled, let due = sentAt.map({ $0 + Self.restingInterval }), clock.now < due {
+            isPostponed = true
+            return poll(after: due - clock.now)
+        }
+        (timer, sentAt, isPostponed) = (nil, clock.now, false)
         number += 1
         let timeout = PeerPath.rosterWait + .seconds(15)
         links.exchange(known, path: PeerPath.roster, with: address, timeout: timeout) { [weak self, number] result in
@@ -86,6 +100,7 @@ final class RosterWatch {
                 (roster, known, delay) = (decoded, reply.body, .zero)
             }
         }
+        isSettled = roster == nil || roster == before.1
         failures = delay == nil ? failures + 1 : 0
         poll(after: delay ?? Self.backoff.delay(beforeRetry: failures, using: &generator))
         guard before != (node, roster, isLone) || term != roster?.term else { return }

@@ -42,7 +42,7 @@ public struct ForwarderSettings: Sendable {
 
     /// When requests are compressed.
     public enum Compression: String, Sendable, CaseIterable {
-        /// While the link to the cell is slow.
+        /// On the link of an edge, and while any other link is slow.
         case auto
         /// Whenever it makes them smaller.
         case always

@@ -81,6 +81,7 @@ extension PeerForwarder {
         if lane.nodes.isEmpty, let session = tunnels?.session(with: lane.cell) {
             return request.failed.contains(session.peer) ? nil : .uplink(session)
         }
+        if let session = dialledSession(for: request) { return .uplink(session) }
         if let leader = lane.failover.cell?.leader, !request.failed.contains(leader.identity) { return .node(leader) }
         return choose(from: lane.candidates, for: request).map(Destination.node)
     }
@@ -110,7 +111,7 @@ extension PeerForwarder {
         guard !request.items.isEmpty else { return }
         switch destination {
         case .uplink(let session):
-            let body = encode(&request, session.peer)
+            let body = encode(&request, session.peer, over: session)
             // Bytes that have left this node may still be on their way.
             let timeout = max(
                 settings.timeout(sending: body.count + session.unsentBytes),
@@ -119,6 +120,7 @@ extension PeerForwarder {
             session.ask(body, timeout: timeout, completion: completion(of: request))
         case .node(let node):
             let body = encode(&request, node.identity)
+            dialled.keeper?.economy?.pacer?.charge(body.count)
             links.exchange(
                 body,
                 path: PeerPath.events,
@@ -141,14 +143,16 @@ extension PeerForwarder {
         }
     }
 
-    private func encode(_ request: inout PeerRequest, _ node: NodeIdentity) -> [UInt8] {
+    private func encode(_ request: inout PeerRequest, _ node: NodeIdentity, over session: UplinkSession? = nil)
+        -> [UInt8]
+    {
         request.node = node
         table.began(node)
         request.version = table.version(node) ?? settings.versions.newest
         var body = frame(of: request)
         request.bytes = body.count
         request.isCompressed = false
-        if isCompressing(request.lane), let compressor, table.takesCompressed(node),
+        if session?.compacts(body) != true, isCompressing(request.lane), let compressor, table.takesCompressed(node),
             let small = ForwardFrame.compressed(body, by: compressor)
         {
             statistics.compressedRequests += 1
@@ -192,7 +196,7 @@ extension PeerForwarder {
         switch settings.compression {
         case .never: false
         case .always: compressor != nil
-        case .auto: compressor != nil && lane.gauge.isSlow(at: clock.now)
+        case .auto: compressor != nil && (lane.gauge.isSlow(at: clock.now) || crossesEdgeLink(lane))
         }
     }
 
@@ -309,6 +313,7 @@ extension PeerForwarder {
 
     private func noteAnswer(_ answer: VerdictFrame, _ request: PeerRequest) {
         if let node = request.node { table.takes(node, compressed: answer.takesCompressed) }
+        if let node = request.node { dialled.keeper?.dialSoon(node) }
         let moreWaits = request.lane.batcher.waitingItems > 0
         request.lane.gauge.answered(request.bytes, moreWaits: moreWaits, at: clock.now)
     }

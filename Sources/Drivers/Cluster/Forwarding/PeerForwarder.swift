@@ -92,6 +92,7 @@ public final class PeerForwarder {
     weak var tunnels: (any TunnelRoutes)?
     let settings: ForwarderSettings
     let directory: any RouteDirectory
+    let dialled: UplinkRoutes
     /// Connections to other nodes.
     public let links: any PeerLinkPort
     let clock: any ClockPort
@@ -112,15 +113,18 @@ public final class PeerForwarder {
     ///   - clock: time and timers of the shard.
     ///   - seed: seeds the choice of nodes.
     ///   - settings: the settings.
+    ///   - dialled: on an edge, the routes of its ``UplinkKeeper``, whose uplinks then carry events too.
     public init(
         directory: any RouteDirectory,
         links: any PeerLinkPort,
         clock: any ClockPort,
         seed: UInt64,
-        settings: ForwarderSettings
+        settings: ForwarderSettings,
+        dialled: UplinkRoutes = UplinkRoutes()
     ) {
         precondition((1...256).contains(settings.batches.maximumItems), "a request takes 1 to 256 events")
         self.directory = directory
+        self.dialled = dialled
         self.links = links
         self.clock = clock
         self.settings = settings
@@ -234,7 +238,7 @@ public final class PeerForwarder {
     /// Sends requests as long as there are enough events for one, or none is under way.
     func pump(_ lane: Lane, isUrgent: Bool = false) {
         var isUrgent = isUrgent
-        while var items = lane.batcher.next(isUrgent: isUrgent) {
+        while !waitsForLink(lane), var items = lane.batcher.next(isUrgent: isUrgent) {
             isUrgent = false
             if lane.hasDeadlines { items = dropLate(items, lane) }
             guard !items.isEmpty else {
@@ -244,7 +248,7 @@ public final class PeerForwarder {
             send(PeerRequest(lane: lane, items: items, batch: OpenBatch(items.count, at: clock.now)))
         }
         // If the limit allows no further request, the end of a request starts the next one.
-        if lane.batcher.waitingItems > 0, lane.batcher.hasPermit { gather(lane) }
+        if lane.batcher.waitingItems > 0, lane.batcher.hasPermit, !waitsForLink(lane) { gather(lane) }
     }
 
     /// Fails the events whose deadline passed while they waited here; returns the others.

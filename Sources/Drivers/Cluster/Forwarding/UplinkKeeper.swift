@@ -105,6 +105,8 @@ public final class UplinkKeeper {
     /// How long an address waits after it led to a node that already has an uplink. Links keep a connection for a
     /// minute after its last use, and would lead to the same node again.
     private static let detour = Duration.seconds(75)
+    /// Spaces the attempts at a node that answers requests but refuses uplinks.
+    private static let leastDialPause: Duration = .seconds(5)
 
     /// Creates a keeper; call ``start()``.
     ///
@@ -142,6 +144,7 @@ public final class UplinkKeeper {
         self.routes = routes
         self.accounts = accounts
         generator = SeededGenerator(seed: seed)
+        routes.keeper = self
     }
 
     /// Opens the uplinks.
@@ -207,6 +210,16 @@ public final class UplinkKeeper {
     public var open: [PeerAddress] { uplinks.filter { $0.session != nil }.map(\.address) }
 
     var sessions: [UplinkSession] { uplinks.compactMap(\.session) }
+
+    var economy: UplinkEconomy? { settings.economy }
+
+    /// Dials a node that has answered a request but has no uplink, instead of waiting for the next attempt.
+    func dialSoon(_ node: NodeIdentity) {
+        guard !hasUplink(of: node), let uplink = uplinks.first(where: { $0.peer == node }),
+            clock.now >= uplink.dialled + Self.leastDialPause
+        else { return }
+        open(uplink)
+    }
 
     /// The configured addresses in their order, then the learned ones that have an uplink.
     public var states: [Status] {

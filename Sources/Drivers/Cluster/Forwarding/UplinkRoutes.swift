@@ -21,6 +21,9 @@ public final class UplinkRoutes: RouteDirectory {
     /// The routes that were asked for since the last statement, because each batch asks.
     private var routes: [AccountID: AccountRoute] = [:]
 
+    /// The keeper that fills this directory, and whose uplinks lead to its nodes.
+    weak var keeper: UplinkKeeper?
+
     /// Creates an empty directory.
     public init() {}
 

@@ -10,7 +10,7 @@ import SansIO
 /// direction: the side that sends it may read nothing in the meantime.
 public final class UplinkSession {
     /// The settings of a session.
-    public struct Settings: Sendable {
+    public struct Settings {
         /// The time without messages after which a ping is sent. Default 15 s.
         public var pingAfter = Duration.seconds(15)
         /// The time without messages after which the channel is closed. Default 45 s.
@@ -23,9 +23,13 @@ public final class UplinkSession {
         public var greetingTimeout = Duration.seconds(10)
         /// The limits for messages.
         public var limits = FrameLimits()
+        /// Nil for a session that offers no terms, and uses only the usual form of messages.
+        let economy: UplinkEconomy?
 
         /// The defaults.
-        public init() {}
+        public init(economy: UplinkEconomy? = nil) {
+            self.economy = economy
+        }
     }
 
     /// A request that waits for its answer.
@@ -55,8 +59,10 @@ public final class UplinkSession {
     var onEnd: ((PeerLinkError?) -> Void)?
     /// Carries the tunnels on this session; nil once it has ended.
     var multiplexer: (any UplinkMultiplexer)?
-    /// Whether no request of this side and no tunnel is open.
-    var isIdle: Bool { questions.isEmpty && multiplexer?.isBusy != true }
+    /// Whether no request and no tunnel is open.
+    var isIdle: Bool { questions.isEmpty && answering == 0 && multiplexer?.isBusy != true }
+    /// Nil without an economy.
+    let wire: UplinkWire?
 
     private let channel: any PeerChannel
     private let clock: any ClockPort
@@ -80,6 +86,10 @@ public final class UplinkSession {
     private var lastPing = (number: UInt64(0), sentAt: Timestamp.zero, watches: 0)
     /// How far the clock of the other side is ahead; nil until it answers a ping with its time.
     private(set) var clockSample: ClockSample?
+    /// On a metered link: how many more runs of ``watch()`` are skipped, unless further bytes arrive.
+    private var rest: (watches: Int, receivedBytes: Int) = (0, 0)
+    /// How many runs a metered link may go without a comparison of the clocks.
+    private static let watchesPerClockCheck: Int = 40
     private var answering = 0
     private var closesAfterAnswers = false
     private(set) var isOpen = true
@@ -97,6 +107,7 @@ public final class UplinkSession {
         self.settings = settings
         self.handler = handler
         attention = LinkAttention(now: clock.now)
+        wire = settings.economy.map { UplinkWire($0, clock: clock) }
     }
 
     /// Starts to receive messages.
@@ -106,6 +117,7 @@ public final class UplinkSession {
             end($0, unsentBytes: channel.unsentBytes)
         }
         channel.onMessage = { [weak self] in self?.take($0) }
+        if let wire { send(wire.offer) }
         watch()
     }
 
@@ -146,7 +158,7 @@ public final class UplinkSession {
         let timer = clock.schedule(after: timeout) { [weak self] in
             self?.answer(number, .failure(PeerLinkError(.timedOut, "No response on the uplink.", mayHaveArrived: true)))
         }
-        let bytes = ChannelMessage(kind, number: number, body: body).encoded
+        let bytes = encode(ChannelMessage(kind, number: number, body: body))
         // The request is recorded first, because the channel may close while it accepts the message.
         questions[number] = Question(completion: completion, timer: timer, end: givenBytes + bytes.count + Self.framing)
         send(bytes)
@@ -154,8 +166,10 @@ public final class UplinkSession {
     }
 
     func send(_ message: ChannelMessage) {
-        send(message.encoded)
+        send(encode(message))
     }
+
+    private func encode(_ message: ChannelMessage) -> [UInt8] { wire?.encode(message) ?? message.encoded }
 
     private func send(_ bytes: [UInt8]) {
         givenBytes += bytes.count + Self.framing
@@ -195,12 +209,18 @@ public final class UplinkSession {
         noteArrival()
         let message: ChannelMessage?
         do throws(FrameError) {
-            message = try ChannelMessage.decode(bytes, limits: settings.limits)
+            if let wire {
+                message = try wire.decode(bytes, limits: settings.limits)
+            } else {
+                message = try ChannelMessage.decode(bytes, limits: settings.limits)
+            }
         } catch {
             return breakOff("The other side of the uplink sent an invalid message: \(error).")
         }
+        rest = (wire?.restingWatches ?? 0, channel.receivedBytes)
         guard let message else { return }
         switch message.kind {
+        case .terms, .reportRequest: break
         case .greeting:
             guard let greeting = try? UplinkGreeting(decoding: message.body) else {
                 return breakOff("The other side of the uplink sent an invalid greeting.")
@@ -249,6 +269,7 @@ public final class UplinkSession {
             answering -= 1
             guard isOpen else { return }
             send(ChannelMessage(.answer, number: message.number, body: answer))
+            closeIfFinished()
         }
     }
 
@@ -280,6 +301,12 @@ public final class UplinkSession {
     private func watch() {
         _ = clock.schedule(after: settings.pingAfter) { [weak self] in
             guard let self, isOpen else { return }
+            for release in wire?.releaseIdleContexts() ?? [] { send(release) }
+            lastPing.watches += 1
+            if isResting {
+                rest.watches -= 1
+                return watch()
+            }
             let isSendingOn = progress.ofWatch.look(unsentBytes: channel.unsentBytes)
             if channel.receivedBytes != receivedBytes || isSendingOn {
                 receivedBytes = channel.receivedBytes
@@ -293,7 +320,6 @@ public final class UplinkSession {
             // A ping is also sent while a long message arrives: the other side receives nothing in the meantime, and
             // must know that this side is alive.
             // Without one for a minute, the clocks would not be compared.
-            lastPing.watches += 1
             if silence.ofMessages > 0 || lastPing.watches >= 4 { ping() }
             silence.ofMessages += 1
             silence.ofBytes += 1
@@ -301,7 +327,13 @@ public final class UplinkSession {
         }
     }
 
+    private var isResting: Bool {
+        rest.watches > 0 && rest.receivedBytes == channel.receivedBytes && questions.isEmpty && lastPing.number > 0
+            && lastPing.watches < Self.watchesPerClockCheck
+    }
+
     func ping() {
+        rest.watches = 0
         lastPing = (lastPing.number + 1, clock.wall, 0)
         attention.pinged(at: clock.now)
         send(ChannelMessage(.ping, number: lastPing.number))

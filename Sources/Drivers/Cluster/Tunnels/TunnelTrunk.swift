@@ -93,9 +93,13 @@ final class TunnelTrunk: UplinkMultiplexer {
         _ = clock.schedule(after: .zero) { [weak self] in self?.flush() }
     }
 
+    private func waitsForLink() -> Bool {
+        !senders.isEmpty && session?.wire?.pacer?.holds(self) { [weak self] in self?.flush() } == true
+    }
+
     private func flush() {
         defer { isScheduled = false }
-        while unconfirmed.sent < TunnelFrame.trunkWindow, let stream = senders.popFirst() {
+        while unconfirmed.sent < TunnelFrame.trunkWindow, !waitsForLink(), let stream = senders.popFirst() {
             stream.isQueued = false
             guard stream.canSend else { continue }
             let chunk = stream.takeChunk()

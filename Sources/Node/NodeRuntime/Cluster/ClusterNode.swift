@@ -38,7 +38,8 @@ final class ClusterNode {
     /// Further handlers for the requests of other nodes, by path.
     var routes: [String: (HTTPRequest, any HTTPReply) -> Void] = [:]
     /// The follower's requests stay open, so they have links that can close without waiting for them.
-    private let rosterLinks: PeerLinks
+    let rosterLinks: PeerLinks
+    let economies: UplinkEconomies
     /// The part of the node in gossip; nil until the socket is open, and without gossip.
     private(set) var gossip: GossipNode?
 
@@ -93,11 +94,12 @@ final class ClusterNode {
         )
         // Core cells dial each other and gossip over UDP, so they need direct routes anyway.
         let selector = configuration.role == .edge ? proxy.forConfiguredServers : nil
-        links = PeerLinks(eventLoop: eventLoop, tls: tls, seed: random.next(), proxy: selector)
+        let settings = configuration.linkSettings
+        links = PeerLinks(eventLoop: eventLoop, tls: tls, settings: settings, seed: random.next(), proxy: selector)
         rosterLinks = PeerLinks(
             eventLoop: eventLoop,
             tls: tls,
-            settings: .rosters,
+            settings: configuration.rosterLinkSettings,
             seed: random.next(),
             proxy: selector
         )
@@ -116,9 +118,11 @@ final class ClusterNode {
             links: links,
             clock: router.clock,
             seed: random.next(),
-            settings: configuration.forwarderSettings
+            settings: configuration.forwarderSettings,
+            dialled: dialledAccounts
         )
-        uplinks = UplinkRegistry(trustDomain: configuration.trustDomain, clock: router.clock)
+        economies = UplinkEconomies(configuration, clock: router.clock)
+        uplinks = economies.makeRegistry(trustDomain: configuration.trustDomain, clock: router.clock)
         receiver = PeerReceiver(router: router, settings: configuration.peerSettings)
         receiver.compressor = ZlibCompressor()
         forwarder.compressor = ZlibCompressor()
@@ -163,6 +167,7 @@ final class ClusterNode {
             clock: router.clock,
             seed: random.next(),
             handler: receiver,
+            settings: UplinkSession.Settings(economy: economies.dialled),
             routes: dialledAccounts,
             accounts: { [router] in router.catalog.state.accounts.sorted() }
         )
@@ -171,6 +176,7 @@ final class ClusterNode {
             log.notice("a dialled cell hosts accounts", metadata: ["newAccounts": "\(Self.some(accounts))"])
         }
         keeper.onChange = { [weak self, log] change in
+            self?.restFollower()
             switch change {
             case .up(let address):
                 // The uplink is up again, and so are all cells that are reached through it.

@@ -2,9 +2,9 @@ import NodeSettings
 import SansIO
 import TLS
 
-/// What an edge regularly posts to each cell that it dials.
-struct EdgeReport: JSONRecord, Sendable {
-    struct Response: JSONRecord {
+/// What an edge posts to each cell that it dials, after a change and on request.
+struct EdgeReport: JSONRecord, Equatable, Sendable {
+    struct Response: JSONRecord, Equatable {
         /// The digests of the cell's ``RevocationSet``.
         var revocations: [String]
         /// Whether an ``EnrollmentRequest`` would bring the edge something new.

@@ -20,28 +20,49 @@ final class EdgeReporter {
     /// The last report, and the certificate store's number of reloads at that time.
     private var cached: (reloads: UInt64, report: EdgeReport)?
 
+    /// The last report to each cell whose response has left nothing to do, and the ticks since then.
+    private var settled: [CellIdentity: (report: EdgeReport, revocations: [String], age: Int)] = [:]
+
     init(_ cluster: ClusterNode, _ relay: RevocationRelay, renewal: CertificateRenewal?) {
         (self.cluster, self.relay, self.renewal) = (cluster, relay, renewal)
     }
 
     func tick() {
+        cluster.restFollower()
         let leaders = leaders
         pauses = pauses.mapValues { $0 - 1 }.filter { $0.value > 0 }
         renewal?.tick(isConnected: leaders.keys.contains { "\($0)" == renewal?.registrar.cell })
-        for (cell, address) in leaders where busy.insert(cell).inserted {
+        settled = settled.filter { leaders[$0.key] != nil }.mapValues { ($0.report, $0.revocations, $0.age + 1) }
+        for (cell, address) in leaders where !busy.contains(cell) && isDue(cell) {
+            busy.insert(cell)
             send(to: address, of: cell) { [self] in busy.remove(cell) }
         }
     }
 
+    private func isDue(_ cell: CellIdentity) -> Bool {
+        guard cluster.keeper?.takeReportRequest(of: cell) == false, let last = settled[cell],
+            last.revocations == relay.set.digests
+        else { return true }
+        let ticks = cluster.configuration.isMetered ? (backlog: 30, unchanged: 360) : (backlog: 6, unchanged: 60)
+        var report = makeReport()
+        // The backlog changes with every event in flight.
+        if last.age < ticks.backlog { report.backlog = last.report.backlog }
+        return report != last.report || last.age >= ticks.unchanged
+    }
+
     private func send(to address: PeerAddress, of cell: CellIdentity, completion: @escaping () -> Void) {
-        cluster.links.exchange(makeReport().jsonBytes, path: EdgeReport.path, with: address, timeout: .seconds(60)) {
+        let report = makeReport()
+        settled[cell] = nil
+        cluster.links.exchange(report.jsonBytes, path: EdgeReport.path, with: address, timeout: .seconds(60)) {
             [self] in
             // The uplink reports a broken link, and an earlier release takes no reports.
             guard let reply = try? $0.get(), reply.status == 200, let response = EdgeReport.Response(json: reply.body)
             else {
                 return completion()
             }
+            settled[cell] = (report, response.revocations, 0)
             if let renewal, renewal.isRegistrar(reply.identity) {
+                if response.hasCredentials { settled[cell] = nil }
                 renewal.reported(to: address, hasCredentials: response.hasCredentials)
             }
             guard response.revocations != relay.set.digests, pauses[cell] == nil else { return completion() }

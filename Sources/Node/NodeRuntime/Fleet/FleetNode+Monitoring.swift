@@ -81,6 +81,7 @@ extension FleetNode {
     private var revokedCount: Int { relay.set.lists.reduce(0) { $0 + $1.keys.count } }
 
     func addMetrics(to page: inout MetricsPage) {
+        page.addBytes(of: [cluster.links, cluster.rosterLinks, links])
         page.single("busbar_edge_revocations", revokedCount)
         page.single("busbar_edge_revocations_lagging_cells", revokedCount == 0 ? 0 : spreader.lagging.count)
         guard let enrollment else { return }

@@ -26,7 +26,8 @@ final class FleetNode {
 
     private let store: any StorePort
     /// Failed attempts on these links do not delay the reconnects for events.
-    private let links: PeerLinks
+    let links: PeerLinks
+    private let prompter: ReportPrompter
     private var timer: TimerToken?
 
     private static let longestInterval: Duration = .seconds(30)
@@ -52,11 +53,13 @@ final class FleetNode {
         (self.cluster, self.store, self.side, self.links) = (cluster, store, side, links)
         relay = RevocationRelay(certificates: cluster.certificates, store: store, side: side, log: cluster.log)
         spreader = RevocationSpreader(cluster, relay, links: links)
+        prompter = ReportPrompter(cluster.uplinks)
         let renewal = uplink?.registrar.map { CertificateRenewal($0, cluster, links: links, side: side) }
         reporter = uplink == nil ? nil : EdgeReporter(cluster, relay, renewal: renewal)
         relay.onChange = { [weak self] in
             self?.cluster.certificatesReloaded()
             self?.spreader.spread()
+            self?.prompter.prompt()
         }
         cluster.routes[RevocationRelay.path] = relay.answer
         cluster.routes[EdgeReport.path] = { [weak self] in self?.takeReport($0, $1) }
@@ -117,7 +120,9 @@ final class FleetNode {
     private func tick() {
         schedule(after: min(cluster.configuration.peers.reloadInterval, Self.longestInterval))
         reporter?.tick()
-        spreader.tick()
+        // Each comparison without a change would cost a metered edge a TLS handshake.
+        if cluster.configuration.isMetered { spreader.spread() } else { spreader.tick() }
+        prompter.prompt()
         // A failed write is repeated here, and the doctor reports it meanwhile.
         if relay.isUnsaved { relay.update({ _ in }, completion: { _ in }) }
         enrollment?.refresh()
@@ -141,10 +146,15 @@ final class FleetNode {
                 expires: report.expires
             )
         }
+        let response = prompter.respond(to: node) { [unowned self] in self.response(to: report, of: node) }
+        reply.send(HTTPResponse(status: 200, body: response.jsonBytes))
+    }
+
+    /// It has no side effects, because the ``ReportPrompter`` repeats it.
+    private func response(to report: EdgeReport, of node: NodeIdentity) -> EdgeReport.Response {
         // Without enrollment, the request of an enrolled edge fails, so that it can tell its operator why.
         let hasCredentials = enrollment?.hasCredentials(for: node, report) ?? (cluster.configuration.enrollment == nil)
-        let response = EdgeReport.Response(revocations: relay.set.digests, hasCredentials: hasCredentials)
-        reply.send(HTTPResponse(status: 200, body: response.jsonBytes))
+        return EdgeReport.Response(revocations: relay.set.digests, hasCredentials: hasCredentials)
     }
 
     /// Why ``enrollment`` is nil.

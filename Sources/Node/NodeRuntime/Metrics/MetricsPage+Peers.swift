@@ -15,8 +15,9 @@ extension MetricsPage {
             "busbar_peer_connections_former_certificate",
             cluster.links.formerConnections
         )
-        add(cluster.forwarder.statistics, cluster.forwarder.cells)
+        add(cluster.economies.completing(cluster.forwarder.statistics), cluster.forwarder.cells)
         single("busbar_uplinks", cluster.uplinks.nodes.count)
+        add(cluster.economies)
         add(ClusterSigns(of: cluster, waiting: cluster.router.eventsWaitingForOtherCells))
         add(cluster.tunnels)
         let dialled = cluster.dialled
@@ -44,6 +45,24 @@ extension MetricsPage {
         single(
             "busbar_membership_account_lists_missing",
             gossip.driver.missingAccountLists
+        )
+    }
+
+    private mutating func add(_ economies: UplinkEconomies) {
+        family("busbar_uplink_bytes_total")
+        sample("busbar_uplink_bytes_total", [("direction", "sent")], economies.total(\.sentBytes))
+        sample("busbar_uplink_bytes_total", [("direction", "received")], economies.total(\.receivedBytes))
+        single("busbar_uplink_context_bytes", economies.accepted.contextBytes + economies.dialled.contextBytes)
+    }
+
+    mutating func addBytes(of links: [PeerLinks]) {
+        let counts = links.map(\.socketBytes)
+        family("busbar_peer_link_bytes_total")
+        sample("busbar_peer_link_bytes_total", [("direction", "sent")], counts.reduce(UInt64(0)) { $0 + $1.sent })
+        sample(
+            "busbar_peer_link_bytes_total",
+            [("direction", "received")],
+            counts.reduce(UInt64(0)) { $0 + $1.received }
         )
     }
 

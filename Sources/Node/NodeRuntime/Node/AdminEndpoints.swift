@@ -154,7 +154,9 @@ final class AdminEndpoints: HTTPRequestHandler {
 
     private func otherMetrics() -> MetricsPage {
         var page = MetricsPage()
-        page.add(router.statistics, active: router.activeDeliveries)
+        var statistics = router.statistics
+        statistics.peers.compressedFrames += cluster?.economies.receivedRequests ?? 0
+        page.add(statistics, active: router.activeDeliveries)
         page.add(store.statistics)
         page.add(store.integrity.status)
         page.add(router.queues.statistics)
