@@ -183,7 +183,7 @@ let modules: [Target] = [
     library(.apis, "SchedulerAPI", ["AWSWire", "Router"]),
     library(.apis, "ServiceHosting", ["AWSWire", "Polling", "Sessions"]),
     library(.apis, "SourcesAPI", ["ServiceHosting", "WebhookSources"]),
-    library(.adapters, "Compression", ["CZlib", "CZstd", "SansIO"]),
+    library(.adapters, "Compression", ["CZlib", "CZstd", "PeerProtocol"]),
     library(
         .adapters,
         "EmbeddedStore",

@@ -66,7 +66,9 @@ import Testing
                 links: NoLinks(),
                 directory: StaticDirectory(),
                 settings: settings,
-                compressor: nil
+                compressor: nil,
+                dialled: UplinkRoutes(),
+                economy: nil
             )
         }
         let function = scene.arn("lambda", "function:f", of: "999999999999")

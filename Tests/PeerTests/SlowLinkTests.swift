@@ -19,6 +19,7 @@ import Testing
     @discardableResult
     private func connect(kilobits: Int, roundTrip: Duration = .milliseconds(100), toEdge: Bool = false) -> SimulatedLine
     {
+        scene.adjust = { $1.terms = UplinkTerms() }
         scene.addCell([centre])
         let shape = SimulatedLine.Shape(kilobitsPerSecond: kilobits, roundTrip: roundTrip)
         let line = scene.world.network.setLine(shape, of: scene.machines[0])

@@ -87,7 +87,8 @@ package final class AssembledNode {
             let annotate = explainer.answerRemoteCells()
             let receiver = PeerReceiver(router: router, settings: settings, migration: moves, annotateVerdict: annotate)
             receiver.compressor = forwarder.compressor
-            let uplinks = UplinkRegistry(trustDomain: settings.trustDomain, clock: router.clock)
+            let session = UplinkSession.Settings(economy: environment.network?.economy)
+            let uplinks = UplinkRegistry(trustDomain: settings.trustDomain, clock: router.clock, settings: session)
             uplinks.handler = receiver
             uplinks.accounts = { [catalog = router.catalog] in catalog.state.accounts.sorted() }
             forwarder.uplinks = uplinks
@@ -143,7 +144,8 @@ package final class AssembledNode {
                 links: network.links,
                 clock: clock,
                 seed: seeds.next(),
-                settings: network.settings
+                settings: network.settings,
+                dialled: network.dialled
             )
             forwarder.compressor = network.compressor
             return forwarder

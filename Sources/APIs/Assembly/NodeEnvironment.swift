@@ -46,13 +46,20 @@ package struct PeerNetwork {
     let settings: ForwarderSettings
     /// Compresses frames, and accepts compressed ones; nil disables both.
     let compressor: (any CompressionPort)?
+    /// On an edge, the cells that it dials.
+    let dialled: UplinkRoutes
+    /// For the uplinks that end here; nil for a node that knows no short form.
+    let economy: UplinkEconomy?
 
     package init(
         links: any PeerLinkPort,
         directory: any RouteDirectory,
         settings: ForwarderSettings,
-        compressor: (any CompressionPort)?
+        compressor: (any CompressionPort)?,
+        dialled: UplinkRoutes,
+        economy: UplinkEconomy?
     ) {
+        (self.dialled, self.economy) = (dialled, economy)
         (self.links, self.directory, self.settings, self.compressor) = (links, directory, settings, compressor)
     }
 }

@@ -39,7 +39,8 @@ package final class ClusterNode {
     /// Further handlers for the requests of other nodes, by path.
     package var routes: [String: (HTTPRequest, any HTTPReply) -> Void] = [:]
     /// The follower's requests stay open, so they have links that can close without waiting for them.
-    private let rosterLinks: PeerLinks
+    package let rosterLinks: PeerLinks
+    package let economies: UplinkEconomies
     /// The part of the node in gossip; nil until the socket is open, and without gossip.
     package private(set) var gossip: GossipNode?
 
@@ -77,7 +78,7 @@ package final class ClusterNode {
         log: Logger
     ) throws {
         (configuration, certificates, identity) = (ports.configuration, ports.certificates, ports.identity)
-        (links, rosterLinks) = (ports.links, ports.rosterLinks)
+        (links, rosterLinks, economies) = (ports.links, ports.rosterLinks, ports.economies)
         (cells, dialledAccounts, learned) = (ports.configured, ports.dialled, ports.learned)
         (forwarder, receiver, uplinks) = (peers.forwarder, peers.receiver, peers.uplinks)
         (self.router, self.cache, self.clock, self.log) = (router, cache, clock, log)
@@ -127,6 +128,7 @@ package final class ClusterNode {
             clock: router.clock,
             seed: random.next(),
             handler: receiver,
+            settings: UplinkSession.Settings(economy: economies.dialled),
             routes: dialledAccounts,
             accounts: { [router] in router.catalog.state.accounts.sorted() }
         )
@@ -135,6 +137,7 @@ package final class ClusterNode {
             log.notice("a dialled cell hosts accounts", metadata: ["newAccounts": "\(Self.some(accounts))"])
         }
         keeper.onChange = { [weak self, log] change in
+            self?.restFollower()
             switch change {
             case .up(let address):
                 // The uplink is up again, and so are all cells that are reached through it.

@@ -17,6 +17,7 @@ package struct ClusterPorts {
     let tls: TLSContext
     let links: PeerLinks
     let rosterLinks: PeerLinks
+    let economies: UplinkEconomies
     let configured: StaticDirectory
     let dialled: UplinkRoutes = UplinkRoutes()
     let learned: GossipDirectory = GossipDirectory()
@@ -25,7 +26,8 @@ package struct ClusterPorts {
         _ configuration: NodeConfiguration.Cluster,
         proxy: ProxySettings,
         certificates: CertificateStore,
-        eventLoop: any EventLoop
+        eventLoop: any EventLoop,
+        clock: any ClockPort
     ) throws {
         guard let uri = certificates.ownChain.first?.identity.uris.first, let identity = NodeIdentity(uri: uri) else {
             throw StartFailure(description: "the certificate of peers names no node")
@@ -40,14 +42,21 @@ package struct ClusterPorts {
         // Core cells dial each other and gossip over UDP, so they need direct routes anyway.
         let selector = configuration.role == .edge ? proxy.forConfiguredServers : nil
         var random = SystemRandomNumberGenerator()
-        links = PeerLinks(eventLoop: eventLoop, tls: tls, seed: random.next(), proxy: selector)
-        rosterLinks = PeerLinks(
+        links = PeerLinks(
             eventLoop: eventLoop,
             tls: tls,
-            settings: .rosters,
+            settings: configuration.linkSettings,
             seed: random.next(),
             proxy: selector
         )
+        rosterLinks = PeerLinks(
+            eventLoop: eventLoop,
+            tls: tls,
+            settings: configuration.rosterLinkSettings,
+            seed: random.next(),
+            proxy: selector
+        )
+        economies = UplinkEconomies(configuration, clock: clock)
         configured = StaticDirectory(configuration.routes)
     }
 
@@ -56,7 +65,9 @@ package struct ClusterPorts {
             links: links,
             directory: LayeredDirectory([configured, dialled, learned]),
             settings: configuration.forwarderSettings,
-            compressor: ZlibCompressor()
+            compressor: ZlibCompressor(),
+            dialled: dialled,
+            economy: economies.accepted
         )
     }
 }

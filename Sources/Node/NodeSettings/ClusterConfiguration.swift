@@ -124,6 +124,10 @@ extension NodeConfiguration {
         package var registrar: Registrar?
         /// How long events from and for this edge wait; nil leaves that to `peers` of each sender.
         package var retentionHours: Int?
+        /// Whether the edge saves idle traffic, and notices a lost link later in return.
+        package var isMetered: Bool = false
+        /// The average rate of each direction; nil for no limit.
+        package var bytesPerSecond: Int?
         /// Settings that override those of `peers`.
         package var queues = PeerQueues()
     }

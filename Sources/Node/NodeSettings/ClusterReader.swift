@@ -327,6 +327,8 @@ enum UplinkReader {
         var uplink = NodeConfiguration.Uplink(seeds: seeds)
         uplink.queues = queues(reader)
         uplink.retentionHours = reader.integer("retentionHours", in: 1...8_760)
+        uplink.isMetered = reader.bool("metered") ?? false
+        uplink.bytesPerSecond = reader.integer("bytesPerSecond", in: 100...1_000_000_000)
         uplink.registrar = reader.nested("enrolledBy").flatMap(EnrollmentReader.registrar)
         reader.finish()
         return seeds.isEmpty ? nil : uplink

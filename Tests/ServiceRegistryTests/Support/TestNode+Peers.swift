@@ -17,7 +17,9 @@ extension TestNode: IdentityKeeper {
             links: Links(self),
             directory: StaticDirectory(),
             settings: settings,
-            compressor: nil
+            compressor: nil,
+            dialled: UplinkRoutes(),
+            economy: nil
         )
         environment.identities = self
         environment.cells = { cell in

@@ -52,6 +52,9 @@ extension PeerForwarder {
         while lane.large.queue.count > 0, lane.large.sender.hasRoom,
             lane.large.inFlight < settings.batches.maximumInFlight
         {
+            if pacer(of: lane)?.holds(lane.large.sender, resume: { [weak self] in self?.pumpLarge(lane) }) == true {
+                return
+            }
             let items = dropLate(lane.large.queue.take(), lane)
             guard !items.isEmpty else { continue }
             lane.large.inFlight += 1
@@ -66,12 +69,13 @@ extension PeerForwarder {
         to destination: Destination,
         completion: @escaping PartSender.Completion
     ) {
-        let transmit: PartSender.Transmit = { [links, timeout = settings.timeout] body, isPart, completion in
+        let transmit: PartSender.Transmit = { [links, dialled, timeout = settings.timeout] body, isPart, completion in
             switch destination {
             case .uplink(let session):
                 session.ask(body, kind: isPart ? .inquiry : .question, timeout: timeout, completion: completion)
             case .node(let node):
                 let path = isPart ? PeerPath.explain : PeerPath.events
+                dialled.keeper?.economy?.pacer?.charge(body.count)
                 links.exchange(body, path: path, with: node.address, timeout: timeout, completion: completion)
             }
         }

@@ -89,6 +89,7 @@ extension PeerForwarder {
         if lane.nodes.isEmpty, let session = tunnels?.session(with: lane.cell) {
             return request.failed.contains(session.peer) ? nil : .uplink(session)
         }
+        if let session = dialledSession(for: request) { return .uplink(session) }
         if let leader = lane.failover.cell?.leader, !request.failed.contains(leader.identity) { return .node(leader) }
         return choose(from: lane.candidates, for: request).map(Destination.node)
     }
@@ -116,7 +117,8 @@ extension PeerForwarder {
     private func send(_ request: PeerRequest, _ destination: Destination) {
         var request = request
         guard !request.items.isEmpty else { return }
-        let body = encode(&request, destination.peer)
+        let session: UplinkSession? = if case .uplink(let session) = destination { session } else { nil }
+        let body = encode(&request, destination.peer, over: session)
         transmit(body, of: request, to: destination, completion: completion(of: request))
     }
 
@@ -132,14 +134,16 @@ extension PeerForwarder {
         }
     }
 
-    private func encode(_ request: inout PeerRequest, _ node: NodeIdentity) -> [UInt8] {
+    private func encode(_ request: inout PeerRequest, _ node: NodeIdentity, over session: UplinkSession? = nil)
+        -> [UInt8]
+    {
         request.node = node
         table.began(node)
         request.version = table.version(node) ?? settings.versions.newest
         var body = frame(of: request)
         request.bytes = body.count
         request.isCompressed = false
-        if isCompressing(request.lane), let compressor, table.takesCompressed(node),
+        if session?.compacts(body) != true, isCompressing(request.lane), let compressor, table.takesCompressed(node),
             let small = ForwardFrame.compressed(body, by: compressor)
         {
             statistics.compressedRequests += 1
@@ -181,7 +185,7 @@ extension PeerForwarder {
         switch settings.compression {
         case .never: false
         case .always: compressor != nil
-        case .auto: compressor != nil && lane.gauge.isSlow(at: clock.now)
+        case .auto: compressor != nil && (lane.gauge.isSlow(at: clock.now) || crossesEdgeLink(lane))
         }
     }
 
@@ -300,6 +304,7 @@ extension PeerForwarder {
         let time = clock.now - request.batch.began
         if !request.batch.isLarge { request.lane.latestResponse = (time, clock.now) }
         if time > settings.timeout { request.lane.gauge.timedOut(at: clock.now) }
+        if let node = request.node { dialled.keeper?.dialSoon(node) }
         let moreWaits = request.lane.waitingItems > 0
         request.lane.gauge.answered(request.bytes, moreWaits: moreWaits, at: clock.now)
     }

@@ -1,5 +1,5 @@
-import Enrollment
 import Cluster
+import Enrollment
 import EventModel
 import SansIO
 

@@ -84,6 +84,7 @@ extension FleetNode {
     private var hasRevocations: Bool { relay.set.lists.contains { !$0.keys.isEmpty } }
 
     func addMetrics(to page: inout MetricsPage) {
+        page.addBytes(of: [cluster.links, cluster.rosterLinks, links])
         page.single("busbar_edge_revocations", relay.set.lists.reduce(0) { $0 + $1.keys.count - $1.names.count })
         page.single("busbar_edge_revocations_lagging_cells", hasRevocations ? spreader.lagging.count : 0)
         page.single("busbar_edges_cloned", cluster.uplinks.clones.count)

@@ -64,7 +64,8 @@ package struct EdgeSigner: Sendable {
     func uri(of name: String) -> String { authority.identity(of: name)?.uri ?? "" }
 
     /// The record of a new edge, with its first certificate. That begins after `cutoff`, the last ``NameRevocation`` of the name.
-    package func enroll(_ edge: EdgeInvitation, _ request: SigningRequest, now: Timestamp, cutoff: Timestamp? = nil) throws
+    package func enroll(_ edge: EdgeInvitation, _ request: SigningRequest, now: Timestamp, cutoff: Timestamp? = nil)
+        throws
         -> EdgeRecord
     {
         let key = EdgeSerial.keyID(request.publicKeyDER)

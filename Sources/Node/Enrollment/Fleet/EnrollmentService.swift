@@ -158,16 +158,26 @@ package final class EnrollmentService {
         }
     }
 
-    /// Notes the trust that an edge reports, and returns whether it should send an ``EnrollmentRequest``.
-    func take(_ report: EdgeReport, from node: NodeIdentity) -> Bool {
-        guard var record = registry.records[node.node], record.uri == node.uri, record.revoked == nil,
+    /// The record of an edge that reports its latest certificate and the present trust.
+    private func upToDate(_ node: NodeIdentity, _ report: EdgeReport) -> (EdgeRecord, EdgeSigner)? {
+        guard let record = registry.records[node.node], record.uri == node.uri, record.revoked == nil,
             case .success(let signer) = signer, record.fingerprint == report.certificate, signer.trust == report.trust
-        else { return true }
-        if record.anchors != signer.anchors, record.authority == signer.authority.fingerprint {
-            record.anchors = signer.anchors
-            save([(node.node, record)])
-        }
-        return signer.needsCertificate(record, now: now)
+        else { return nil }
+        return (record, signer)
+    }
+
+    /// Notes the trust that an edge reports.
+    func take(_ report: EdgeReport, from node: NodeIdentity) {
+        guard case (var record, let signer)? = upToDate(node, report), record.anchors != signer.anchors,
+            record.authority == signer.authority.fingerprint
+        else { return }
+        record.anchors = signer.anchors
+        save([(node.node, record)])
+    }
+
+    /// Whether an edge should send an ``EnrollmentRequest``.
+    func hasCredentials(for node: NodeIdentity, _ report: EdgeReport) -> Bool {
+        upToDate(node, report).map { $1.needsCertificate($0, now: now) } ?? true
     }
 
     /// Whether this cell hosts an account, or another one that is not among its edges.

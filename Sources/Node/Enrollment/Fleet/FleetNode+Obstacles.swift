@@ -1,9 +1,9 @@
-import NodeCluster
 import Cluster
 import EventModel
 import Explain
 import Logging
 import Membership
+import NodeCluster
 import NodeSettings
 import Router
 import SansIO

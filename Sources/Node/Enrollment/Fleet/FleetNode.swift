@@ -29,10 +29,11 @@ package final class FleetNode {
 
     private let store: any StorePort
     /// Failed attempts on these links do not delay the reconnects for events.
-    private let links: PeerLinks
+    package let links: PeerLinks
     /// For ``RootRecovery``.
     private let unverified: PeerLinks?
     private var cloned: Set<NodeIdentity> = []
+    private let prompter: ReportPrompter
     private var timer: TimerToken?
 
     private static let longestInterval: Duration = .seconds(30)
@@ -58,6 +59,7 @@ package final class FleetNode {
         (self.cluster, self.store, self.side, self.links) = (cluster, store, side, links)
         relay = RevocationRelay(certificates: cluster.certificates, store: store, side: side, log: cluster.log)
         spreader = RevocationSpreader(cluster, relay, links: links)
+        prompter = ReportPrompter(cluster.uplinks)
         var renewal: CertificateRenewal?
         if let registrar = uplink?.registrar {
             let unverified = try PeerLinks.unverified(eventLoop: eventLoop, settings: .rosters, proxy: selector)
@@ -70,6 +72,7 @@ package final class FleetNode {
         relay.onChange = { [weak self] in
             self?.cluster.certificatesReloaded()
             self?.spreader.spread()
+            self?.prompter.prompt()
         }
         cluster.routes[RevocationRelay.path] = relay.answer
         cluster.routes[EdgeReport.path] = { [weak self] in self?.takeReport($0, $1) }
@@ -131,7 +134,9 @@ package final class FleetNode {
     private func tick() {
         schedule(after: min(cluster.configuration.peers.reloadInterval, Self.longestInterval))
         reporter?.tick()
-        spreader.tick()
+        // Each comparison without a change would cost a metered edge a TLS handshake.
+        if cluster.configuration.isMetered { spreader.spread() } else { spreader.tick() }
+        prompter.prompt()
         // A failed write is repeated here, and the doctor reports it meanwhile.
         if relay.isUnsaved || relay.hasNewRoots { relay.update({ _ in }, completion: { _ in }) }
         enrollment?.refresh()
@@ -158,11 +163,18 @@ package final class FleetNode {
         }
         let accounts = cluster.uplinks.accounts(of: node) ?? []
         cluster.router.context.edgeRetentions.note(hours: report.retentionHours, of: accounts)
+        enrollment?.take(report, from: node)
+        let response = prompter.respond(to: node) { [unowned self] in self.response(to: report, of: node) }
+        reply.send(HTTPResponse(status: 200, body: response.jsonBytes))
+    }
+
+    /// It has no side effects, because the ``ReportPrompter`` repeats it.
+    private func response(to report: EdgeReport, of node: NodeIdentity) -> EdgeReport.Response {
         // Without enrollment, the request of an enrolled edge fails, so that it can tell its operator why.
-        let hasCredentials = enrollment?.take(report, from: node) ?? (cluster.configuration.enrollment == nil)
+        let hasCredentials = enrollment?.hasCredentials(for: node, report) ?? (cluster.configuration.enrollment == nil)
         var response = EdgeReport.Response(revocations: relay.set.digests, hasCredentials: hasCredentials)
         if cloned.contains(node) { response.isCloned = true }
-        reply.send(HTTPResponse(status: 200, body: response.jsonBytes))
+        return response
     }
 
     /// Why ``enrollment`` is nil.

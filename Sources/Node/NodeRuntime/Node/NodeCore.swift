@@ -97,7 +97,8 @@ package final class NodeCore {
                 cluster,
                 proxy: configuration.proxy,
                 certificates: certificates,
-                eventLoop: eventLoop
+                eventLoop: eventLoop,
+                clock: clock
             )
         }
         environment = SystemEnvironment(

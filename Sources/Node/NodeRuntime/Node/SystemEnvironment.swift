@@ -1,10 +1,10 @@
-import Enrollment
 import AccountMigration
 import AdminAPI
 import Assembly
 import Cluster
 import Compression
 import EmbeddedStore
+import Enrollment
 import EventModel
 import Functions
 import Glibc

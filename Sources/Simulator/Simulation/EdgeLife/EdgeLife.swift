@@ -1,6 +1,7 @@
 import Cluster
 import EventModel
 import Membership
+import PeerProtocol
 import Queues
 import Router
 import SansIO
@@ -77,6 +78,7 @@ public final class EdgeLife {
             plan.router.peers?.isEdge = true
             plan.router.peers?.retention = .seconds(Self.retentionHours * 3_600)
         }
+        plan.terms = UplinkTerms()
         return ForwardingNode(machine, plan, directory: directory)
     }
 

@@ -35,6 +35,8 @@ public final class ForwardingNode: SimulatedNode {
         public var relay: RelaySettings = RelaySettings()
         /// The regions for which requests may be signed; empty for any.
         public var regions: [String] = []
+        /// What it offers on uplinks; nil for a release without their short form.
+        public var terms: UplinkTerms?
         /// Replaces ports of the node.
         package var prepare: (inout MemoryEnvironment) -> Void = { _ in }
 
@@ -75,12 +77,17 @@ public final class ForwardingNode: SimulatedNode {
         member = plan.uplinks.isEmpty ? plan.gossip.map { CellMember(machine, $0, hosting: plan.accounts) } : nil
         let routes = UplinkRoutes()
         let isTold = plan.tellsAccounts && !plan.uplinks.isEmpty
+        let economy = { (terms: UplinkTerms?) in
+            terms.map { UplinkEconomy(terms: $0, compressor: CopyingCompressor(), compresses: true, clock: machine) }
+        }
         var environment = MemoryEnvironment(clock: machine, store: machine.store, seed: machine.generator.next())
         environment.network = PeerNetwork(
             links: machine.links,
             directory: isTold ? routes : member?.driver ?? directory,
             settings: plan.forwarder,
-            compressor: plan.compressor
+            compressor: plan.compressor,
+            dialled: plan.terms == nil ? UplinkRoutes() : routes,
+            economy: economy(plan.terms.map { _ in UplinkTerms() })
         )
         plan.prepare(&environment)
         var settings = AssemblySettings()
@@ -109,6 +116,7 @@ public final class ForwardingNode: SimulatedNode {
             clock: router.clock,
             seed: machine.generator.next(),
             handler: receiver,
+            settings: UplinkSession.Settings(economy: economy(plan.terms)),
             routes: routes,
             accounts: { [weak router] in router?.catalog.state.accounts.sorted() ?? [] }
         )
@@ -189,5 +197,19 @@ public final class ForwardingNode: SimulatedNode {
         member?.certificatesChanged()
         claim?.crypto.reload()
         claim?.claimant.certificateRenewed()
+    }
+}
+
+/// Stands in for zstd, so that the short form of uplinks runs.
+private final class CopyingCompressor: PrefixCompressionPort {
+    func compress(_ bytes: [UInt8], after prefix: [UInt8]) -> [UInt8]? { bytes + Self.mark(of: prefix) }
+
+    func expand(_ bytes: ArraySlice<UInt8>, count: Int, after prefix: [UInt8]) -> [UInt8]? {
+        bytes.dropFirst(count).elementsEqual(Self.mark(of: prefix)) ? Array(bytes.prefix(count)) : nil
+    }
+
+    /// Makes the expansion fail if the two sides have different prefixes.
+    private static func mark(of prefix: [UInt8]) -> [UInt8] {
+        [UInt8(truncatingIfNeeded: prefix.count)] + prefix.suffix(2)
     }
 }

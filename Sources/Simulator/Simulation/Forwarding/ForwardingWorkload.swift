@@ -174,6 +174,8 @@ extension ForwardingWorkload {
         settings.gossip = gossip.map { authority, ring in
             GossipPlan(authority: authority, ring: ring, seeds: (0..<Self.seedCount).map(Self.endpoint))
         }
+        // Cell 1 is of a release without the short form.
+        settings.terms = site.cell == 1 ? nil : UplinkTerms()
         settings.prepare = { [unowned self] in $0.onNotice = { [unowned self] in heard($0, from: index) } }
         let node = ForwardingNode(machine, settings, directory: directory)
         node.onFailedStart = { [unowned self, unowned machine] in

@@ -145,6 +145,7 @@ public final class SlowLinkRun {
         machines.append(machine)
         var plan = ForwardingNode.Plan(hosting: [account], trustDomain: domain)
         (plan.tunnels, plan.tellsAccounts, plan.relay.isEnabled) = (authority, true, cell == 0)
+        plan.terms = UplinkTerms(isMetered: cell > 0 && generator.chance(0.5))
         if cell > 0 {
             plan.uplinks = [PeerAddress(endpoint: machines[0].endpoint, uri: Self.uri(0))]
             lines.append(world.network.setLine(drawLine(), of: machine))

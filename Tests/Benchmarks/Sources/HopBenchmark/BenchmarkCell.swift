@@ -45,7 +45,9 @@ enum BenchmarkCell {
             links: PeerLinks(eventLoop: eventLoop, tls: tls, seed: 1),
             directory: StaticDirectory(routes),
             settings: ForwarderSettings(trustDomain: trustDomain),
-            compressor: nil
+            compressor: nil,
+            dialled: UplinkRoutes(),
+            economy: nil
         )
         var settings = AssemblySettings()
         settings.router.peers = PeerSettings(trustDomain: trustDomain)
