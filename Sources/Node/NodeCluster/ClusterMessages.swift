@@ -28,7 +28,7 @@ package struct ClusterView: AdminView {
         var accounts: [String]
         package var accountCount: Int
         package var silentSeconds: Int?
-        var trouble: String?
+        package var trouble: String?
     }
 
     /// A source of datagrams under a key that the ring does not have.
@@ -40,10 +40,10 @@ package struct ClusterView: AdminView {
     }
 
     package struct Link: JSONFields {
-        var cell: String
+        package var cell: String
         var waiting, requests, allowedRequests: Int
         var hasUplink, isCompressing: Bool
-        var trouble, slowness: String?
+        package var trouble, slowness: String?
     }
 
     package struct Remote: JSONFields {

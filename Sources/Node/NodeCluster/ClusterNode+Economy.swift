@@ -42,7 +42,7 @@ package struct UplinkEconomies {
 }
 
 extension NodeConfiguration.Cluster {
-    var isMetered: Bool { uplink?.isMetered == true }
+    package var isMetered: Bool { uplink?.isMetered == true }
 
     var linkSettings: PeerLinkSettings {
         var settings = PeerLinkSettings()
@@ -61,7 +61,7 @@ extension NodeConfiguration.Cluster {
 
 extension ClusterNode {
     /// Lets a metered edge stop watching the members of the cells to which it has an uplink.
-    func restFollower() {
+    package func restFollower() {
         guard configuration.isMetered else { return }
         follower.rest(Set(dialled.filter(\.isUp).compactMap(\.peer).map { CellIdentity(of: $0) }))
     }

@@ -58,7 +58,7 @@ package final class ClusterNode {
     package private(set) var configuredCells: [NodeConfiguration.Cell]
     /// The accounts of the cells that this node dials, if it is an edge.
     package let dialledAccounts: UplinkRoutes
-    private(set) var keeper: UplinkKeeper?
+    package private(set) var keeper: UplinkKeeper?
     private(set) var uplinkSeeds: [NodeEndpoint]
     /// The claim that this node announces in gossip if it is an edge.
     private var claim: EdgeClaim?

@@ -21,7 +21,7 @@ package final class GossipNode {
     }
 
     package let driver: MembershipDriver
-    let credentials: NodeCredentials
+    package let credentials: NodeCredentials
     package let sealer: GossipSealer
     package let socket: UDPPort
     package let recent: ClusterLog

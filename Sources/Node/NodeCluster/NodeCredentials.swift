@@ -10,7 +10,7 @@ import Transport
 ///
 /// A chain from another node is verified once and stored by fingerprint, and verified again after each reload of certificates.
 /// Belongs to the shard of the node.
-final class NodeCredentials: MembershipCrypto {
+package final class NodeCredentials: MembershipCrypto {
     struct Failure: Error, CustomStringConvertible {
         let description: String
     }
@@ -91,11 +91,11 @@ final class NodeCredentials: MembershipCrypto {
     /// The content of the node's own certificate.
     var ownFacts: CertificateFacts? { certificate(own.fingerprint) }
 
-    var ownCertificate: CertificateFingerprint { own.fingerprint }
+    package var ownCertificate: CertificateFingerprint { own.fingerprint }
 
-    var sealOverheadBytes: Int { GossipSealer.overheadBytes }
+    package var sealOverheadBytes: Int { GossipSealer.overheadBytes }
 
-    func digest(_ bytes: ArraySlice<UInt8>) -> Digest128 { Self.digest(bytes) }
+    package func digest(_ bytes: ArraySlice<UInt8>) -> Digest128 { Self.digest(bytes) }
 
     private static func digest(_ bytes: some Sequence<UInt8>) -> Digest128 {
         let digest = OpenSSLDigest.sha256(Array(bytes))
@@ -107,12 +107,12 @@ final class NodeCredentials: MembershipCrypto {
         CertificateFingerprint(digest(chain.first?.der ?? []))
     }
 
-    func sign(_ message: ArraySlice<UInt8>, as certificate: CertificateFingerprint) -> [UInt8]? {
+    package func sign(_ message: ArraySlice<UInt8>, as certificate: CertificateFingerprint) -> [UInt8]? {
         guard let holder = ([own] + former).first(where: { $0.fingerprint == certificate }) else { return nil }
         return try? holder.signer.sign(message)
     }
 
-    func verify(
+    package func verify(
         _ signature: ArraySlice<UInt8>,
         of message: ArraySlice<UInt8>,
         by certificate: CertificateFingerprint
@@ -120,7 +120,7 @@ final class NodeCredentials: MembershipCrypto {
         known[certificate]?.chain.first?.verifies(signature, of: message) ?? false
     }
 
-    func certificate(_ fingerprint: CertificateFingerprint) -> CertificateFacts? {
+    package func certificate(_ fingerprint: CertificateFingerprint) -> CertificateFacts? {
         guard var entry = known[fingerprint] else { return nil }
         if entry.generation != generation {
             entry.facts.standing = standing(of: entry.chain)
@@ -130,7 +130,7 @@ final class NodeCredentials: MembershipCrypto {
         return entry.facts
     }
 
-    func learn(_ chain: ArraySlice<UInt8>) -> CertificateFacts? {
+    package func learn(_ chain: ArraySlice<UInt8>) -> CertificateFacts? {
         guard let certificates = ChainBytes.decode(chain) else { return nil }
         if let known = certificate(Self.fingerprint(certificates)) {
             return known.standing == .trusted ? known : nil
@@ -139,21 +139,21 @@ final class NodeCredentials: MembershipCrypto {
         return keep(certificates)
     }
 
-    func chain(of fingerprint: CertificateFingerprint) -> [UInt8]? {
+    package func chain(of fingerprint: CertificateFingerprint) -> [UInt8]? {
         known[fingerprint].map { ChainBytes.encode($0.chain) }
     }
 
-    func forget(_ fingerprint: CertificateFingerprint) {
+    package func forget(_ fingerprint: CertificateFingerprint) {
         guard fingerprint != own.fingerprint else { return }
         former.removeAll { $0.fingerprint == fingerprint }
         known[fingerprint] = nil
     }
 
-    func seal(_ message: inout [UInt8]) { sealer?.seal(&message) }
+    package func seal(_ message: inout [UInt8]) { sealer?.seal(&message) }
 
-    func open(_ datagram: inout [UInt8]) -> Bool { sealer?.open(&datagram) ?? false }
+    package func open(_ datagram: inout [UInt8]) -> Bool { sealer?.open(&datagram) ?? false }
 
-    func unknownKey(of datagram: [UInt8]) -> UInt32? { sealer?.unknownKey(of: datagram) }
+    package func unknownKey(of datagram: [UInt8]) -> UInt32? { sealer?.unknownKey(of: datagram) }
 
     /// Stores a chain; nil if its leaf certificate is not that of a node of the trust domain.
     private func keep(_ chain: [X509Certificate]) -> CertificateFacts? {

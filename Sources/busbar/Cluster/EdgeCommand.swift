@@ -1,3 +1,4 @@
+import Enrollment
 import AdminAPI
 import ArgumentParser
 import EventModel

@@ -62,7 +62,7 @@ package struct RemoteChecks {
     }
 
     /// Judges the test connections that have neither succeeded nor failed after a time.
-    static func check(unfinished peers: [PeerAddress], after time: Duration) -> [Finding] {
+    package static func check(unfinished peers: [PeerAddress], after time: Duration) -> [Finding] {
         peers.map { peer in
             let subject = peer.uri.flatMap { NodeIdentity(uri: $0) }.map(name) ?? peer.endpoint.description
             let problem = "the link is slow: a test request to \(peer.endpoint) is still on its way after \(time)"

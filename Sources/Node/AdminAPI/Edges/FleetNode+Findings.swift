@@ -1,3 +1,4 @@
+import Membership
 import Cluster
 import Enrollment
 import EventModel

@@ -15,7 +15,7 @@ package final class EdgeReporter {
     /// Nil for an edge with a certificate from an outside CA.
     package let renewal: CertificateRenewal?
     /// Whether a cell that this edge is connected to has seen a clone of it.
-    var isCloned: Bool { leaders.keys.contains(where: cellsWithClones.contains) }
+    package var isCloned: Bool { leaders.keys.contains(where: cellsWithClones.contains) }
 
     private let cluster: ClusterNode
     private let relay: RevocationRelay

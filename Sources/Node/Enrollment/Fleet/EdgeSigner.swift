@@ -61,7 +61,7 @@ package struct EdgeSigner: Sendable {
         NameRevocation(uri: uri(of: name), cutoff: now + (.zero - backdating))
     }
 
-    func uri(of name: String) -> String { authority.identity(of: name)?.uri ?? "" }
+    package func uri(of name: String) -> String { authority.identity(of: name)?.uri ?? "" }
 
     /// The record of a new edge, with its first certificate. That begins after `cutoff`, the last ``NameRevocation`` of the name.
     package func enroll(_ edge: EdgeInvitation, _ request: SigningRequest, now: Timestamp, cutoff: Timestamp? = nil)

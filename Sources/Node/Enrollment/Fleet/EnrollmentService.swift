@@ -65,7 +65,7 @@ package final class EnrollmentService {
     }
 
     /// Reads the CA again, and takes the node's present roots and lists.
-    func loadSigner(completion: @escaping () -> Void) {
+    package func loadSigner(completion: @escaping () -> Void) {
         let (settings, peers, domain) = (settings, cluster.certificates, cluster.configuration.trustDomain)
         side.run {
             Result {
@@ -85,11 +85,11 @@ package final class EnrollmentService {
 
     /// Whether a list from before a restore has come back. Until ``refresh(revoking:completion:)`` signs the union, each node
     /// enforces only one of them.
-    var hasDivergedLists: Bool { ownLists.count > 1 }
+    package var hasDivergedLists: Bool { ownLists.count > 1 }
 
     private func isListed(_ key: String) -> Bool { ownLists.contains { $0.keys.contains(key) } }
 
-    func cutoff(of uri: String) -> Timestamp? { ownLists.compactMap { $0.names.cutoff(for: uri) }.max() }
+    package func cutoff(of uri: String) -> Timestamp? { ownLists.compactMap { $0.names.cutoff(for: uri) }.max() }
 
     private func serials(of record: EdgeRecord) -> [EdgeSerial] {
         isListed(record.key)

@@ -42,7 +42,7 @@ package final class RevocationSpreader {
     }
 
     /// The cells whose nodes have all left gossip. They may start again.
-    var stopped: [CellIdentity] {
+    package var stopped: [CellIdentity] {
         let left = (cluster.gossip?.driver.members ?? []).filter { $0.description.role != .edge && $0.state == .left }
         return Set(left.map { CellIdentity(of: $0.identity) }).subtracting(cells.keys)
             .subtracting([CellIdentity(of: cluster.identity)]).sorted()
@@ -53,7 +53,7 @@ package final class RevocationSpreader {
         spread(alsoToAny: !relay.set.lists.isEmpty || ticks % Self.ticksWithoutLists == 0)
     }
 
-    func spread(alsoToAny: Bool = false) {
+    package func spread(alsoToAny: Bool = false) {
         let (cells, digests) = (cells, relay.set.digests)
         progress = progress.filter { cells[$0.key] != nil }
         // A cell that has agreed may since have been restored, or have a list from a node that cannot dial this one.

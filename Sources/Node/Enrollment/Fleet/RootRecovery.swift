@@ -1,3 +1,4 @@
+import NodeSupport
 import NodeSettings
 import SansIO
 import TLS

@@ -13,7 +13,7 @@ package struct EdgeRevocations: Sendable {
     let serials: Set<EdgeSerial>
     /// Also one for each of `names`.
     package let keys: Set<String>
-    let names: NameRevocation.Index
+    package let names: NameRevocation.Index
 
     static let maximumBytes: Int = 2 << 20
 

@@ -78,7 +78,7 @@ public final class ForwardingNode: SimulatedNode {
         let routes = UplinkRoutes()
         let isTold = plan.tellsAccounts && !plan.uplinks.isEmpty
         let economy = { (terms: UplinkTerms?) in
-            terms.map { UplinkEconomy(terms: $0, compressor: CopyingCompressor(), compresses: true, clock: machine) }
+            terms.map { UplinkEconomy(terms: $0, compressor: NoCompressor(), compresses: true, clock: machine) }
         }
         var environment = MemoryEnvironment(clock: machine, store: machine.store, seed: machine.generator.next())
         environment.network = PeerNetwork(
@@ -200,16 +200,8 @@ public final class ForwardingNode: SimulatedNode {
     }
 }
 
-/// Stands in for zstd, so that the short form of uplinks runs.
-private final class CopyingCompressor: PrefixCompressionPort {
-    func compress(_ bytes: [UInt8], after prefix: [UInt8]) -> [UInt8]? { bytes + Self.mark(of: prefix) }
-
-    func expand(_ bytes: ArraySlice<UInt8>, count: Int, after prefix: [UInt8]) -> [UInt8]? {
-        bytes.dropFirst(count).elementsEqual(Self.mark(of: prefix)) ? Array(bytes.prefix(count)) : nil
-    }
-
-    /// Makes the expansion fail if the two sides have different prefixes.
-    private static func mark(of prefix: [UInt8]) -> [UInt8] {
-        [UInt8(truncatingIfNeeded: prefix.count)] + prefix.suffix(2)
-    }
+/// Stands in for zstd. Uplinks then have their short form, with uncompressed segments.
+private final class NoCompressor: PrefixCompressionPort {
+    func compress(_ bytes: [UInt8], after prefix: [UInt8]) -> [UInt8]? { nil }
+    func expand(_ bytes: ArraySlice<UInt8>, count: Int, after prefix: [UInt8]) -> [UInt8]? { nil }
 }
