@@ -1,6 +1,7 @@
 import Encryption
 import EventModel
 import MemoryPorts
+import Router
 import ServiceKit
 import Simulation
 import StorePorts

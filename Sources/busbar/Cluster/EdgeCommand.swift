@@ -1,6 +1,6 @@
-import Enrollment
 import AdminAPI
 import ArgumentParser
+import Enrollment
 import EventModel
 import NodeSettings
 import NodeSupport

@@ -1,7 +1,7 @@
-import Membership
 import Cluster
 import Enrollment
 import EventModel
+import Membership
 import NodeCluster
 import Router
 

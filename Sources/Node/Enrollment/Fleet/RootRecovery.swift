@@ -1,5 +1,5 @@
-import NodeSupport
 import NodeSettings
+import NodeSupport
 import SansIO
 import TLS
 
