@@ -56,7 +56,9 @@ final class FailoverScene {
                 return reply.send(HTTPResponse(status: 503, body: VerdictFrame(status: .notServing).encoded()))
             }
             guard let frame = try? ForwardFrame(decoding: request.body) else {
-                return reply.send(HTTPResponse(status: 404))
+                // As an earlier release answers a part of a large event.
+                guard request.target == PeerPath.explain else { return reply.send(HTTPResponse(status: 404)) }
+                return reply.send(HTTPResponse(status: 200, body: VerdictFrame(status: .malformed).encoded()))
             }
             let verdicts = VerdictFrame(verdicts: frame.items.map { _ in .accepted })
             reply.send(HTTPResponse(status: 200, body: verdicts.encoded()))

@@ -17,9 +17,13 @@ import Testing
 
     /// Connects an edge, and forwards its events to the centre, or those of the centre to it.
     @discardableResult
-    private func connect(kilobits: Int, roundTrip: Duration = .milliseconds(100), toEdge: Bool = false) -> SimulatedLine
-    {
-        scene.adjust = { $1.terms = UplinkTerms() }
+    private func connect(
+        kilobits: Int,
+        roundTrip: Duration = .milliseconds(100),
+        toEdge: Bool = false,
+        terms: UplinkTerms = UplinkTerms()
+    ) -> SimulatedLine {
+        scene.adjust = { $1.terms = terms }
         scene.addCell([centre])
         let shape = SimulatedLine.Shape(kilobitsPerSecond: kilobits, roundTrip: roundTrip)
         let line = scene.world.network.setLine(shape, of: scene.machines[0])
@@ -119,7 +123,8 @@ import Testing
         #expect(failure?.code == .unsupported, "the other cell has read it")
     }
 
-    @Test func aFullTargetBlocksNoOtherEventsToItsBus() {
+    /// The centre forwards orders to a cell that is absent, and has room for 50 of them. Alarms go to a queue.
+    private func connectWithFullTarget() {
         scene.adjust = { index, plan in if index == 0 { plan.router.peers?.queues.maximumDeliveries = 50 } }
         scene.addCell([centre])
         scene.addCell([edge], uplinkTo: [0])
@@ -137,6 +142,38 @@ import Testing
             }
             scene.run(.milliseconds(50))
         }
+    }
+
+    @Test func eventsForAFullTargetDoNotFillTheLink() {
+        connectWithFullTarget()
+        for number in 0..<300 { put("\(number)", bytes: 1_000, source: "order") }
+        scene.run(.seconds(5))
+        let sent = { scene.cell(1).forwarder.statistics.bytes }
+        let before = sent()
+        scene.run(.seconds(600))
+        #expect(scene.book(edge, on: 1).waiting == 250)
+        #expect(sent() - before < 160_000, "one more attempt of each would take 350 KB")
+        scene.cell(0).router.removeTargets(["t"], rule: "order", on: scene.bus(centre)) { _ in }
+        scene.run(.seconds(360))
+        #expect(scene.book(edge, on: 1).waiting == 0)
+    }
+
+    @Test(arguments: [false, true]) func smallEventsPassALargeOneUnderTheLimitOfALink(toEdge: Bool) throws {
+        connect(kilobits: 10_000, toEdge: toEdge, terms: UplinkTerms(bytesPerSecond: 2_000))
+        let (from, to) = toEdge ? (0, 1) : (1, 0)
+        put("large", bytes: 250_000, on: from)
+        scene.run(.seconds(30))
+        put("small", on: from)
+        scene.run(.seconds(15))
+        #expect(arrived(at: to) == ["small"])
+        let slowness = try #require(scene.cell(from).forwarder.cells.first?.slowness)
+        #expect(slowness.contains("limits it to 2000 bytes a second"), "\(slowness)")
+        scene.run(.seconds(100))
+        #expect(arrived(at: to) == ["large"])
+    }
+
+    @Test func aFullTargetBlocksNoOtherEventsToItsBus() {
+        connectWithFullTarget()
         for number in 0..<300 {
             put("\(number)", source: "order")
             scene.run(.milliseconds(20))

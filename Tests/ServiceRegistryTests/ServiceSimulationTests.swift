@@ -23,8 +23,10 @@ import Testing
         let world: World
         let machine: Machine
         let accounts = (0..<ServiceFixture.all.count).compactMap { AccountID("\(100_000_000_000 + $0)") }
-        var node: ForwardingNode { machine.node as! ForwardingNode }
-        var parts: AssembledNode { node.parts }
+        var parts: AssembledNode {
+            guard let node = machine.node as? ForwardingNode else { preconditionFailure("the machine is down") }
+            return node.parts
+        }
 
         init(seed: UInt64) {
             world = World(seed: seed)
@@ -60,6 +62,16 @@ import Testing
         }
 
         func advance(by duration: Duration) { world.run(for: duration) }
+    }
+
+    @Test func aCrashedNodeIsReleased() {
+        let host = Host(seed: 1)
+        defer { host.world.end() }
+        weak let context = host.router.context
+        host.machine.crash()
+        host.machine.start()
+        host.advance(by: .seconds(120))
+        #expect(context == nil)
     }
 
     @Test(arguments: TestScale.isLong ? Array(UInt64(1)...20) : [1])

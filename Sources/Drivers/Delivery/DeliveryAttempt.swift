@@ -25,6 +25,8 @@ public struct DeliveryAttempt: Sendable, Equatable {
     public var attempts: UInt32
     /// True when the delivery may have succeeded before a restart.
     public var mayRepeat: Bool
+    /// The start of the code and message of the previous failure; empty for a first attempt.
+    package var lastFailure: [UInt8] = []
 }
 
 extension DeliveryAttempt {
@@ -43,6 +45,7 @@ extension DeliveryAttempt {
             attempts: delivery.attempts,
             mayRepeat: true
         )
+        lastFailure = delivery.state
     }
 
     /// The attempt of a delivery that was to be parked and still waits in the intake journal.

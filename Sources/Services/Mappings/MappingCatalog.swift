@@ -21,7 +21,7 @@ package final class MappingCatalog {
         table = ResourceTable(router.resourceStorage, quota: Self.quota)
         table.onChange = { [weak self] in self?.updatePoller($0) }
         router.durableServices.add(table)
-        router.registerResolver { [self] in ResourceKey(mappingARN: $0).map { resolve($0).resource } }
+        router.registerResolver { [weak self] in ResourceKey(mappingARN: $0).flatMap { self?.resolve($0).resource } }
     }
 
     /// Resolves a mapping that may not exist.

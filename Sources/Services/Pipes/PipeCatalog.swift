@@ -28,7 +28,7 @@ package final class PipeCatalog {
         table.onAccountChange = table.onChange
         router.durableServices.add(table)
         router.roleSources.append { [table] in table.keys(of: $0).compactMap { table[$0]?.role } }
-        router.registerResolver { [self] in ResourceKey(pipe: $0).map { resolve($0).resource } }
+        router.registerResolver { [weak self] in ResourceKey(pipe: $0).flatMap { self?.resolve($0).resource } }
     }
 
     /// A pipe as policies see it, whether or not it exists.

@@ -39,7 +39,7 @@ package struct MemoryEnvironment: NodeEnvironment {
 
     package init(clock: any ClockPort, store: any StorePort, seed: UInt64) {
         (self.clock, self.store, self.seed) = (clock, store, seed)
-        (secrets, cipher) = (SeededGenerator(seed: ~seed), MemoryCipher(seed: seed))
+        (secrets, cipher) = (SeededGenerator(seed: seed ^ 1 << 62), MemoryCipher(seed: seed ^ 1 << 61))
     }
 
     package var unfitCause: String? { fitness() }

@@ -10,7 +10,10 @@ import Testing
 /// Sends signed requests to a node.
 struct TestClient {
     let host: any ServiceHost
-    var node: TestNode { host as! TestNode }
+    var node: TestNode {
+        guard let node = host as? TestNode else { preconditionFailure("the host is simulated") }
+        return node
+    }
     let account: AccountID
     var caller: Caller
     private static let targets = [

@@ -3,7 +3,7 @@ import SansIO
 /// Keeps the average rate of a link below a limit. Senders wait before they begin a request, so no deadline runs meanwhile. Each request
 /// is sent whole, and the following ones wait until it is paid for.
 final class LinkPacer {
-    private let bytesPerSecond: Int
+    let bytesPerSecond: Int
     private let clock: any ClockPort
     /// The uptime, in milliseconds, at which the bytes sent so far are paid for.
     private var paidAt: Double = -.infinity
@@ -40,6 +40,17 @@ final class LinkPacer {
         arm()
         return true
     }
+
+    /// Runs `send` now if the limit allows it, and otherwise after those who wait.
+    func inTurn(_ send: @escaping () -> Void) {
+        let ticket = Ticket()
+        if !holds(ticket, resume: { withExtendedLifetime(ticket, send) }) { send() }
+    }
+
+    /// Whether senders wait for the limit.
+    var isLimiting: Bool { !waiting.isEmpty }
+
+    private final class Ticket {}
 
     private func arm() {
         guard !isArmed, !waiting.isEmpty else { return }

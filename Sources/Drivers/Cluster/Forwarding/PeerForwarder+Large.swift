@@ -44,7 +44,15 @@ extension PeerForwarder {
     /// How slow the link to the cell of an account is, in words; nil unless events are waiting for that reason.
     package func slowness(to account: AccountID) -> String? {
         let cell = uplinks?.cell(hosting: account) ?? directory.route(to: account)?.cell ?? tunnels?.cell(of: account)
-        return cell.flatMap { lanes[$0]?.slowness(at: clock.now) }
+        return cell.flatMap { lanes[$0] }.flatMap { slowness(of: $0) }
+    }
+
+    func slowness(of lane: Lane) -> String? {
+        let limit = pacer(of: lane).flatMap {
+            $0.isLimiting ? "the edge's `uplink.bytesPerSecond` limits it to \($0.bytesPerSecond) bytes a second" : nil
+        }
+        let texts = [limit, lane.slowness(at: clock.now)].compactMap(\.self)
+        return texts.isEmpty ? nil : texts.joined(separator: "; ")
     }
 
     /// Starts large events, one in each request.
@@ -52,9 +60,6 @@ extension PeerForwarder {
         while lane.large.queue.count > 0, lane.large.sender.hasRoom,
             lane.large.inFlight < settings.batches.maximumInFlight
         {
-            if pacer(of: lane)?.holds(lane.large.sender, resume: { [weak self] in self?.pumpLarge(lane) }) == true {
-                return
-            }
             let items = dropLate(lane.large.queue.take(), lane)
             guard !items.isEmpty else { continue }
             lane.large.inFlight += 1
@@ -82,6 +87,11 @@ extension PeerForwarder {
         guard request.batch.isLarge, let node = request.node, let event = request.items.first?.entry.id.event else {
             return transmit(body, false, completion)
         }
-        request.lane.large.sender.send(body, of: event, to: node, by: transmit, completion: completion)
+        // Each part waits for the limit of the link, so that small events pass between them.
+        let paced: PartSender.Transmit = { [pacer = pacer(of: request.lane)] body, isPart, completion in
+            guard let pacer else { return transmit(body, isPart, completion) }
+            pacer.inTurn { transmit(body, isPart, completion) }
+        }
+        request.lane.large.sender.send(body, of: event, to: node, by: paced, completion: completion)
     }
 }

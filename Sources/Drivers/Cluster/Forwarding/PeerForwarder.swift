@@ -228,7 +228,7 @@ public final class PeerForwarder {
                 hasUplink: uplinks?.hasSession(of: lane.cell) == true,
                 trouble: lane.trouble,
                 isCompressing: isCompressing(lane),
-                slowness: lane.slowness(at: clock.now)
+                slowness: slowness(of: lane)
             )
         }
     }

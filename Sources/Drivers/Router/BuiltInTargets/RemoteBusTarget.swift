@@ -19,6 +19,7 @@ final class RemoteBusTarget: TargetKind {
     private var context: RouterContext { intake.context }
     private let destination: BusAddress?
     private let arn: String
+    private var resends: ResendBudget = ResendBudget()
 
     init(_ target: RuleTarget, host: any TargetHost, backend intake: BusIntake) {
         self.target = target
@@ -78,8 +79,12 @@ final class RemoteBusTarget: TargetKind {
             }
         }
         let answers = TurnResults(entries.count, context.clock, report)
+        let resent = Set(attempts.indices.lazy.filter { ResendBudget.applies(to: attempts[$0]) })
         forwarder.forward(entries, to: destination.account) { [self, entries, places] place, result in
             let index = places?[place] ?? place
+            if !resent.isEmpty, resent.contains(index), case .success(let verdict) = result {
+                if verdict.isTaken { resends.noteAccepted(entries[place].size) } else { resends.noteRefused() }
+            }
             // Most events are taken, and need no look at their entry.
             if case .success(let verdict) = result, verdict.isTaken {
                 return answers.add(DeliveryResult(index, .delivered))
@@ -99,6 +104,9 @@ final class RemoteBusTarget: TargetKind {
         by path: IntakePath,
         after previous: ForwardEntry?
     ) -> Result<ForwardEntry, DeliveryFailure> {
+        if ResendBudget.applies(to: attempt), !resends.take(attempt.event.count, now: context.clock.now) {
+            return .failure(.fullTarget(retryAfter: .seconds(5)))
+        }
         guard let head = StoredEvent.Head(of: attempt.event) else {
             context.notice(.unreadableEvent(sequence: attempt.ref.event))
             return .failure(.unreadable)

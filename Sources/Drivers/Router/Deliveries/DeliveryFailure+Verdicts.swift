@@ -15,6 +15,19 @@ extension PeerVerdict {
 extension DeliveryFailure {
     static func missing(_ arn: String) -> DeliveryFailure { .permanent("NO_RESOURCE", "\(arn) does not exist.") }
 
+    /// Events for other targets of the bus go on. The ``ResendBudget`` keeps most retries off the link, so they can be frequent.
+    static func fullTarget(retryAfter delay: Duration) -> DeliveryFailure {
+        var failure = DeliveryFailure(
+            code: "THROTTLING",
+            message: PeerVerdict.fullTargetReason,
+            isRetryable: true,
+            retryAfter: delay,
+            retryWithin: .seconds(120)
+        )
+        failure.isOfEvent = true
+        return failure
+    }
+
     /// A forward that got no verdict. All of these failures may be temporary.
     init(_ failure: ForwardFailure) {
         let code =
@@ -43,12 +56,13 @@ extension DeliveryFailure {
         case .denied(let reason): self.init(code: "NO_PERMISSIONS", message: reason, isRetryable: false)
         case .malformed(let reason), .tooLarge(let reason):
             self.init(code: "INVALID_PARAMETER", message: reason, isRetryable: false)
+        case .throttled(let delay, PeerVerdict.fullTargetReason): self = .fullTarget(retryAfter: delay)
         case .throttled(let delay, let reason):
             let text = reason.isEmpty ? "The receiving cell has too much to do." : reason
             self.init(code: "THROTTLING", message: text, isRetryable: true, retryAfter: delay)
             self = waitingForKey()
-            // Events for other targets of the bus must go on. Earlier releases give no reason, and ask for 5 s.
-            isOfEvent = reason == PeerVerdict.fullTargetReason || (reason.isEmpty && delay == .seconds(5))
+            // Earlier releases give no reason for a full target, and ask for 5 s.
+            isOfEvent = reason.isEmpty && delay == .seconds(5)
         case .busPending(let delay):
             // A moved account arrives before its buses. If the bus never follows, the remote cell answers `unknownBus` later.
             self.init(

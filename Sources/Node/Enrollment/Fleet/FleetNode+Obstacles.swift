@@ -46,7 +46,11 @@ extension FleetNode {
             default: continue
             }
         }
-        return nil
+        guard host == nil, let name = records.filter({ $0.value.revoked == nil }).keys.min() else { return nil }
+        return LinkObstacle(
+            "the edge \(name), which hosts the account, is not connected",
+            remedy: "check its power and its network, and run `busbar doctor` there"
+        )
     }
 
     private func obstacle(of name: String, _ record: EdgeRecord) -> LinkObstacle? {

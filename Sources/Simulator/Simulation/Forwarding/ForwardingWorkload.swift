@@ -93,6 +93,17 @@ public final class ForwardingWorkload: Workload {
     /// Stops putting events.
     public func rest() {
         isActive = false
+        world.after(.seconds(12)) { [self] in returnWanderer() }
+    }
+
+    /// The wanderer moves without its data. If it has left deliveries on a node that was down, they wait for it there, so an
+    /// operator moves it back.
+    private func returnWanderer() {
+        let bus = CellPlan.bus(plan.wanderer)
+        let stranded = plan.sites.indices.first {
+            plan.sites[$0].cell != host && node($0)?.router.books[bus]?.waiting ?? 0 > 0
+        }
+        if let stranded, !isActive { moveWanderer(to: plan.sites[stranded].cell) }
     }
 
     func node(_ site: Int) -> ForwardingNode? {
@@ -110,9 +121,9 @@ public final class ForwardingWorkload: Workload {
         plan.sites.indices.filter { plan.sites[$0].cell == cell }
     }
 
-    /// Moves the wanderer to the next of its hosts. The cells learn about it at different times.
-    func moveWanderer() {
-        host = plan.hosts[((plan.hosts.firstIndex(of: host) ?? 0) + 1) % plan.hosts.count]
+    /// Moves the wanderer to a cell, or to the next of its hosts. The cells learn about it at different times.
+    func moveWanderer(to cell: Int? = nil) {
+        host = cell ?? plan.hosts[((plan.hosts.firstIndex(of: host) ?? 0) + 1) % plan.hosts.count]
         moveTimes.append(world.time)
         entitle(sites(of: host))
         world.after(.seconds(60)) { [self] in entitle(Array(plan.sites.indices)) }
