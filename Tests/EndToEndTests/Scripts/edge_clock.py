@@ -2,13 +2,12 @@
 
 import json
 import shutil
-import subprocess
 import time
 
 import clock
 import cluster
 import harness
-from edge_enrollment import Edge, await_state, busbar, invite, listed, lone_hub
+from edge_enrollment import Edge, attempt, await_state, busbar, invite, listed, lone_hub
 from harness import A, B, check, equal, part, until
 
 clock.prepare()
@@ -27,7 +26,7 @@ def numbers(sqs, count):
 
 
 def ask(*arguments):
-    done = subprocess.run([cluster.BUSBAR, *arguments, "--config", shop.file], capture_output=True, text=True, timeout=60, check=False)
+    done = attempt(*arguments, "--config", shop.file)
     return done.stdout + done.stderr
 
 

@@ -27,10 +27,14 @@ HOST = _loopback()[0]
 PORTS = _free_ports(HOST, 24)
 
 
-def busbar(*arguments, refusal=None):
+def attempt(*arguments):
     # With a configuration, the command must find the token that it names.
     variables = {k: v for k, v in os.environ.items() if k != "BUSBAR_ADMIN_TOKEN_FILE" or "--config" not in arguments}
-    done = subprocess.run([cluster.BUSBAR, *map(str, arguments)], env=variables, capture_output=True, text=True, timeout=90, check=False)
+    return subprocess.run([cluster.BUSBAR, *map(str, arguments)], env=variables, capture_output=True, text=True, timeout=90, check=False)
+
+
+def busbar(*arguments, refusal=None):
+    done = attempt(*arguments)
     check((done.returncode == 0) == (refusal is None) and (refusal or "") in done.stdout + done.stderr, done.stdout, done.stderr)
     return done.stdout
 
@@ -301,14 +305,13 @@ def tunnel():
 def findings(node, name):
     """The problems that the doctor reports for a check."""
     target = ["--config", node.file] if isinstance(node, Edge) else ["--admin", node.admin_url]
-    done = subprocess.run([cluster.BUSBAR, "doctor", "--json", *target], capture_output=True, text=True, timeout=90, check=False)
+    done = attempt("doctor", "--json", *target)
     return " ".join(finding["problem"] for finding in json.loads(done.stdout)["findings"] if finding["check"] == name)
 
 
 def await_cause(node, event, cause):
     target = ["--config", node.file] if isinstance(node, Edge) else ["--admin", node.admin_url]
-    command = [cluster.BUSBAR, "explain", event, *target]
-    until(f"explain says: {cause}", lambda: cause in subprocess.run(command, capture_output=True, text=True, check=False).stdout, 5)
+    until(f"explain says: {cause}", lambda: cause in attempt("explain", event, *target).stdout, 5)
 
 
 def towards(edge, account, service, sender):
