@@ -83,6 +83,9 @@ class Run:
         with self.phase("system packages"):
             if not self.step("install_system"):
                 return
+        if options.soak:
+            self.run_soak_test()
+            return
         with self.shifted_clock():
             if options.swift_arguments:
                 self.run_swift_test()
@@ -165,6 +168,19 @@ class Run:
             executor = Executor(["swift", "test"], self.environment, self.timeout)
             self.report.results += executor.run(arguments + options.swift_arguments)
 
+    def run_soak_test(self) -> None:
+        options = self.options
+        with self.phase("build"):
+            is_built = options.skip_build or "BUSBAR_BINARY" in os.environ or self.step("build", "debug", "--product", "busbar")
+            if not (is_built and self.step("install_python_tools", "python")):
+                return
+        self.build_last_release([END_TO_END])
+        words = [f"{TOOLS}/python/bin/python3", "-B", "-u", "Tests/EndToEndTests/Scripts/soak.py", f"--minutes={options.soak}"]
+        words += [f"--{name}={value}" for name, value in (("seed", options.seed), ("actions", options.actions)) if value is not None]
+        with self.phase("soak test"):
+            if self.succeeded("soak test", subprocess.call(words, env=self.environment)):
+                self.report.results.append(Result("soak test", "passed"))
+
     def install_tools(self, tests: list[str]) -> None:
         """Installs the external programs that these tests, or whole test targets, run."""
         targets = set(map(target_of, tests))
@@ -187,7 +203,7 @@ class Run:
 
     def build_last_release(self, tests: list[str]) -> None:
         upgrades = any(test == END_TO_END or "UpgradedFromTheLastRelease" in test for test in tests)
-        if self.options.long and upgrades and not self.environment.get("BUSBAR_FORMER_BINARY"):
+        if (self.options.long or self.options.soak) and upgrades and not self.environment.get("BUSBAR_FORMER_BINARY"):
             with self.phase("build of the last release"):
                 program = f"{TOOLS}/releases/{LAST_RELEASE}/busbar"
                 if self.step("build_release", LAST_RELEASE, program):

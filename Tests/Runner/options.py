@@ -16,6 +16,9 @@ class Options(argparse.Namespace):
     skip: list[str]
     allow_skip: list[str]
     timeout: int | None
+    soak: int | None
+    seed: int | None
+    actions: str | None
     # The test targets of the named modules; empty for all.
     targets: list[str]
     # Arguments that only `swift test` understands.
@@ -54,6 +57,9 @@ def parse(arguments: list[str], root: Path) -> Options:
     }.items():
         parser.add_argument(flag, action="append", default=[], type=pattern, metavar="REGEX", help=text)
     parser.add_argument("--timeout", type=int, metavar="SECONDS", help="after how long a test counts as hung")
+    parser.add_argument("--soak", type=int, metavar="MINUTES", help="only run operator actions and faults against real processes")
+    parser.add_argument("--seed", type=int, metavar="NUMBER", help="with --soak, decides the actions; by default a random one")
+    parser.add_argument("--actions", metavar="KIND,...", help="with --soak, draw only these kinds of action")
     options, rest = parser.parse_known_args(arguments, Options())
     first_option = next((index for index, word in enumerate(rest) if word.startswith("-")), len(rest))
     options.swift_arguments = rest[first_option:]
@@ -64,6 +70,10 @@ def parse(arguments: list[str], root: Path) -> Options:
         parser.error(str(error))
     if options.timeout is not None and options.timeout <= 0:
         parser.error("--timeout must be a positive number of seconds")
+    if options.soak is None and (options.seed is not None or options.actions):
+        parser.error("--seed and --actions need --soak")
+    if options.soak is not None and (options.soak <= 0 or options.lint or not options.selects_everything):
+        parser.error("--soak takes a positive number of minutes, and no selection of tests")
     if not re.fullmatch(r"\d{0,5}", os.environ.get("BUSBAR_CLOCK_AHEAD_DAYS", "")):
         parser.error("BUSBAR_CLOCK_AHEAD_DAYS must be a number of days, such as 1826")
     return options
