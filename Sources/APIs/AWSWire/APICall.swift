@@ -79,6 +79,8 @@ public struct APICall {
     public var traceHeader: String
     /// For a call that brings CloudEvents: the attributes of each entry that PutEvents has no field for, as JSON.
     package var cloudAttributes: [[UInt8]] = []
+    /// Shared by all decisions, compilations and continuations of the call.
+    package var work: WorkBudget = WorkBudget()
     package internal(set) var output: CallOutput = CallOutput()
     /// Runs an action once if the client disconnects before the call is answered. After that, the operation does not answer.
     public var onCancel: (@escaping () -> Void) -> Void

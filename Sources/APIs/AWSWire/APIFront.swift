@@ -360,6 +360,7 @@ public final class APIFront: HTTPRequestHandler {
             },
             onClientEnd: { reply.onClientEnd = $0 }
         )
+        call.work = usage.work.budget()
         if called.operation.audit.kind == .data, exchange.route.wire.jsonVersion != nil {
             call.output.exchange = exchange
         }

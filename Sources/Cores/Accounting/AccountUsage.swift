@@ -30,6 +30,8 @@ public final class AccountUsage {
     public private(set) var connections = 0
     /// How often each quota refused something.
     public private(set) var refusals: [Quota: UInt64] = [:]
+    /// The counted steps of the account's calls and background work, and the source of their budgets.
+    package let work: WorkMeter = WorkMeter()
 
     let node: NodeUsage
     /// Until when the account counts as flooding, in milliseconds of uptime.

@@ -1,0 +1,57 @@
+/// Limits the work of one API call or one background step.
+///
+/// A step is about the comparison of one byte. Steps are counted and never measured, so the same input always has the same result.
+/// Everything that a call does draws on its one budget, on one thread at a time.
+package final class WorkBudget {
+    /// The steps of a call or of a background step.
+    package static let standardLimit: Int = 50_000_000
+
+    package let limit: Int
+    package private(set) var spent: Int = 0
+    private let meter: WorkMeter?
+
+    /// Creates a budget whose steps count for `meter`.
+    package init(limit: Int = standardLimit, meter: WorkMeter? = nil) {
+        (self.limit, self.meter) = (limit, meter)
+    }
+
+    /// For input that the node has accepted before, and for commands that run outside a node.
+    package static var unlimited: WorkBudget { WorkBudget(limit: .max / 2) }
+
+    /// The steps that are left; negative once the budget is exhausted.
+    package var remaining: Int { limit - spent }
+    package var isExhausted: Bool { spent > limit }
+
+    /// Takes steps, and returns whether there were enough. If not, the work must not be done, and the budget stays exhausted.
+    @discardableResult package func spend(_ steps: Int) -> Bool {
+        guard !isExhausted else { return false }
+        let taken = min(steps, remaining + 1)
+        spent += taken
+        meter?.note(taken, of: self)
+        return !isExhausted
+    }
+
+    /// The sentence for whoever is refused, about an activity such as "Matching the event".
+    package func excess(_ activity: String) -> String { "\(activity) exceeds the work limit of \(limit) steps." }
+}
+
+/// Adds up the budgets of one account.
+package final class WorkMeter {
+    /// The steps of all calls and background steps.
+    package private(set) var steps: UInt64 = 0
+    /// The most that one of them has spent.
+    package private(set) var mostSteps: Int = 0
+    /// How many of them ran out of steps.
+    package private(set) var exhaustions: UInt64 = 0
+
+    package init() {}
+
+    /// A new budget for a call or a background step of the account.
+    package func budget(limit: Int = WorkBudget.standardLimit) -> WorkBudget { WorkBudget(limit: limit, meter: self) }
+
+    fileprivate func note(_ taken: Int, of budget: WorkBudget) {
+        steps &+= UInt64(taken)
+        mostSteps = max(mostSteps, budget.spent)
+        if budget.isExhausted { exhaustions += 1 }
+    }
+}
