@@ -15,6 +15,16 @@ public struct ConstraintChecker {
     /// Characters of a value that a violation prints. More would make the answer as long as the request.
     private static let printedCharacters = 8_192
 
+    enum Kind: String { case string, integer, number, boolean, object, list }
+
+    #if DEBUG
+    typealias Field = (
+        parent: String, name: String, kind: Kind, isRequired: Bool, range: ClosedRange<Int>?, values: [String]?
+    )
+    /// Sees each field that is asked for. Tests derive their inputs from these.
+    @TaskLocal static var observer: (@Sendable (Field) -> Void)?
+    #endif
+
     /// The violated constraints. All are counted, and those that the answer has room for are kept.
     private struct Violations {
         private static let maximumBytes = 65_536
@@ -59,7 +69,7 @@ public struct ConstraintChecker {
         pattern: TextPattern? = nil,
         oneOf values: [String]? = nil
     ) -> String? {
-        guard let value = member(name, required: required) else { return nil }
+        guard let value = member(name, .string, required, length, values) else { return nil }
         guard let text = value.string else {
             mistyped(name, "a string")
             return nil
@@ -77,7 +87,7 @@ public struct ConstraintChecker {
         length: ClosedRange<Int>? = nil,
         pattern: TextPattern? = nil
     ) {
-        guard let value = member(name, required: required) else { return }
+        guard let value = member(name, .string, required, length) else { return }
         guard let text = value.string else { return mistyped(name, "a string") }
         for constraint in Self.violated(by: text, length: length, pattern: pattern) {
             violations.add("Value at '\(place(of: name))' failed to satisfy constraint: \(constraint)")
@@ -128,7 +138,7 @@ public struct ConstraintChecker {
 
     /// Reads a whole-number member.
     public mutating func integer(_ name: String, required: Bool = false, range: ClosedRange<Int>? = nil) -> Int? {
-        guard let value = member(name, required: required) else { return nil }
+        guard let value = member(name, .integer, required, range) else { return nil }
         guard let number = value.integer else {
             mistyped(name, "an integer")
             return nil
@@ -154,7 +164,7 @@ public struct ConstraintChecker {
 
     /// Reads a number of seconds since the epoch, or an ISO text that is left for the caller to refuse.
     public mutating func number(_ name: String, required: Bool = false) -> Double? {
-        guard let value = member(name, required: required) else { return nil }
+        guard let value = member(name, .number, required) else { return nil }
         guard let number = value.double else {
             mistyped(name, "a number")
             return nil
@@ -177,7 +187,7 @@ public struct ConstraintChecker {
 
     /// Reads a truth value.
     public mutating func bool(_ name: String) -> Bool? {
-        guard let value = member(name, required: false) else { return nil }
+        guard let value = member(name, .boolean, false) else { return nil }
         guard let flag = value.bool else {
             mistyped(name, "a boolean")
             return nil
@@ -187,7 +197,7 @@ public struct ConstraintChecker {
 
     /// Reads an object member.
     public mutating func object(_ name: String, required: Bool = false) -> JSONObject? {
-        guard let value = member(name, required: required) else { return nil }
+        guard let value = member(name, .object, required) else { return nil }
         guard let members = value.object else {
             mistyped(name, "an object")
             return nil
@@ -232,7 +242,7 @@ public struct ConstraintChecker {
         length: ClosedRange<Int>? = nil,
         print: (JSONValue) -> String = { $0.string ?? $0.text }
     ) -> [JSONValue]? {
-        guard let value = member(name, required: required) else { return nil }
+        guard let value = member(name, .list, required, length) else { return nil }
         guard let elements = value.array else {
             mistyped(name, "a list")
             return nil
@@ -310,7 +320,16 @@ public struct ConstraintChecker {
         return value
     }
 
-    private mutating func member(_ name: String, required: Bool) -> JSONValue? {
+    private mutating func member(
+        _ name: String,
+        _ kind: Kind,
+        _ required: Bool,
+        _ range: ClosedRange<Int>? = nil,
+        _ values: [String]? = nil
+    ) -> JSONValue? {
+        #if DEBUG
+        Self.observer?((path, name, kind, required, range, values))
+        #endif
         if let value = present(name) { return value }
         if required {
             violations.add(
