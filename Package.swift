@@ -114,7 +114,7 @@ let systemTargets: [Target] = [
 /// A module may also import what its dependencies depend on.
 let modules: [Target] = [
     library(.cores, "AccessPolicy", ["EventModel"]),
-    library(.cores, "Accounting", ["EventModel", "RetryControl"]),
+    library(.cores, "Accounting", ["EventModel", "RetryControl", collections("DequeModule")]),
     library(.cores, "Checksums", ["CChecksum", "SansIO"]),
     library(.cores, "EventModel", ["CScan", "SansIO"]),
     library(.cores, "EventPattern", ["EventModel"]),
@@ -150,7 +150,7 @@ let modules: [Target] = [
     library(.drivers, "Router", ["Cluster", "Deduplication", "EventTransform", "History"]),
     library(.drivers, "RuleCatalog", ["Encryption", "EventPattern", "Scheduler"]),
     library(.drivers, "Scheduler", ["Schedules", "StorePorts"]),
-    library(.drivers, "ServiceKit", ["PeerProtocol"]),
+    library(.drivers, "ServiceKit", ["Accounting", "PeerProtocol"]),
     library(.services, "AccountMigration", ["Router"]),
     library(.services, "Archiving", ["Router"]),
     library(.services, "Explain", ["Polling"]),

@@ -1,3 +1,4 @@
+import Accounting
 import EventModel
 import MemoryPorts
 import SansIO
@@ -32,7 +33,7 @@ private final class Scene: CustomerKeyPort {
             sharing: ResourceStorage(
                 store: store,
                 clock: shard,
-                budget: CatalogBudget(),
+                budget: MemoryLedger(clock: shard),
                 changes: SerialChanges(),
                 isPaused: { _ in false }
             )

@@ -1,4 +1,5 @@
 import AccountMigration
+import Accounting
 import Assembly
 import Authorization
 import EventModel
@@ -31,7 +32,7 @@ import Testing
             )
             try client.call("notes", "DeleteNote", "'Name':'b'")
             #expect(try client.send("notes", "DeleteNote", "'Name':'b'").body.contains("ResourceNotFound"))
-            client.node.router.resourceStorage.budget.limit = 1
+            client.node.router.resourceStorage.budget.limits.accountResources = 1
             #expect(try client.send("notes", "PutNote", "'Name':'b','Text':''").body.contains("catalogMegabytes"))
             #expect(try client.call("notes", "ListNotes") == "{'Names':['a','c']}")
         }

@@ -121,15 +121,16 @@ package final class AssembledNode {
             onHistoryKey: environment.encryptHistory,
             onCorruption: environment.report
         )
+        let ledger = AccountLedger(clock: clock)
         let catalog = Catalog(
             accounts: accounts,
             quotas: settings.quotas,
             regions: settings.regions,
             beginsWithNewAccounts: settings.peers?.isEdge ?? false,
             store: store,
-            clock: clock
+            clock: clock,
+            memory: ledger.memory
         )
-        let ledger = AccountLedger(clock: clock)
         let front = APIFront(
             clock: environment.clock,
             digest: environment.digest,

@@ -16,6 +16,9 @@ public final class AccountLedger {
         set { node.capacity = newValue }
     }
 
+    /// The memory that the accounts have reserved.
+    public var memory: MemoryLedger { node.memory }
+
     /// Whether the node hosts more than one account. One that is alone then leaves room for the others.
     public var hasSeveralAccounts: Bool {
         get { node.hasSeveralAccounts }

@@ -29,6 +29,7 @@ final class NodeUsage {
     var callsUnderWay = 0
     var connections = 0
     let precedence: Precedence
+    let memory: MemoryLedger
     /// Until when some account counts as flooding, in milliseconds of uptime.
     var floodsUntil = Int64.min
     /// The accounts that a quota has refused something, in the order of the first refusals.
@@ -45,6 +46,7 @@ final class NodeUsage {
     init(clock: any ClockPort) {
         self.clock = clock
         precedence = Precedence(clock: clock)
+        memory = MemoryLedger(clock: clock)
     }
 
     /// Notes that an account uses the node.

@@ -1,3 +1,4 @@
+import Accounting
 import EventModel
 import SansIO
 import Scheduler
@@ -18,7 +19,7 @@ public final class Catalog {
     private let clock: any ClockPort
     package let changes: SerialChanges = SerialChanges()
     /// The memory of each account's resources, its queues and replays included.
-    package let budget: CatalogBudget = CatalogBudget()
+    package let budget: MemoryLedger
     /// The keys of records that could not be decoded, until they are written again.
     private var undecodable: Set<String> = []
     /// Called when rules with a schedule have changed (``CatalogSchedules/takeChangedRules()``).
@@ -46,8 +47,10 @@ public final class Catalog {
         regions: Set<String>? = nil,
         beginsWithNewAccounts: Bool = false,
         store: any StorePort,
-        clock: any ClockPort
+        clock: any ClockPort,
+        memory: MemoryLedger? = nil
     ) {
+        budget = memory ?? MemoryLedger(clock: clock)
         declared = accounts
         self.beginsWithNewAccounts = beginsWithNewAccounts
         state = CatalogState(accounts: accounts, quotas: quotas, regions: regions)

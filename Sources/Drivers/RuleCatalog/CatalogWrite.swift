@@ -1,3 +1,4 @@
+import Accounting
 import EventModel
 import EventPattern
 import ServiceKit
@@ -16,13 +17,13 @@ struct CatalogWrite {
     }
 
     /// Refuses a change that exceeds a limit, or that the next start could not load.
-    func check(against budget: CatalogBudget, _ state: CatalogState) throws(CatalogError) {
+    func check(against budget: MemoryLedger, _ state: CatalogState) throws(CatalogError) {
         guard let account = deltas.lazy.compactMap(\.owner).first else { return }
         if let text = budget.refusal(of: footprints, for: account) { throw .tooLarge(text) }
         for (index, change) in changes.enumerated() {
             guard let record = change.value else { continue }
             if footprints[index].bytes > budget.bytes(of: change.key),
-                let text = CatalogBudget.refusal(ofRecord: record.count)
+                let text = MemoryLedger.refusal(ofRecord: record.count)
             {
                 throw .tooLarge(text)
             }
@@ -44,7 +45,7 @@ struct CatalogWrite {
     }
 
     /// Counts the records once they are durable.
-    func count(in budget: CatalogBudget) {
+    func count(in budget: MemoryLedger) {
         for (delta, footprint) in zip(deltas, footprints) {
             budget.set(footprint.key, bytes: footprint.bytes, of: delta.owner)
         }

@@ -3,7 +3,7 @@ import EventModel
 /// One version of a resource. A reader may cache what it derives from the record for as long as the table returns the same row.
 package final class ResourceRow<Record: ResourceRecord> {
     package let record: Record
-    /// An estimate of its memory, for the ``CatalogBudget``.
+    /// An estimate of its memory, for the ``MemoryLedger``.
     let footprint: Int
 
     init?(decoding bytes: [UInt8]) {

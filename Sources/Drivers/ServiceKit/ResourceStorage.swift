@@ -1,3 +1,4 @@
+import Accounting
 import EventModel
 import SansIO
 import StorePorts
@@ -6,7 +7,7 @@ import StorePorts
 package final class ResourceStorage {
     package let store: any StorePort
     package let clock: any ClockPort
-    package let budget: CatalogBudget
+    package let budget: MemoryLedger
     /// Serializes the changes of all tables, so that a change can rely on what it reads in another table.
     package let changes: SerialChanges
     /// Whether an account is being moved or purged, and must not change.
@@ -21,7 +22,7 @@ package final class ResourceStorage {
     package init(
         store: any StorePort,
         clock: any ClockPort,
-        budget: CatalogBudget,
+        budget: MemoryLedger,
         changes: SerialChanges,
         isPaused: @escaping (AccountID) -> Bool
     ) {

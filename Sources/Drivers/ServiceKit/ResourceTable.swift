@@ -1,3 +1,4 @@
+import Accounting
 import EventModel
 import SansIO
 import StorePorts
@@ -120,7 +121,7 @@ package final class ResourceTable<Record: ResourceRecord> {
         }
         guard row.footprint > storage.budget.bytes(of: key.text) else { return nil }
         let text = storage.budget.refusal(of: [(key.text, row.footprint)], for: key.account)
-        return (text ?? CatalogBudget.refusal(ofRecord: bytes)).map(ResourceError.tooLarge)
+        return (text ?? MemoryLedger.refusal(ofRecord: bytes)).map(ResourceError.tooLarge)
     }
 
     func write(_ row: ResourceRow<Record>?, _ bytes: [UInt8]?, at key: ResourceKey) -> PreparedWrite {

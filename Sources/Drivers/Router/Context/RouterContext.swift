@@ -147,11 +147,11 @@ package final class RouterContext {
             queues.onConsumption = { history.note($0) }
         }
         let budget = catalog.budget
-        budget.limit = settings.catalogBytes
+        budget.limits.accountResources = settings.catalogBytes
         queues.onRecord = { budget.set($0, bytes: $1, of: $2) }
         queues.refuseRecord = { key, bytes, account in
             guard bytes > budget.bytes(of: key) else { return nil }
-            return CatalogBudget.refusal(ofRecord: bytes) ?? budget.refusal(of: [(key, bytes)], for: account)
+            return MemoryLedger.refusal(ofRecord: bytes) ?? budget.refusal(of: [(key, bytes)], for: account)
         }
         store.resource = { [weak self] in self?.resource(of: $0) }
         store.payer = { [weak self] in self?.owner(of: $0)?.number }

@@ -1,3 +1,4 @@
+import Accounting
 import DequeModule
 import EventModel
 import Router

@@ -1,0 +1,119 @@
+import DequeModule
+import EventModel
+
+/// One account's part of the ``MemoryLedger``.
+///
+/// For each use, an account may hold as much as it leaves to the others. One that holds nothing gets a reservation of any size
+/// while the node is below its limit, so that the largest item passes too.
+public final class AccountMemory {
+    private typealias Waiter = (bytes: Int, resume: (MemoryReservation) -> Void)
+
+    /// The most that an account holds for a use other than its resources, however large the node is.
+    private static let maximumBytes: Int = 64 << 20
+
+    /// The account.
+    public let account: AccountID
+    /// Reservations may outlive their node.
+    private weak var ledger: MemoryLedger?
+    private var held: [Int] = MemoryUse.allCases.map { _ in 0 }
+    private var waiters: [Deque<Waiter>] = MemoryUse.allCases.map { _ in Deque() }
+
+    init(_ account: AccountID, in ledger: MemoryLedger) {
+        self.account = account
+        self.ledger = ledger
+    }
+
+    /// The bytes of all uses.
+    public var bytes: Int { held.reduce(0, +) }
+
+    /// The bytes of one use.
+    public func bytes(for use: MemoryUse) -> Int { held[use.rawValue] }
+
+    /// How many bytes more the account can reserve now, apart from the rule for one that holds nothing.
+    public func room(for use: MemoryUse) -> Int {
+        guard let ledger, !ledger.isShort else { return 0 }
+        let (own, free) = (bytes(for: use), ledger.limits[use] - ledger.bytes(for: use))
+        return max(0, min(Self.maximumBytes - own, (free - own) / 2))
+    }
+
+    /// Reserves memory for a call; nil if there is none, which the caller reports as an error that clients retry.
+    public func reserve(_ bytes: Int, for use: MemoryUse) -> MemoryReservation? {
+        !isWaiting(for: use) && admits(bytes, for: use) ? charge(bytes, for: use) : nil
+    }
+
+    /// Reserves memory for background work, inside this call or as soon as there is some. Accounts take turns.
+    ///
+    /// The work must not hold another reservation of the same use while it waits.
+    public func reserve(_ bytes: Int, for use: MemoryUse, then resume: @escaping (MemoryReservation) -> Void) {
+        if let reservation = reserve(bytes, for: use) { return resume(reservation) }
+        if waitingCount == 0 { ledger?.waiting.append(self) }
+        waiters[use.rawValue].append((bytes, resume))
+    }
+
+    /// Counts memory whatever the limits are, because it is already allocated.
+    public func charge(_ bytes: Int, for use: MemoryUse) -> MemoryReservation {
+        MemoryReservation(bytes, for: use, of: self)
+    }
+
+    /// Whether work of the account waits for memory of this use.
+    public func isWaiting(for use: MemoryUse) -> Bool { waiters[use.rawValue].count > 0 }
+
+    func admits(_ more: Int, for use: MemoryUse) -> Bool {
+        guard let ledger, bytes(for: use) == 0 else { return more <= room(for: use) }
+        return ledger.bytes(for: use) < ledger.limits[use]
+    }
+
+    func add(_ change: Int, for use: MemoryUse) {
+        held[use.rawValue] += change
+        ledger?.totals[use.rawValue] += change
+        if change < 0 { ledger?.wakeWaiting() }
+    }
+
+    var waitingCount: Int { waiters.reduce(0) { $0 + $1.count } }
+
+    /// Later uses come first, because their work frees the earlier ones.
+    var resumableUse: MemoryUse? {
+        MemoryUse.allCases.last { use in waiters[use.rawValue].first.map { admits($0.bytes, for: use) } ?? false }
+    }
+
+    /// Resumes one waiter. The ledger has taken the account out of its line.
+    func resumeNext() {
+        guard let use = resumableUse, let waiter = waiters[use.rawValue].popFirst() else { return }
+        if waitingCount > 0 { ledger?.waiting.append(self) }
+        waiter.resume(charge(waiter.bytes, for: use))
+    }
+}
+
+/// Memory that counts for an account as long as this object exists. Keep it beside the data, and release it on the shard.
+public final class MemoryReservation {
+    /// The size.
+    public private(set) var bytes: Int = 0
+    private let use: MemoryUse
+    private let owner: AccountMemory
+
+    fileprivate init(_ bytes: Int, for use: MemoryUse, of owner: AccountMemory) {
+        self.use = use
+        self.owner = owner
+        resize(to: bytes)
+    }
+
+    deinit { owner.add(-bytes, for: use) }
+
+    /// Reserves more; false if the account has no room.
+    public func grow(by more: Int) -> Bool {
+        guard owner.admits(more, for: use) else { return false }
+        resize(to: bytes + more)
+        return true
+    }
+
+    /// Sets the size whatever the limits are, once the real size is known.
+    public func resize(to size: Int) {
+        owner.add(size - bytes, for: use)
+        bytes = size
+    }
+}
+
+extension AccountUsage {
+    /// The memory that the account has reserved.
+    public var memory: AccountMemory { node.memory[account] }
+}
