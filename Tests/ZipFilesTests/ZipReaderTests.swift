@@ -5,7 +5,9 @@ import ZipFiles
 
 @Suite struct ZipReaderTests {
     /// Builds an uncompressed zip. An entry is `NAME` for a file, or `NAME>TARGET` for a link.
-    private func zip(_ entries: [String], mode: Int = 0o100_644) -> [UInt8] {
+    private func zip(_ entries: [String], mode: Int = 0o100_644, extra: [UInt8] = [], localExtra: [UInt8] = [])
+        -> [UInt8]
+    {
         func fields(_ size: Int, _ values: Int...) -> [UInt8] {
             values.flatMap { value in (0..<size).map { UInt8(truncatingIfNeeded: value >> (8 * $0)) } }
         }
@@ -20,10 +22,13 @@ import ZipFiles
             }
             let common =
                 fields(2, 20, 0x800, 0, 0, 33) + fields(4, Int(~sum), content.count, content.count)
-                + fields(2, name.count, 0)
+                + fields(2, name.count)
             let place = fields(4, (parts.count > 1 ? 0o120_777 : mode) << 16, files.count)
-            directory += [fields(2, 0x4B50, 0x0201, 0x0314), common, fields(2, 0, 0, 0), place, name].joined()
-            files += [fields(2, 0x4B50, 0x0403), common, name, content].joined()
+            directory += [
+                fields(2, 0x4B50, 0x0201, 0x0314), common, fields(2, extra.count, 0, 0, 0), place, name, extra,
+            ].joined()
+            files += [fields(2, 0x4B50, 0x0403), common, fields(2, localExtra.count), name, localExtra, content]
+                .joined()
         }
         let end =
             fields(2, 0x4B50, 0x0605, 0, 0, entries.count, entries.count) + fields(4, directory.count, files.count)
@@ -49,6 +54,36 @@ import ZipFiles
         #expect(ZipReader.fault(in: zip(["pipe"], mode: 0o010_644))?.contains("neither") == true)
         bytes[33] ^= 1
         #expect(ZipReader.fault(in: bytes)?.contains(#""a" is corrupt"#) == true)
+    }
+
+    @Test func repeatedEndRecordsAreRefusedBeforeTheirDirectoriesAreLoaded() {
+        let sound = zip(["a", "b"])
+        let repeated = sound + repeatElement(sound.suffix(22), count: 2_900).joined()
+        #expect(ZipReader.fault(in: repeated) == "it has more than 4 end records")
+        var stray = Array(sound.suffix(22))
+        stray.replaceSubrange(8..<12, with: [255, 255, 255, 255])
+        stray[16] += 1
+        #expect(
+            ZipReader.fault(in: sound + repeatElement(stray, count: 100).joined())?.contains("100000 files") == true
+        )
+    }
+
+    @Test func zipsInsideAZipAreAccepted() {
+        let inner = Array(repeatElement(zip(["inner"]), count: 20).joined())
+        let field: [UInt8] = [0x77, 0x77, UInt8(inner.count & 255), UInt8(inner.count >> 8)] + inner
+        #expect(ZipReader.fault(in: zip(["a", "b"], localExtra: field)) == nil)
+    }
+
+    @Test func extraFieldsAreLimited() {
+        func fields(_ count: Int) -> [UInt8] { Array(repeatElement([0x77, 0x77, 0, 0], count: count).joined()) }
+        #expect(ZipReader.fault(in: zip(["a"], extra: fields(64))) == nil)
+        #expect(ZipReader.fault(in: zip(["a"], extra: fields(65)))?.contains("extra fields") == true)
+        let many = zip((0..<7_900).map { "\($0)" }, extra: fields(64))
+        #expect(ZipReader.fault(in: many)?.contains("extra fields") == true)
+        // Only a second directory makes libzip read the local headers, where tools put padding.
+        let padded = zip(["a"], localExtra: fields(1_000))
+        #expect(ZipReader.fault(in: padded) == nil)
+        #expect(ZipReader.fault(in: padded + zip([]))?.contains("extra fields") == true)
     }
 
     @Test func aMutatedZipIsRefusedOrUnpacksInsideItsFolder() throws {

@@ -30,6 +30,7 @@ package struct ZipReader {
     }
 
     private static func read(_ bytes: [UInt8], output: ZipOutput?, limit: Int) throws(ZipError) {
+        try ZipDirectoryCheck.check(bytes)
         try bytes.withUnsafeBufferPointer { bytes throws(ZipError) in
             var error = zip_error_t()
             zip_error_init(&error)
@@ -42,7 +43,6 @@ package struct ZipReader {
             defer { zip_discard(archive) }
             let count = zip_get_num_entries(archive, 0)
             guard count > 0 else { throw ZipError("it is empty") }
-            guard count <= ZipLayout.maximumEntries else { throw ZipLayout.tooManyEntries }
             var reader = ZipReader(archive, output, limit: limit, zipBytes: bytes.count)
             for index in 0..<UInt64(count) { try reader.read(entry: index) }
         }
