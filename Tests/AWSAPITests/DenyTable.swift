@@ -43,6 +43,8 @@ struct DenyTable {
         addWebhookSources()
         addInspection()
         addMetrics()
+        service = "organizations"
+        add("DescribeOrganization ListAccounts", none)
         rows = Self.keyRows(scene) + Self.pipeRows(scene) + Self.mappingRows(scene) + rows + Self.iamRows(scene)
     }
 

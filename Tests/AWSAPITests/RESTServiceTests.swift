@@ -14,7 +14,7 @@ private final class Timetable: APIService {
         return ServiceModel(
             name: "timetable",
             signingName: "scheduler",
-            protocols: [.restJSON],
+            protocols: [.restJSON()],
             operations: [
                 "CreateSchedule": echo(
                     RESTBinding(

@@ -70,7 +70,8 @@ import Testing
             ),
             (#""Principal":"x","Action":"a:b","Resource":"*""#, .invalidPrincipal("x")),
             (#""Principal":{},"Action":"a:b","Resource":"*""#, .emptyList("Principal")),
-            (#""Principal":{"AWS":[]},"Action":"a:b","Resource":"*""#, .emptyList("AWS")),
+            (#""Principal":{"AWS":[]},"Action":"a:b","Resource":"*""#, .emptyList("Principal")),
+            (#""NotPrincipal":{"AWS":[],"Service":[]},"Action":"a:b","Resource":"*""#, .emptyList("NotPrincipal")),
             (#""Principal":{"aws":"*"},"Action":"a:b","Resource":"*""#, .unknownPrincipalType("aws")),
             (#""Principal":{"AWS":"12345678901"},"Action":"a:b","Resource":"*""#, .invalidPrincipal("12345678901")),
             (

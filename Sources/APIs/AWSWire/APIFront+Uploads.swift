@@ -51,7 +51,7 @@ extension CustomRoute {
         } handle: { front, request, reply, requestID in
             front.prepare(upload: request, reply, requestID, side, digest)
         } refusal: { error, requestID in
-            WireProtocol.restResponse(error, requestID: requestID)
+            WireProtocol.restResponse(error, hasType: true, requestID: requestID)
         }
     }
 }

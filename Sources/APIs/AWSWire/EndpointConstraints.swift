@@ -25,7 +25,9 @@ package enum EndpointConstraints {
                 length: 1...2_048,
                 pattern: .httpsEndpoint
             )
-            _ = checker.string("HttpMethod", required: isCreation, oneOf: ["GET", "POST", "PUT"])
+            let methods = ["GET", "POST", "PUT"]
+            let isKnown = checker.unchecked["HttpMethod"]?.string.map { methods.contains($0.uppercased()) } ?? false
+            _ = checker.string("HttpMethod", required: isCreation, oneOf: isKnown ? nil : methods)
             checker.object("OAuthHttpParameters", read: checkHTTP)
         }
         checker.object("InvocationHttpParameters", read: checkHTTP)

@@ -95,10 +95,10 @@ struct RequestReader {
 
     /// The whole body as one member.
     private func payload(_ form: RESTPayload) throws(AWSError) -> JSONObject {
-        guard let text = String(validating: request.body, as: UTF8.self) else {
+        guard let members = form.members(of: request.body, allowsBinary: form.acceptsBinary) else {
             throw AWSError(.serialization, "The request body is not valid UTF-8.")
         }
-        return [form.member: .string(text)]
+        return members
     }
 
     /// The members in a JSON body; none without a body.

@@ -133,6 +133,11 @@ public struct RESTPayload: Sendable {
     public var status: String
     /// The members of the answer that stand in headers, whose names are in lower case.
     public var headers: [WireMember]
+    /// Whether the body of a request may be any bytes, and not only UTF-8.
+    package var acceptsBinary: Bool = false
+
+    /// The member that stands for a body that is not UTF-8, in Base64.
+    private var binaryMember: String { member + "Base64" }
 
     /// Creates a form.
     public init(_ member: String, status: String, headers: [WireMember] = []) {
@@ -141,12 +146,24 @@ public struct RESTPayload: Sendable {
         self.headers = headers
     }
 
+    /// The members that stand for a body; nil if it is binary and `allowsBinary` is false.
+    package func members(of body: [UInt8], allowsBinary: Bool = true) -> JSONObject? {
+        if let text = String(validating: body, as: UTF8.self) { return [member: .string(text)] }
+        return allowsBinary ? [binaryMember: .string(Base64.encode(body))] : nil
+    }
+
+    /// The body that members stand for.
+    package func body(in members: JSONObject) -> [UInt8] {
+        members[binaryMember]?.string.flatMap { Base64.decode(Array($0.utf8).span) }
+            ?? Array((members[member]?.string ?? "").utf8)
+    }
+
     func answer(_ output: JSONObject) -> HTTPResponse {
         var response = HTTPResponse(status: output[status]?.integer ?? 200)
         for header in headers {
             if let value = output[header.name]?.string { response.headers.append(HTTPField(header.wireName, value)) }
         }
-        response.body = Array((output[member]?.string ?? "").utf8)
+        response.body = body(in: output)
         return response
     }
 }

@@ -8,8 +8,8 @@ public enum WireProtocol: Sendable {
     case json(version: String, targetPrefix: String, isQueryCompatible: Bool = false)
     /// The query protocol: form fields in, XML out.
     case query(QueryProtocol)
-    /// REST-JSON: the method and the path name the operation.
-    case restJSON
+    /// REST-JSON: the method and the path name the operation. Lambda's errors also say whose fault they are.
+    case restJSON(hasErrorType: Bool = false)
     /// Smithy RPC v2 with CBOR: the path names the operation.
     case cbor
     /// The protocol of a service that Busbar does not have: every call is refused in it.
@@ -102,13 +102,14 @@ public enum WireProtocol: Sendable {
             var xml = XMLWriter()
             xml.append(error, in: query, requestID: requestID)
             return Self.response(status, "text/xml", requestID, xml.bytes)
-        case .restJSON: return Self.restResponse(error, requestID: requestID)
+        case .restJSON(let hasType): return Self.restResponse(error, hasType: hasType, requestID: requestID)
         case .foreign(let foreign): return foreign.response(error, requestID: requestID)
         }
     }
 
-    static func restResponse(_ error: AWSError, requestID: String) -> HTTPResponse {
+    static func restResponse(_ error: AWSError, hasType: Bool, requestID: String) -> HTTPResponse {
         var members: JSONObject = ["Message": .string(error.message)]
+        if hasType { members["Type"] = error.kind.fault == .sender ? "User" : "Service" }
         members.put("Reason", error.reason)
         var response = response(error.kind.status, "application/json", requestID, body(members))
         response.headers.append(HTTPField("x-amzn-errortype", error.kind.shape))

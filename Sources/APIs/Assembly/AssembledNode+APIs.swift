@@ -29,6 +29,7 @@ extension AssembledNode {
             (SourceService.outline(nil), { SourceService($0.router, sources: $0.webhookSources, digest: $1.digest) }),
             (PipeService.outline, { node, _ in PipeService(node.router, pipes: node.pipes) }),
             (InspectionService.outline, inspection), (IdentityService.outline, identity),
+            (OrganizationService.outline, { node, _ in OrganizationService(node.router) }),
         ]
     }
 

@@ -28,7 +28,11 @@ public final class FunctionService: APIService {
 
     /// The names and protocols of the service, without its operations.
     public static var outline: ServiceModel {
-        var model = ServiceModel(name: "lambda", protocols: [.restJSON], throttling: .functionThrottled)
+        var model = ServiceModel(
+            name: "lambda",
+            protocols: [.restJSON(hasErrorType: true)],
+            throttling: .functionThrottled
+        )
         model.accessDenied = .functionAccessDenied
         return model
     }

@@ -42,6 +42,10 @@ struct PipeRequest {
             throw .validation("EndpointId is not supported: Busbar has no global endpoints.")
         }
         self.source = try Self.arn(source, "Source must be the ARN of an SQS queue")
+        // Before the parameters of another kind of source are refused, which would not tell why.
+        if let source = self.source, source.service != "sqs" {
+            throw .validation("The source of a pipe must be the ARN of an SQS queue: \(source).")
+        }
         self.target = try Self.arn(target, "Target must be an ARN")
         self.enrichment = enrichment == nil ? .none : .some(try Self.arn(enrichment, "Enrichment must be an ARN"))
     }

@@ -9,7 +9,7 @@ import ServiceKit
 /// The service `pipes`: the API of EventBridge Pipes, version 2015-10-07 (spec: pipes §1, §2).
 package final class PipeService: APIService {
     package static var outline: ServiceModel {
-        ServiceModel(name: "pipes", protocols: [.restJSON], throttling: .pipeThrottled)
+        ServiceModel(name: "pipes", protocols: [.restJSON()], throttling: .pipeThrottled)
     }
 
     let router: EventRouter

@@ -20,7 +20,7 @@ public final class ScheduleService: APIService {
 
     /// The names and protocols of the service, without its operations.
     public static var outline: ServiceModel {
-        var model = ServiceModel(name: "scheduler", protocols: [.restJSON], throttling: .scheduleThrottled)
+        var model = ServiceModel(name: "scheduler", protocols: [.restJSON()], throttling: .scheduleThrottled)
         model.accessDenied = .scheduleAccessDenied
         return model
     }

@@ -25,6 +25,6 @@ extension PolicyVocabulary {
             actions[action.name] = Set(actions[action.name, default: []] + keys).sorted()
         }
         self.init(actions: actions, globalKeys: PolicyDecider.globalKeys, identityClaims: WebIdentity.conditionClaims)
-        partialServices = ["cloudwatch", "iam", "kms", "lambda", "sts"]
+        partialServices = ["cloudwatch", "iam", "kms", "lambda", "organizations", "sts"]
     }
 }

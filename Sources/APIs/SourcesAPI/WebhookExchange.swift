@@ -37,7 +37,7 @@ final class WebhookExchange {
             let source = try sources.source(at: exchange.request.target)
             self.source = source
             let webhook = try sources.verify(exchange.request, for: source, digest: front.digest)
-            if let result = sources.settledResult(of: webhook) { return respond(result) }
+            if let result = sources.settledResult(of: webhook) { return respond(result, challenge: webhook.challenge) }
             let usage = try admit(source)
             front.takeTurn(exchange, usage, putsEvents: true) { [self] in accept(webhook, usage) }
         } catch {
@@ -66,9 +66,10 @@ final class WebhookExchange {
         }
     }
 
-    private func respond(_ result: WebhookResult) {
+    private func respond(_ result: WebhookResult, challenge: String? = nil) {
         sources.record(result, of: source, from: exchange.request.connection.remoteAddress)
         var response = WebhookRoute.response(result, to: exchange.request.method)
+        if let challenge { response.body = JSONValue.object(["challenge": .string(challenge)]).bytes }
         if case .failure(let refusal) = result, let source {
             audit(refusal, source)
             // Some senders give their password only after a challenge.

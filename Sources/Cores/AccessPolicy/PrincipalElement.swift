@@ -2,6 +2,8 @@ import EventModel
 
 /// Reads `Principal` and `NotPrincipal` (spec: control §8.2).
 enum PrincipalElement {
+    private static let types: [String] = ["AWS", "Service", "Federated", "CanonicalUser"]
+
     static func names(
         _ value: LocatedJSON,
         element: String,
@@ -14,9 +16,10 @@ enum PrincipalElement {
             return [.everyone]
         }
         let members = try parser.object(value, element, known: nil)
-        guard !members.isEmpty else { throw parser.error(.emptyList(element), at: value.range.lowerBound) }
         var names: [PolicyStatement.Principals.Name] = []
         for member in members {
+            // Generated policies have an empty list for each type of principal that they do not use.
+            if case .array(let list) = member.value.content, list.isEmpty, types.contains(member.key) { continue }
             for item in try parser.strings(member.value, member.key) {
                 switch member.key {
                 case "AWS" where parser.attachment == .trust && isUniqueID(item.text): names.append(.aws(item.text))
@@ -32,6 +35,7 @@ enum PrincipalElement {
                 }
             }
         }
+        guard !names.isEmpty else { throw parser.error(.emptyList(element), at: value.range.lowerBound) }
         return names
     }
 

@@ -6,7 +6,8 @@ struct CronAdvice {
     private let fields: [String]
 
     init(_ content: String) {
-        fields = content.split(whereSeparator: \.isWhitespace).map(String.init)
+        let words = content.split(whereSeparator: \.isWhitespace)
+        fields = words.map { String($0.last == "," && $0.count > 1 ? $0.dropLast() : $0) }
     }
 
     /// Whether the proposals name weekdays whose numbers were those of Unix cron.

@@ -13,13 +13,14 @@ public struct CronExpression: Sendable, Hashable {
     /// From 1970 on.
     private let years: [Bool]
 
-    /// Parses the text between the parentheses: six fields, separated by one or more spaces.
+    /// Parses the text between the parentheses: six fields, separated by one or more spaces, with or without a comma.
     init(_ content: ArraySlice<UInt8>) throws(ScheduleError) {
         let space = UInt8(ascii: " ")
-        let fields = content.split(separator: space)
+        var fields = content.split(separator: space)
         guard fields.count == 6, content.first != space, content.last != space else {
             throw ScheduleError(.fieldCount(fields.count))
         }
+        for index in 0..<5 where fields[index].last == UInt8(ascii: ",") { fields[index].removeLast() }
         minutes = CronDays.bits(try CronField.minute.values(fields[0]), low: 0)
         hours = CronDays.bits(try CronField.hour.values(fields[1]), low: 0)
         months = CronDays.bits(try CronField.month.values(fields[3]), low: 1)

@@ -21,6 +21,19 @@ struct SettingsReader {
     ]
     private static let maximumSources: Int = 50
 
+    /// The kinds that are fixed settings of `hmac` (spec: webhooks §1).
+    static let presets: [SourceDefinition.Kind: JSONObject] = [
+        .slack: [
+            "Header": "x-slack-signature", "SignaturePrefix": "v0=",
+            "SignedText": "v0:{timestamp}:{body}", "TimestampHeader": "x-slack-request-timestamp",
+            "DetailTypeFrom": "$.event.type", "IdFrom": "$.event_id",
+        ],
+        .shopify: [
+            "Header": "x-shopify-hmac-sha256", "Encoding": "base64",
+            "DetailTypeFrom": "x-shopify-topic", "IdFrom": "x-shopify-webhook-id",
+        ],
+    ]
+
     init(_ settings: JSONObject, kind: SourceDefinition.Kind) {
         unread = settings
         self.kind = kind
@@ -33,7 +46,7 @@ struct SettingsReader {
 
     mutating func sources(name: String) throws(InvalidSetting) -> [String] {
         if kind == .s3 { return [BucketNotification.source] }
-        let usual = kind == .github ? "github.com" : kind == .stripe ? "stripe.com" : name
+        let usual = [.github, .stripe, .slack, .shopify].contains(kind) ? "\(kind.rawValue).com" : name
         let values = take("Sources").map { $0.array ?? [] } ?? (kind == .aws ? [] : [.string(usual)])
         let sources = values.compactMap(Self.shortText)
         guard sources.count == values.count, (1...(kind == .aws ? Self.maximumSources : 1)).contains(sources.count)
@@ -60,6 +73,11 @@ struct SettingsReader {
         case .stripe: (json.typeField, json.idField) = (.body(["type"]), .body(["id"]))
         case .standard: (json.typeField, json.idField) = (.body(["type"]), .header("webhook-id"))
         case .hmac, .bearer, .basic: json.idField = try field("IdFrom")
+        case .slack, .shopify:
+            var preset = preset
+            (json.typeField, json.idField) = (try preset.field("DetailTypeFrom"), try preset.field("IdFrom"))
+            // Slack's interactions and notices of rate limits are not events of its Events API.
+            if kind == .slack { json.typeFieldWithoutID = .body(["type"]) }
         }
         if let type = try text("DetailType") { (json.detailType, json.typeField) = (type, nil) }
         if let field = try field("DetailTypeFrom") { json.typeField = field }
@@ -72,6 +90,9 @@ struct SettingsReader {
         case .stripe: return .hmac(try withTolerance(.stripe))
         case .standard: return .hmac(try withTolerance(.standard))
         case .hmac: return .hmac(try withTolerance(try scheme(for: payload)))
+        case .slack, .shopify:
+            var preset = preset
+            return .hmac(try withTolerance(try preset.scheme(for: payload)))
         case .bearer, .s3, .aws: return .token(header: try header("Header"))
         case .basic:
             guard let user = try text("User"), !user.contains(":") else {
@@ -80,6 +101,8 @@ struct SettingsReader {
             return .basic(user: user)
         }
     }
+
+    private var preset: SettingsReader { SettingsReader(Self.presets[kind] ?? [:], kind: .hmac) }
 
     private mutating func scheme(for payload: SourceDefinition.Payload) throws(InvalidSetting) -> HMACScheme {
         guard let name = try header("Header") else {

@@ -5,7 +5,7 @@ import SigV4
 /// How a webhook source authenticates requests and turns them into events.
 package struct SourceDefinition: Sendable {
     package enum Kind: String, CaseIterable, Sendable {
-        case github, stripe, standard, hmac, bearer, basic, s3, aws
+        case github, stripe, slack, shopify, standard, hmac, bearer, basic, s3, aws
     }
 
     enum Payload {
@@ -39,6 +39,15 @@ package struct SourceDefinition: Sendable {
         if kind != .hmac, json.idField == credential {
             throw InvalidSetting("IdFrom must not name the header with the secret: all requests would be duplicates.")
         }
+    }
+
+    /// The settings with which the kind `hmac` accepts the same signatures; nil for a kind that every release has.
+    package var settingsAsHMAC: JSONObject? {
+        guard var result = SettingsReader.presets[kind] else { return nil }
+        result["Sources"] = .array(sources.map(JSONValue.string))
+        if settings["DetailType"] != nil { result["DetailTypeFrom"] = nil }
+        for member in settings.members { result[member.key] = member.value }
+        return result
     }
 
     /// The settings after an update. They are not validated yet.
@@ -99,6 +108,13 @@ package struct SourceDefinition: Sendable {
         throws(WebhookRefusal)
     {
         try authentication.verify(request, keys: keys, now: now, digest: digest)
+    }
+
+    /// The text that an authentic request asks to have returned, in place of bringing an event.
+    package func challenge(in request: HTTPRequest) -> String? {
+        guard kind == .slack else { return nil }
+        let field = { (name: String) in try? RequestField.body([name]).value(in: request, json: request.body) }
+        return field("type") == "url_verification" ? field("challenge") : nil
     }
 
     /// The events of an authentic request. A bucket notification can have none or several.

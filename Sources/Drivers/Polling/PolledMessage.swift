@@ -19,13 +19,13 @@ package struct PolledMessage {
         else { return nil }
         let attributes = fields["Attributes"]?.object ?? [:]
         let custom = (fields["MessageAttributes"]?.object?.members ?? []).map(Self.attribute)
-        var record: JSONObject = [
+        let record: JSONObject = [
             "messageId": .string(id), "receiptHandle": .string(handle), "body": .string(body),
             "attributes": .object(attributes), "messageAttributes": .object(JSONObject(custom)),
+            "md5OfMessageAttributes": fields["MD5OfMessageAttributes"] ?? .null,
             "md5OfBody": fields["MD5OfBody"] ?? .null, "eventSource": "aws:sqs",
             "eventSourceARN": .string(queue.description), "awsRegion": .string(queue.region),
         ]
-        if let digest = fields["MD5OfMessageAttributes"] { record["md5OfMessageAttributes"] = digest }
         self.id = id
         self.body = body
         self.record = record

@@ -20,6 +20,8 @@ package struct VerifiedWebhook {
     let bus: BusAddress
     let busARN: String
     var events: [Event] = []
+    /// What the sender expects back from a request that only tests the URL.
+    package var challenge: String?
 }
 
 /// The checks that come before a request counts for its account.
@@ -46,6 +48,8 @@ extension SourceCatalog {
             bus: source.bus,
             busARN: source.busARN
         )
+        webhook.challenge = definition.challenge(in: request)
+        guard webhook.challenge == nil else { return webhook }
         for event in try definition.events(of: request, at: source.key.sourcePath) {
             try authorize(event, of: webhook)
             webhook.events.append(try compose(event, of: source, now: now, digest: digest))

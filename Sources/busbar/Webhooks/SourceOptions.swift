@@ -78,7 +78,7 @@ struct SourceSettingOptions: ParsableArguments {
     var timestampHeader: String?
     @Option(help: "hmac: what precedes the timestamp in the signature's header, such as t=.")
     var timestampPrefix: String?
-    @Option(help: "stripe, standard, hmac: the greatest age of the timestamp. The default is 300.")
+    @Option(help: "stripe, slack, standard, hmac: the greatest age of the timestamp. The default is 300.")
     var toleranceSeconds: Int?
 
     /// The API's name for an option: `IdFrom` for `id-from`.

@@ -96,10 +96,17 @@ private struct Record {
         object["etag"] = etag.map(JSONValue.string)
         object["version-id"] = self["s3", "object", "versionId"].map(JSONValue.string)
         switch change {
-        case .created, .deleted: object["sequencer"] = self["s3", "object", "sequencer"].map(JSONValue.string)
+        case .created, .deleted: object["sequencer"] = sequencer.map(JSONValue.string)
         default: break
         }
         return object
+    }
+
+    /// Handlers compare sequencers as text. Ceph's is a time: seconds and nanoseconds as little-endian 32-bit words.
+    private var sequencer: String? {
+        let given = self["s3", "object", "sequencer"]
+        guard isCeph, let given, given.utf8.count == 16, let bytes = Hexadecimal.bytes(given) else { return given }
+        return Hexadecimal.text(Array(bytes[..<4].reversed()) + bytes[4...].reversed()).uppercased()
     }
 
     private func particulars(of change: ObjectChange) -> [(String, String?)] {

@@ -7,12 +7,18 @@ struct JSONPayload {
     var detailType: String
     var typeField: RequestField?
     var idField: RequestField?
+    /// For a sender that also has requests without an id: where those have their type if ``typeField`` is absent.
+    var typeFieldWithoutID: RequestField?
 
     func event(of request: HTTPRequest, source: String) throws(WebhookRefusal) -> InboundEvent {
         let json = Self.json(in: request.body)
         let id = try idField?.value(in: request, json: json)
-        if let idField, id == nil { throw .malformed("The \(idField), which identifies the delivery, is missing.") }
-        let type = try typeField?.value(in: request, json: json) ?? detailType
+        if let idField, id == nil, typeFieldWithoutID == nil {
+            throw .malformed("The \(idField), which identifies the delivery, is missing.")
+        }
+        var given = try typeField?.value(in: request, json: json)
+        if given == nil, id == nil, typeField != nil { given = try typeFieldWithoutID?.value(in: request, json: json) }
+        let type = given ?? detailType
         guard type.utf8.count <= InboundEvent.maximumNameBytes else {
             throw .malformed("The event type is longer than \(InboundEvent.maximumNameBytes) bytes.")
         }

@@ -72,6 +72,8 @@ enum ConnectionParameters {
                 block[member.key] = .object(client)
             } else if member.key == oauthHTTP {
                 block[member.key] = .object(replaced(block[member.key]?.object, with: member.value.object))
+            } else if member.key == "HttpMethod", let method = member.value.string {
+                block[member.key] = .string(method.uppercased())
             } else {
                 block[member.key] = member.value
             }

@@ -12,13 +12,16 @@ package struct TrustPolicy: Sendable {
         principalIDs.isEmpty ? text : Self.rewrite(text) { arn in principalIDs[arn].map { principal(arn, $0) } ?? arn }
     }
 
-    /// Replaces the values of `Principal.AWS`.
+    /// Replaces the values of `Principal.AWS`. Empty lists of principals are dropped, because earlier releases refuse them.
     private static func rewrite(_ text: String, _ replace: (String) -> String) -> String {
         func visit(_ value: JSONValue, _ path: ArraySlice<String>) -> JSONValue {
             if let elements = value.array { return .array(elements.map { visit($0, path) }) }
             guard let field = path.first else { return value.string.map { .string(replace($0)) } ?? value }
-            guard var object = value.object, let inner = object[field] else { return value }
-            object[field] = visit(inner, path.dropFirst())
+            guard var object = value.object else { return value }
+            for member in object.members where path.count == 1 && member.value.array?.isEmpty == true {
+                object[member.key] = nil
+            }
+            object[field] = object[field].map { visit($0, path.dropFirst()) }
             return .object(object)
         }
         return (try? JSONValue(parsing: text)).map { visit($0, ["Statement", "Principal", "AWS"]).text } ?? text
@@ -54,11 +57,28 @@ extension TrustPolicy {
         guard statement.effect == .allow,
             principals.names.contains(where: { $0.text.hasSuffix("oidc-provider/\(github)") })
         else { return }
-        let isRestricted = statement.conditions.contains { condition in
-            condition.key.lowercased() == "\(github):sub" && !condition.comparison.isNegated
-                && !condition.values.contains { $0.allSatisfy { "*?".contains($0) } || $0 == "false" }
+        guard !statement.conditions.contains(where: { restrictsSubject($0) || restrictsWorkflow($0) }) else { return }
+        throw IAMError(
+            .malformedPolicy,
+            "All of GitHub shares this issuer. Restrict \(github):sub with a condition, or require "
+                + "\(github):job_workflow_ref to begin with OWNER/."
+        )
+    }
+
+    private static func restrictsSubject(_ condition: PolicyStatement.Condition) -> Bool {
+        condition.key.lowercased() == "\(github):sub" && !condition.comparison.isNegated
+            && !condition.values.contains { $0.allSatisfy { "*?".contains($0) } || $0 == "false" }
+    }
+
+    /// Anybody can choose the name of a repository, a file and a branch. A token may also lack this claim.
+    private static func restrictsWorkflow(_ condition: PolicyStatement.Condition) -> Bool {
+        let test = condition.comparison
+        guard condition.key.lowercased() == "\(github):job_workflow_ref", !test.isNegated, !test.ifExists,
+            test.quantifier != .forAllValues
+        else { return false }
+        return condition.values.allSatisfy { value in
+            let owner = value.prefix { !"/*?$".contains($0) }
+            return !owner.isEmpty && value.dropFirst(owner.count).first == "/"
         }
-        guard !isRestricted else { return }
-        throw IAMError(.malformedPolicy, "All of GitHub shares this issuer. Restrict \(github):sub with a condition.")
     }
 }

@@ -30,8 +30,9 @@ extension WebhookSource: ResourceRecord {
 
     package init?(_ object: JSONObject) {
         guard let uuid = object["uuid"]?.string, let name = object["name"]?.string, let bus = object["bus"]?.string,
-            let kind = object["kind"]?.string.flatMap(SourceDefinition.Kind.init),
-            let settings = object["settings"]?.object,
+            case let given = object["preset"]?.object ?? object,
+            let kind = given["kind"]?.string.flatMap(SourceDefinition.Kind.init),
+            let settings = given["settings"]?.object,
             let definition = try? SourceDefinition(kind, name: name, settings: settings),
             let created = object["created"]?.integer, let secret = object["secret"]?.string
         else { return nil }
@@ -49,6 +50,13 @@ extension WebhookSource: ResourceRecord {
             "settings": .object(definition.settings), "created": .integer(created.milliseconds),
             "secret": .string(sealedSecret),
         ]
+        if let settings = definition.settingsAsHMAC {
+            // A node of a release without this kind must be able to lead the cell, and to adopt the account.
+            object["preset"] = .object([
+                "kind": .string(definition.kind.rawValue), "settings": .object(definition.settings),
+            ])
+            (object["kind"], object["settings"]) = (.string(SourceDefinition.Kind.hmac.rawValue), .object(settings))
+        }
         object["previousSecret"] = previous.map { .string($0.sealedSecret) }
         object["previousEnd"] = previous.map { .integer($0.end.milliseconds) }
         return object
