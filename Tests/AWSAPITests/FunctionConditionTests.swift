@@ -61,15 +61,7 @@ import Testing
 
     @Test func theCallersCellEnforcesADenyOnAPrincipal() {
         let scene = DenyScene {
-            let settings = ForwarderSettings(trustDomain: "example.com")
-            $0.network = PeerNetwork(
-                links: NoLinks(),
-                directory: StaticDirectory(),
-                settings: settings,
-                compressor: nil,
-                dialled: UplinkRoutes(),
-                economy: nil
-            )
+            $0.network = MemoryNetwork(of: "spiffe://example.com/cell/c/node/n", links: NoLinks())
         }
         let function = scene.arn("lambda", "function:f", of: "999999999999")
         let error = { (operation: String, principal: String) in

@@ -13,7 +13,9 @@ import Testing
     private final class Core: SimulatedNode, HTTPRequestHandler {
         let driver: MembershipDriver
         let registry: UplinkRegistry
-        let sponsor: EdgeSponsor
+        private(set) lazy var sponsor = EdgeSponsor(driver, uplinks: registry, clock: machine) { [unowned self] in
+            refusals.append($0)
+        }
         private(set) var refusals: [NodeIdentity] = []
         private let machine: Machine
 
@@ -36,16 +38,7 @@ import Testing
                 seed: UInt64(machine.index)
             )
             registry = UplinkRegistry(trustDomain: "example.com", clock: machine)
-            sponsor = EdgeSponsor(driver, clock: machine)
-            sponsor.onRefusal = { [unowned self] in refusals.append($0) }
-            sponsor.onHeldClaim = { [unowned registry] node, held in registry.tell(node, held: held) }
-            registry.onChange = { [sponsor] change in
-                switch change {
-                case .presented(let node, let presence): sponsor.present(node, presence)
-                case .down(let node): sponsor.withdraw(node)
-                case .up: break
-                }
-            }
+            registry.onChange = sponsor.note
         }
 
         func start() {

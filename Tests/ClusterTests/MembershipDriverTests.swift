@@ -33,7 +33,7 @@ import Testing
         }
 
         func start() {
-            _ = driver.observe { [unowned self] event in events.append(event) }
+            driver.observe { [unowned self] event in events.append(event) }
             machine.requestHandler = self
             driver.start(seeds: machine.index == 0 ? [] : [NodeEndpoint(host: "10.0.0.1", port: 7946)])
         }

@@ -28,15 +28,15 @@ final class FailoverScene {
         init(_ machine: Machine, _ roster: CellRoster, terms: UplinkTerms?) {
             self.roster = roster
             economy = FailoverScene.economy(terms, machine)
-            registry = UplinkRegistry(trustDomain: domain, clock: machine, settings: .init(economy: economy))
             forwarder = PeerForwarder(
                 directory: StaticDirectory(),
                 links: machine.links,
                 clock: machine,
                 seed: 1,
-                settings: ForwarderSettings(trustDomain: domain)
+                settings: ForwarderSettings(trustDomain: domain),
+                economy: economy
             )
-            forwarder.uplinks = registry
+            registry = forwarder.uplinks
             registry.handler = self
             registry.accounts = { [PeerScene.b] }
             publisher = RosterPublisher(trustDomain: domain, clock: machine) { [unowned self] in self.roster }

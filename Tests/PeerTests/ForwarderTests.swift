@@ -31,7 +31,14 @@ import Testing
     private func forwarder(_ change: (inout ForwarderSettings) -> Void = { _ in }) -> PeerForwarder {
         var settings = ForwarderSettings(trustDomain: "example.com")
         change(&settings)
-        return PeerForwarder(directory: directory, links: links, clock: shard, seed: 5, settings: settings)
+        return PeerForwarder(
+            directory: directory,
+            links: links,
+            clock: shard,
+            seed: 5,
+            settings: settings,
+            compressor: links.compressor
+        )
     }
 
     private func send(
@@ -87,7 +94,6 @@ import Testing
             settings.batches.maximumItems = 5
             settings.batches.maximumInFlight = 1
         }
-        forwarder.compressor = links.compressor
         let answer = { (request: ScriptedLinks.Request) -> Result<VerdictFrame, PeerLinkError>? in
             var answer = VerdictFrame(verdicts: [PeerVerdict](repeating: .accepted, count: request.events))
             answer.takesCompressed = true

@@ -14,7 +14,6 @@ import Testing
     private let forwarder: PeerForwarder
 
     init() {
-        registry = UplinkRegistry(trustDomain: "example.com", clock: shard)
         forwarder = PeerForwarder(
             directory: StaticDirectory(),
             links: ScriptedLinks(shard),
@@ -22,7 +21,7 @@ import Testing
             seed: 3,
             settings: ForwarderSettings(trustDomain: "example.com")
         )
-        forwarder.uplinks = registry
+        registry = forwarder.uplinks
     }
 
     private func open(_ number: Int) -> ScriptedChannel {

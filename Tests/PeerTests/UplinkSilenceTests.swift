@@ -23,11 +23,19 @@ import Testing
     }
 
     private let clock = SetClock()
-    private let registry: UplinkRegistry
+    private let forwarder: PeerForwarder
+    private var registry: UplinkRegistry { forwarder.uplinks }
     private let channel = ScriptedChannel(node: "spiffe://example.com/cell/edge/node/n1")
 
     init() {
-        registry = UplinkRegistry(trustDomain: "example.com", clock: clock)
+        let settings = ForwarderSettings(trustDomain: "example.com")
+        forwarder = PeerForwarder(
+            directory: StaticDirectory(),
+            links: ScriptedLinks(clock.shard),
+            clock: clock,
+            seed: 3,
+            settings: settings
+        )
         registry.accepted(channel, path: PeerPath.uplink)
         channel.hear(.greeting, 0, UplinkGreeting(accounts: [PeerScene.b]).encoded)
     }
@@ -76,18 +84,6 @@ import Testing
         #expect(channel.isClosed, "one that takes no more of it is")
     }
 
-    private func forwarder() -> PeerForwarder {
-        let forwarder = PeerForwarder(
-            directory: StaticDirectory(),
-            links: ScriptedLinks(clock.shard),
-            clock: clock,
-            seed: 3,
-            settings: ForwarderSettings(trustDomain: "example.com")
-        )
-        forwarder.uplinks = registry
-        return forwarder
-    }
-
     private func entry(_ number: UInt64, bytes: Int = 1) -> ForwardEntry {
         ForwardEntry(
             id: DeliveryID(event: number, target: 1),
@@ -100,7 +96,6 @@ import Testing
 
     /// Returns the results of a request after a time in which the other side sends only pongs with this number.
     private func ask(for seconds: Int, pong: () -> Int) -> () -> [ForwardFailure.Code?] {
-        let forwarder = forwarder()
         var results: [ForwardFailure.Code?] = []
         forwarder.forward(entry(1), to: PeerScene.b) {
             if case .failure(let failure) = $0 { results.append(failure.code) } else { results.append(nil) }
@@ -124,7 +119,6 @@ import Testing
     }
 
     @Test func whatTheUplinkHasNoRoomForSaysNothingOfTheCell() {
-        let forwarder = forwarder()
         var failures: [ForwardFailure.Code] = []
         channel.unsentBytes = 9 << 20
         for number in [UInt64](0..<2_000) {

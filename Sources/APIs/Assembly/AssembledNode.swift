@@ -25,14 +25,6 @@ import WebhookSources
 
 /// The router, the services and the APIs of a node. Production, the simulator and the tests all make them here (architecture §13).
 package final class AssembledNode {
-    /// The parts that exchange events with other cells.
-    package struct Peers {
-        package let forwarder: PeerForwarder
-        package let receiver: PeerReceiver
-        /// The uplinks from edges to this node.
-        package let uplinks: UplinkRegistry
-    }
-
     package let router: EventRouter
     package let front: APIFront
     package let pollers: PollerRegistry
@@ -50,7 +42,7 @@ package final class AssembledNode {
     package let webIdentities: WebIdentityVerifier
     package let moves: AccountMoves
     /// Nil for a node without other cells.
-    package let peers: Peers?
+    package let peers: NodePeers?
 
     /// Assembles a node that hosts these accounts. It does nothing before ``start(completion:)``.
     package init(hosting accounts: Set<AccountID>, _ settings: AssemblySettings, in environment: any NodeEnvironment) {
@@ -83,16 +75,10 @@ package final class AssembledNode {
             ),
             findCell: environment.node
         )
-        if let forwarder = router.forwarder, let settings = settings.router.peers {
+        if let network = environment.network, let forwarder = router.forwarder, let settings = settings.router.peers {
             let annotate = explainer.answerRemoteCells()
             let receiver = PeerReceiver(router: router, settings: settings, migration: moves, annotateVerdict: annotate)
-            receiver.compressor = forwarder.compressor
-            let session = UplinkSession.Settings(economy: environment.network?.economy)
-            let uplinks = UplinkRegistry(trustDomain: settings.trustDomain, clock: router.clock, settings: session)
-            uplinks.handler = receiver
-            uplinks.accounts = { [catalog = router.catalog] in catalog.state.accounts.sorted() }
-            forwarder.uplinks = uplinks
-            peers = Peers(forwarder: forwarder, receiver: receiver, uplinks: uplinks)
+            peers = NodePeers(network, forwarder, receiver, router, seed: environment.seed &+ 1)
         } else {
             peers = nil
         }
@@ -140,16 +126,16 @@ package final class AssembledNode {
         ) { catalog.state.paused.contains($0) }
         front.defaultRegion = all.regions.first ?? front.defaultRegion
         let forwarder = environment.network.map { network in
-            let forwarder = PeerForwarder(
+            PeerForwarder(
                 directory: network.directory,
                 links: network.links,
                 clock: clock,
                 seed: seeds.next(),
                 settings: network.settings,
+                economy: network.economies?.accepted,
+                compressor: network.compressor,
                 dialled: network.dialled
             )
-            forwarder.compressor = network.compressor
-            return forwarder
         }
         let context = RouterContext(
             store: store,

@@ -28,7 +28,7 @@ package protocol NodeEnvironment: RouterEnvironment {
 
     var clients: TargetClients? { get }
     var issuers: any WebIdentityPort { get }
-    var network: PeerNetwork? { get }
+    var network: (any PeerNetwork)? { get }
 
     /// The node of the cell with this name.
     func node(ofCell name: String) -> Result<PeerNode, MoveFault>
@@ -37,29 +37,4 @@ package protocol NodeEnvironment: RouterEnvironment {
     /// Called when encryption begins.
     func encryptHistory(with key: BlockCipher)
     func report(corruption: StoreError)
-}
-
-/// How a node reaches other cells.
-package struct PeerNetwork {
-    let links: any PeerLinkPort
-    let directory: any RouteDirectory
-    let settings: ForwarderSettings
-    /// Compresses frames, and accepts compressed ones; nil disables both.
-    let compressor: (any CompressionPort)?
-    /// On an edge, the cells that it dials.
-    let dialled: UplinkRoutes
-    /// For the uplinks that end here; nil for a node that knows no short form.
-    let economy: UplinkEconomy?
-
-    package init(
-        links: any PeerLinkPort,
-        directory: any RouteDirectory,
-        settings: ForwarderSettings,
-        compressor: (any CompressionPort)?,
-        dialled: UplinkRoutes,
-        economy: UplinkEconomy?
-    ) {
-        (self.dialled, self.economy) = (dialled, economy)
-        (self.links, self.directory, self.settings, self.compressor) = (links, directory, settings, compressor)
-    }
 }

@@ -1,11 +1,13 @@
 import AccountMigration
 import Archiving
 import Assembly
+import Cluster
 import EmbeddedStore
 import Enrollment
 import EventModel
 import Explain
 import Functions
+import Logging
 import NodeCluster
 import NodeSettings
 import NodeSupport
@@ -40,20 +42,20 @@ package final class AdminEndpoints: HTTPRequestHandler {
     package var certificates: [CertificateStore] = []
     package var fleet: FleetNode?
     package var encryption: NodeEncryption? { didSet { encryption?.serve(routes) } }
-    package var gateway: NodeGateway?
-    package var drain: DrainEndpoint? { didSet { drain?.serve(routes) } }
-    package var backup: BackupEndpoint? { didSet { backup?.serve(routes) } }
+    private let gateway: NodeGateway?
+    package let drain: DrainEndpoint
+    package let backup: BackupEndpoint
     package let routes: AdminDispatcher = AdminDispatcher()
     /// The state of the cell for the metrics; nil for a lone node.
-    package var cellStatus: (() -> CellStatus)?
+    package var cellStatus: (() -> Replication.CellStatus)?
     /// The audit log for the metrics, and what records changes in it; nil without one.
     package var audit: AuditFile?
     package var changes: OperatorChanges?
     /// Sends the spans of traces; nil without a collector.
-    package var spans: SpanExporter?
+    private let spans: SpanExporter?
     package let reloads: ReloadEndpoint
-    private var cluster: ClusterNode?
-    package private(set) var clusterEndpoints: ClusterEndpoints?
+    private let cluster: ClusterNode?
+    package let clusterEndpoints: ClusterEndpoints?
     private let node: AssembledNode
     private var router: EventRouter { node.router }
     private let store: EmbeddedStore
@@ -62,11 +64,25 @@ package final class AdminEndpoints: HTTPRequestHandler {
     /// The most series; further ones are counted together, so that no client can make the table grow.
     private static let callSeriesLimit = 1_000
 
-    package init(_ node: AssembledNode, store: EmbeddedStore, reloads: ReloadEndpoint, side: SideWork) {
-        self.node = node
-        self.store = store
-        self.side = side
-        self.reloads = reloads
+    package init(
+        _ node: AssembledNode,
+        _ configuration: NodeConfiguration,
+        store: EmbeddedStore,
+        cluster: ClusterNode?,
+        gateway: NodeGateway?,
+        spans: SpanExporter?,
+        reloads: ReloadEndpoint,
+        clock: any ClockPort,
+        side: SideWork,
+        log: Logger
+    ) {
+        (self.node, self.store, self.side, self.reloads) = (node, store, side, reloads)
+        (self.cluster, self.gateway, self.spans) = (cluster, gateway, spans)
+        clusterEndpoints = cluster.map { ClusterEndpoints(cluster: $0) }
+        drain = DrainEndpoint(router: node.router, links: cluster?.links, log: log)
+        backup = BackupEndpoint(store: store, configuration: configuration, clock: clock, log: log)
+        drain.serve(routes)
+        backup.serve(routes)
         let router = node.router
         routes.audit = { [weak self] in self?.changes }
         routes.serve(\.livez) { $1.send(AdminResponse.text(200, "ok\n")) }
@@ -79,18 +95,12 @@ package final class AdminEndpoints: HTTPRequestHandler {
         StoreEndpoints(integrity: store.integrity).serve(routes)
         PolicyEndpoints(node: node).serve(routes)
         WatchEndpoints(node: node).serve(routes)
-        AccountEndpoints(node: node) { [unowned self] in cluster?.otherCell(hosting: $0) }.serve(routes)
+        AccountEndpoints(node: node) { cluster?.otherCell(hosting: $0) }.serve(routes)
         IAMEndpoints(node: node).serve(routes)
         MoveEndpoint(node: node).serve(routes)
         ArchiveEndpoints(node: node).serve(routes)
         ReplayEndpoint(node: node).serve(routes)
         routes.serve(\.letters, DeadLetterEndpoints(router: router).answer)
-    }
-
-    /// Adds the endpoints and metrics of the cluster, and says why those of a cluster or a cell are missing.
-    package func join(_ cluster: ClusterNode?, _ configuration: NodeConfiguration) {
-        self.cluster = cluster
-        clusterEndpoints = cluster.map { ClusterEndpoints(cluster: $0) }
         // Without an admin listener, the API listener serves these routes.
         if configuration.admin != nil { clusterEndpoints?.serve(routes) }
         if configuration.cellMembers == nil {

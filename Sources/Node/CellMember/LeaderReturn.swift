@@ -52,7 +52,7 @@ final class LeaderReturn {
     /// What a handover would interrupt.
     private var activity: String? {
         if core.router.isDraining { return "the cell is drained" }
-        if core.admin.backup?.isRunning == true { return "a backup is running" }
+        if core.admin.backup.isRunning { return "a backup is running" }
         return core.router.catalog.state.paused.isEmpty ? nil : "an account is moving"
     }
 

@@ -84,7 +84,7 @@ final class MemberOperations: HTTPRequestHandler {
             let stored = StoredDrain(drains.first, store: core.store) { [control] in
                 control.status.members.map(\.member.id)
             }
-            core.admin.drain?.resume(stored)
+            core.admin.drain.resume(stored)
             let joins = JoinService(setup, core, control, file: file, entries: invitations)
             core.admin.routes.serve(\.invite) { [weak joins] in try joins?.invite($0, $1) }
             // A standby of an earlier version relays this request.

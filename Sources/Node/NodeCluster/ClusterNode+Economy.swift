@@ -8,41 +8,14 @@ import PeerProtocol
 import SansIO
 import Transport
 
-/// How a node uses the links of edges: those that dial it, and its own.
-package struct UplinkEconomies {
-    package let accepted: UplinkEconomy
-    package let dialled: UplinkEconomy
-
-    init(_ configuration: NodeConfiguration.Cluster, clock: any ClockPort) {
-        let (compressor, compresses) = (ZstdPrefixCompressor(), configuration.forwarderSettings.compression != .never)
-        let terms = UplinkTerms(
-            isMetered: configuration.isMetered,
-            bytesPerSecond: configuration.uplink?.bytesPerSecond
-        )
-        accepted = UplinkEconomy(terms: UplinkTerms(), compressor: compressor, compresses: compresses, clock: clock)
-        dialled = UplinkEconomy(terms: terms, compressor: compressor, compresses: compresses, clock: clock)
-    }
-
-    package var receivedRequests: UInt64 { total(\.receivedRequests) }
-
-    /// A count of both.
-    package func total(_ count: KeyPath<UplinkEconomy.Statistics, UInt64>) -> UInt64 {
-        accepted.statistics[keyPath: count] + dialled.statistics[keyPath: count]
-    }
-
-    /// The counts of a forwarder, which hands its requests to uplinks before they are compressed.
-    package func completing(_ forwarder: ForwarderStatistics) -> ForwarderStatistics {
-        var all = forwarder
-        all.compressedRequests += total(\.sentRequests)
-        all.bytesBeforeCompression += total(\.bytesBeforeCompression)
-        all.bytesAfterCompression += total(\.bytesAfterCompression)
-        all.bytes = all.bytes + total(\.bytesAfterCompression) - total(\.bytesBeforeCompression)
-        return all
-    }
-}
-
 extension NodeConfiguration.Cluster {
     package var isMetered: Bool { uplink?.isMetered == true }
+
+    func economies(clock: any ClockPort) -> UplinkEconomies {
+        let terms = UplinkTerms(isMetered: isMetered, bytesPerSecond: uplink?.bytesPerSecond)
+        let compresses = forwarderSettings.compression != .never
+        return UplinkEconomies(terms, compressor: ZstdPrefixCompressor(), compresses: compresses, clock: clock)
+    }
 
     var linkSettings: PeerLinkSettings {
         var settings = PeerLinkSettings()

@@ -22,11 +22,12 @@ package final class ClusterNode {
     package let configuration: NodeConfiguration.Cluster
     package let certificates: CertificateStore
     package let links: PeerLinks
-    package let forwarder: PeerForwarder
+    private let peers: NodePeers
+    package var forwarder: PeerForwarder { peers.forwarder }
     /// The uplinks from edges to this node.
-    package let uplinks: UplinkRegistry
-    package let receiver: PeerReceiver
-    package let follower: CellFollower
+    package var uplinks: UplinkRegistry { peers.uplinks }
+    package var receiver: PeerReceiver { peers.receiver }
+    package var follower: CellFollower { peers.follower }
     package let tunnels: TunnelNode
     /// Accepts the channels of gateways.
     private(set) lazy var gateways: GatewayHost = GatewayHost(
@@ -58,13 +59,10 @@ package final class ClusterNode {
     package private(set) var configuredCells: [NodeConfiguration.Cell]
     /// The accounts of the cells that this node dials, if it is an edge.
     package let dialledAccounts: UplinkRoutes
-    package private(set) var keeper: UplinkKeeper?
+    package var keeper: UplinkKeeper? { peers.keeper }
     private(set) var uplinkSeeds: [NodeEndpoint]
     /// The claim that this node announces in gossip if it is an edge.
     private var claim: EdgeClaim?
-    /// Announces the edges whose uplinks end here.
-    private var sponsor: EdgeSponsor?
-    private var random: SeededGenerator
 
     /// Creates the drivers; nothing is sent before ``start()``.
     ///
@@ -72,45 +70,34 @@ package final class ClusterNode {
     package init(
         _ ports: ClusterPorts,
         router: EventRouter,
-        peers: AssembledNode.Peers,
+        peers: NodePeers,
         cache: RemoteCellCache,
         clock: any ClockPort,
         log: Logger
     ) throws {
         (configuration, certificates, identity) = (ports.configuration, ports.certificates, ports.identity)
-        (links, rosterLinks, economies) = (ports.links, ports.rosterLinks, ports.economies)
+        guard let tunnels = peers.tunnels, let economies = ports.economies else {
+            preconditionFailure("its ports provide both")
+        }
+        (self.peers, self.tunnels, self.economies) = (peers, tunnels, economies)
+        (links, rosterLinks) = (ports.peerLinks, ports.followerLinks)
         (cells, dialledAccounts, learned) = (ports.configured, ports.dialled, ports.learned)
-        (forwarder, receiver, uplinks) = (peers.forwarder, peers.receiver, peers.uplinks)
         (self.router, self.cache, self.clock, self.log) = (router, cache, clock, log)
-        random = SeededGenerator(seed: .random(in: .min ... .max))
-        follower = CellFollower(
-            own: CellIdentity(of: identity),
-            trustDomain: configuration.trustDomain,
-            links: rosterLinks,
-            clock: router.clock,
-            seed: random.next()
-        )
         uplinkSeeds = configuration.uplink?.seeds ?? []
         configuredCells = configuration.cells
-        forwarder.follower = follower
-        tunnels = try .make(identity, forwarder, router, certificates, ports.tls)
-        observeUplinks()
-        try makeKeeper()
-    }
-
-    private func observeUplinks() {
-        uplinks.onChange = { [weak self, log, router] change in
+        peers.onUplink = { [log] change in
             switch change {
             case .up(let node, let accounts):
-                router.retryForwards(to: accounts)
                 let names = Self.some(accounts)
                 log.notice("an uplink ends here", metadata: ["peer": "\(node)", "newAccounts": "\(names)"])
-            case .presented(let node, let presence): self?.sponsor?.present(node, presence)
-            case .down(let node):
-                self?.sponsor?.withdraw(node)
-                log.warning("an uplink that ended here is gone", metadata: ["peer": "\(node)"])
+            case .presented: break
+            case .down(let node): log.warning("an uplink that ended here is gone", metadata: ["peer": "\(node)"])
             }
         }
+        peers.onHosted = { [log] in
+            log.notice("a dialled cell hosts accounts", metadata: ["newAccounts": "\(Self.some($0))"])
+        }
+        if let keeper { try watch(keeper) }
     }
 
     /// The first accounts of a list, and the number of the others.
@@ -119,23 +106,7 @@ package final class ClusterNode {
         return accounts.count > 8 ? "\(names) and \(accounts.count - 8) more" : names
     }
 
-    private func makeKeeper() throws {
-        guard let uplink = configuration.uplink else { return }
-        let keeper = UplinkKeeper(
-            to: uplink.seeds.map { PeerAddress(endpoint: $0, uri: nil) },
-            trustDomain: configuration.trustDomain,
-            links: links,
-            clock: router.clock,
-            seed: random.next(),
-            handler: receiver,
-            settings: UplinkSession.Settings(economy: economies.dialled),
-            routes: dialledAccounts,
-            accounts: { [router] in router.catalog.state.accounts.sorted() }
-        )
-        keeper.onHosted = { [log, router] accounts in
-            router.retryForwards(to: accounts)
-            log.notice("a dialled cell hosts accounts", metadata: ["newAccounts": "\(Self.some(accounts))"])
-        }
+    private func watch(_ keeper: UplinkKeeper) throws {
         keeper.onChange = { [weak self, log] change in
             self?.restFollower()
             switch change {
@@ -157,7 +128,6 @@ package final class ClusterNode {
                 )
             }
         }
-        self.keeper = keeper
         clockCheck = EdgeClockCheck(certificates: certificates, clock: clock, log: log) { [weak keeper] in
             keeper?.open.isEmpty == false
         }
@@ -166,7 +136,6 @@ package final class ClusterNode {
             self?.certificatesReloaded()
             self?.links.reconnectSoon()
         }
-        tunnels.use(keeper)
         // A node that takes part in gossip announces itself.
         guard configuration.gossip == nil else { return }
         let claim = try EdgeClaim(
@@ -174,7 +143,7 @@ package final class ClusterNode {
             trustDomain: configuration.trustDomain,
             certificates: certificates,
             clock: clock,
-            seed: random.next(),
+            seed: .random(in: .min ... .max),
             log: log
         )
         claim.greet(with: keeper) { [router] in router.catalog.state.accounts.sorted() }
@@ -199,26 +168,20 @@ package final class ClusterNode {
             links: links,
             certificates: certificates,
             clock: clock,
-            seed: random.next(),
+            seed: .random(in: .min ... .max),
             log: log
         )
         gossip.accounts = router.catalog.state.accounts.sorted()
         gossip.pressure = { [receiver] in receiver.pressure }
         gossip.onReturn = { [weak self] in self?.isBack($0) }
-        gossip.onRoute = { [router] in router.retryForwards(to: $0) }
         learned.gossip = gossip
-        tunnels.locateSponsors { [weak gossip] in gossip?.driver.endpoint(of: $0) }
         self.gossip = gossip
         gossip.start()
-        let sponsor = EdgeSponsor(gossip.driver, clock: router.clock)
-        sponsor.onRefusal = { [log] node in
+        peers.use(gossip.driver) { [log] node in
             // Events still reach the edge through its uplink.
             let text = "what an edge says of itself is not believed, so other cells do not hear of it"
             log.warning("\(text)", metadata: ["peer": "\(node)"])
         }
-        sponsor.onHeldClaim = { [uplinks] node, held in uplinks.tell(node, held: held) }
-        for (node, presence) in uplinks.presences { sponsor.present(node, presence) }
-        self.sponsor = sponsor
     }
 
     /// Handles a node that can be reached again according to gossip, at its announced address or at a configured one.
@@ -250,9 +213,7 @@ package final class ClusterNode {
 
     package func accountsChanged() {
         gossip?.accounts = router.catalog.state.accounts.sorted()
-        keeper?.announce()
-        uplinks.announce()
-        tunnels.announce()
+        peers.announce()
     }
 
     package func certificatesReloaded() {
@@ -285,8 +246,7 @@ package final class ClusterNode {
     }
 
     package func stop(within limit: Duration) -> EventLoopFuture<Void> {
-        tunnels.stop()
-        keeper?.stop()
+        peers.stop()
         gossip?.stop()
         follower.onChange = { _, _ in }
         return links.close(within: limit).and(rosterLinks.close(within: .zero)).map { _ in }
@@ -348,7 +308,7 @@ private final class PeerEndpoints: HTTPRequestHandler {
         if request.target == PeerPath.roster { return reply.send(HTTPResponse(status: 204)) }
         if let handler = cluster.routes[request.target] { return handler(request, reply) }
         if request.target == GatewayProtocol.preflightPath { return cluster.gateways.handle(request, reply) }
-        if let gossip = cluster.gossip, gossip.answer(request, reply) { return }
+        if let gossip = cluster.gossip, gossip.driver.answerSync(request, reply) { return }
         cluster.receiver.handle(request, reply)
     }
 }

@@ -10,16 +10,17 @@ import TLS
 import Transport
 
 /// The links of a node to other nodes, and the directories of accounts. They exist before the node is assembled.
-package struct ClusterPorts {
+package struct ClusterPorts: PeerNetwork {
     let configuration: NodeConfiguration.Cluster
     let certificates: CertificateStore
-    let identity: NodeIdentity
-    let tls: TLSContext
-    let links: PeerLinks
-    let rosterLinks: PeerLinks
-    let economies: UplinkEconomies
+    package let identity: NodeIdentity
+    let peerLinks: PeerLinks
+    let followerLinks: PeerLinks
+    package let tunnelCipher: TunnelCipher.Factory?
+    package let economies: UplinkEconomies?
+    package let compressor: (any CompressionPort)? = ZlibCompressor()
     let configured: StaticDirectory
-    let dialled: UplinkRoutes = UplinkRoutes()
+    package let dialled: UplinkRoutes = UplinkRoutes()
     let learned: GossipDirectory = GossipDirectory()
 
     package init(
@@ -33,7 +34,7 @@ package struct ClusterPorts {
             throw StartFailure(description: "the certificate of peers names no node")
         }
         (self.configuration, self.certificates, self.identity) = (configuration, certificates, identity)
-        tls = try certificates.makeContext(
+        let tls = try certificates.makeContext(
             role: .client,
             verification: .required,
             minimumVersion: .tls13,
@@ -42,32 +43,28 @@ package struct ClusterPorts {
         // Core cells dial each other and gossip over UDP, so they need direct routes anyway.
         let selector = configuration.role == .edge ? proxy.forConfiguredServers : nil
         var random = SystemRandomNumberGenerator()
-        links = PeerLinks(
+        peerLinks = PeerLinks(
             eventLoop: eventLoop,
             tls: tls,
             settings: configuration.linkSettings,
             seed: random.next(),
             proxy: selector
         )
-        rosterLinks = PeerLinks(
+        followerLinks = PeerLinks(
             eventLoop: eventLoop,
             tls: tls,
             settings: configuration.rosterLinkSettings,
             seed: random.next(),
             proxy: selector
         )
-        economies = UplinkEconomies(configuration, clock: clock)
+        tunnelCipher = try TunnelTLS.factory(certificates, client: tls)
+        economies = configuration.economies(clock: clock)
         configured = StaticDirectory(configuration.routes)
     }
 
-    package var network: PeerNetwork {
-        PeerNetwork(
-            links: links,
-            directory: LayeredDirectory([configured, dialled, learned]),
-            settings: configuration.forwarderSettings,
-            compressor: ZlibCompressor(),
-            dialled: dialled,
-            economy: economies.accepted
-        )
-    }
+    package var links: any PeerLinkPort { peerLinks }
+    package var rosterLinks: any PeerLinkPort { followerLinks }
+    package var directory: any RouteDirectory { LayeredDirectory([configured, dialled, learned]) }
+    package var settings: ForwarderSettings { configuration.forwarderSettings }
+    package var uplinkSeeds: [PeerAddress]? { configuration.uplink?.seeds.map { PeerAddress(endpoint: $0, uri: nil) } }
 }

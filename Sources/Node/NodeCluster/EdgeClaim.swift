@@ -41,19 +41,12 @@ final class EdgeClaim {
     }
 
     func greet(with keeper: UplinkKeeper, accounts: @escaping () -> [AccountID]) {
-        keeper.presence = { [claimant, log] dialled in
-            let before = claimant.accountsLeftOut
-            let presence = claimant.presence(accounts: accounts(), dialled: dialled)
-            if claimant.accountsLeftOut > before {
-                log.error(
-                    "too many accounts to announce; other cells do not hear of all of them",
-                    metadata: ["leftOut": "\(claimant.accountsLeftOut)"]
-                )
-            }
-            return presence
+        claimant.greet(with: keeper, accounts: accounts) { [log] in
+            log.error(
+                "too many accounts to announce; other cells do not hear of all of them",
+                metadata: ["leftOut": "\($0)"]
+            )
         }
-        claimant.onChange = { [weak keeper] in keeper?.announce() }
-        keeper.onHeldClaim = { [claimant] in claimant.heard($0) }
     }
 
     func certificatesReloaded() {

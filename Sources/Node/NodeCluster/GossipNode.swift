@@ -25,8 +25,6 @@ package final class GossipNode {
     package let sealer: GossipSealer
     package let socket: UDPPort
     package let recent: ClusterLog
-    /// Called with accounts for which there is a new or better route.
-    var onRoute: ([AccountID]) -> Void = { _ in }
     /// Called with nodes that accept connections again, or for the first time.
     var onReturn: (Member) -> Void = { _ in }
     /// The load of this node, 0 to 255.
@@ -104,7 +102,7 @@ package final class GossipNode {
     }
 
     func start() {
-        _ = driver.observe { [unowned self] event in
+        driver.observe { [unowned self] event in
             routes = [:]
             if case .alarm(.accountContested(let account, _, _)) = event {
                 watch(account, after: event)
@@ -112,11 +110,6 @@ package final class GossipNode {
                 recent.write(event, now: clock.now)
             }
             if let member = event.returned { onReturn(member) }
-            switch event {
-            case .directory(let change): onRoute(change.routed)
-            case .recovered(let member), .joined(let member): onRoute(member.description.accounts)
-            default: break
-            }
         }
         driver.start(seeds: place.settings.seeds)
         watchPressure()
@@ -164,23 +157,6 @@ package final class GossipNode {
         guard sealer.replace(ring) else {
             throw StartFailure(description: "the key ring cannot be prepared")
         }
-    }
-
-    /// Answers a full-state sync; false for any other request.
-    func answer(_ request: HTTPRequest, _ reply: any HTTPReply) -> Bool {
-        guard request.target == MembershipSync.path else { return false }
-        guard request.method == "POST", request.fault == nil, let identity = request.connection.clientIdentity else {
-            reply.send(HTTPResponse(status: 400))
-            return true
-        }
-        switch driver.answerSync(request.body, from: identity) {
-        case .answer(let body):
-            let type = HTTPField("content-type", "application/octet-stream")
-            reply.send(HTTPResponse(status: 200, headers: [type], body: body))
-        case .notANode: reply.send(HTTPResponse(status: 403))
-        case .refused: reply.send(HTTPResponse(status: 400))
-        }
-        return true
     }
 
     /// All accounts that cells are known to host.

@@ -30,7 +30,7 @@ package struct MemoryEnvironment: NodeEnvironment {
     package var identities: (any IdentityKeeper)?
     package var clients: TargetClients?
     package var issuers: any WebIdentityPort = NoIssuers()
-    package var network: PeerNetwork?
+    package var network: (any PeerNetwork)?
     /// The nodes of other cells, by the name of the cell.
     package var cells: (String) -> PeerNode? = { _ in nil }
     package var cellDescription: (AccountID) -> [String] = { _ in [] }

@@ -45,11 +45,21 @@ public final class MemoryStore: StorePort {
     /// Not asked, because nothing waits for a turn in memory: operations take effect in the order of the calls.
     public var payer: ((StorePlace) -> UInt64?)?
 
-    /// Creates an empty store.
+    /// The content of a store, for another machine.
+    public struct Image {
+        let state: MemoryStoreState
+        let sequence: UInt64
+    }
+
+    /// Copies the store to other machines; a durable operation completes after that.
+    public var replicate: ((Image, _ completion: @escaping () -> Void) -> Void)?
+
+    /// Creates a store, which is empty without an image.
     ///
-    /// - Parameter schedule: runs its argument on a later turn of the shard, in order.
-    public init(schedule: @escaping (@escaping () -> Void) -> Void) {
+    /// `schedule` runs its argument on a later turn of the shard, in order.
+    public init(_ image: Image? = nil, schedule: @escaping (@escaping () -> Void) -> Void) {
         self.schedule = schedule
+        if let image { (state, sequence) = (image.state, image.sequence + 1000) }
     }
 
     /// Acts like a power failure: restores the state on disk and completes no unfinished operation. The store is open
@@ -114,7 +124,8 @@ public final class MemoryStore: StorePort {
             guard life == self.life else { return }
             if kind == .durable { synchronise() }
             if let onQueueSize { for (queue, size) in state.takeChangedQueues() { onQueueSize(queue, size) } }
-            completion(result)
+            guard kind == .durable, let replicate else { return completion(result) }
+            replicate(Image(state: state, sequence: sequence)) { completion(result) }
         }
         if isStalled || (faults.isStalled && kind == .durable) {
             waiting.append { [schedule] in schedule(finish) }

@@ -12,15 +12,7 @@ import Testing
 
 extension TestNode: IdentityKeeper {
     func connectPeers(_ environment: inout MemoryEnvironment) {
-        let settings = ForwarderSettings(trustDomain: Self.trustDomain)
-        environment.network = PeerNetwork(
-            links: Links(self),
-            directory: StaticDirectory(),
-            settings: settings,
-            compressor: nil,
-            dialled: UplinkRoutes(),
-            economy: nil
-        )
+        environment.network = MemoryNetwork(of: Self.uri(cell), links: Links(self))
         environment.identities = self
         environment.cells = { cell in
             NodeIdentity(uri: Self.uri(cell)).map {

@@ -48,7 +48,7 @@ extension PeerForwarder {
         }
         let listed = directory.route(to: account)
         let route = listed ?? lastRoute(to: account)
-        let edge = uplinks?.cell(hosting: account)
+        let edge = uplinks.cell(hosting: account)
         let isIndirect = edge == nil && route?.nodes.isEmpty ?? true
         let tunnel = isIndirect ? tunnels?.session(for: account) : nil
         if isIndirect, tunnel == nil {
@@ -63,7 +63,7 @@ extension PeerForwarder {
             return fail(.noRoute(to: account))
         }
         let lane = lane(to: cell, of: account, route: route, isListed: listed != nil)
-        if let session = edge == nil ? tunnel : choose(from: uplinks?.sessions(of: cell) ?? []) {
+        if let session = edge == nil ? tunnel : choose(from: uplinks.sessions(of: cell)) {
             let finish = begin(at: session.peer, of: lane, for: account, completion)
             session.ask(frame(session.peer), kind: .inquiry, timeout: timeout, completion: finish)
         } else if let node = follower?[cell]?.leader ?? choose(from: lane.candidates) {

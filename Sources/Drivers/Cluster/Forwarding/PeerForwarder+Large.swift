@@ -43,7 +43,7 @@ extension PeerForwarder.Lane {
 extension PeerForwarder {
     /// How slow the link to the cell of an account is, in words; nil unless events are waiting for that reason.
     package func slowness(to account: AccountID) -> String? {
-        let cell = uplinks?.cell(hosting: account) ?? directory.route(to: account)?.cell ?? tunnels?.cell(of: account)
+        let cell = uplinks.cell(hosting: account) ?? directory.route(to: account)?.cell ?? tunnels?.cell(of: account)
         return cell.flatMap { lanes[$0] }.flatMap { slowness(of: $0) }
     }
 

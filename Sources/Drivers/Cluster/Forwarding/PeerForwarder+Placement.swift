@@ -4,6 +4,6 @@ import Membership
 extension PeerForwarder {
     /// The cell to which events for an account go; nil if none is known.
     package func cell(hosting account: AccountID) -> CellIdentity? {
-        uplinks?.cell(hosting: account) ?? directory.route(to: account)?.cell
+        uplinks.cell(hosting: account) ?? directory.route(to: account)?.cell
     }
 }

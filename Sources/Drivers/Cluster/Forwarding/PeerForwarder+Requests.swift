@@ -81,7 +81,8 @@ extension PeerForwarder {
     /// connections.
     private func destination(for request: PeerRequest) -> Destination? {
         let lane = request.lane
-        if let sessions = uplinks?.sessions(of: lane.cell), !sessions.isEmpty,
+        let sessions = uplinks.sessions(of: lane.cell)
+        if !sessions.isEmpty,
             let session = choose(from: sessions, for: request)
         {
             return .uplink(session)
@@ -109,7 +110,7 @@ extension PeerForwarder {
 
     /// The destination of a node that was asked already, if it still exists.
     private func destination(to node: NodeIdentity, _ lane: Lane) -> Destination? {
-        if let session = uplinks?.sessions(of: lane.cell).first(where: { $0.peer == node }) { return .uplink(session) }
+        if let session = uplinks.sessions(of: lane.cell).first(where: { $0.peer == node }) { return .uplink(session) }
         if let leader = lane.failover.cell?.leader, leader.identity == node { return .node(leader) }
         return lane.candidates.first { $0.identity == node }.map(Destination.node)
     }

@@ -26,12 +26,12 @@ extension PeerForwarder {
 
     /// Whether the requests of a lane cross the link of an edge, where bytes count for more than CPU time.
     func crossesEdgeLink(_ lane: Lane) -> Bool {
-        dialled.keeper?.economy != nil || uplinks?.sessions(of: lane.cell).first?.wire?.isCompact == true
+        dialled.keeper?.economy != nil || uplinks.sessions(of: lane.cell).first?.wire?.isCompact == true
     }
 
     /// The limit of the edge's link that the requests of a lane cross.
     func pacer(of lane: Lane) -> LinkPacer? {
-        uplinks?.sessions(of: lane.cell).first?.wire?.pacer ?? dialled.keeper?.economy?.pacer
+        uplinks.sessions(of: lane.cell).first?.wire?.pacer ?? dialled.keeper?.economy?.pacer
     }
 
     /// Whether the next request of a lane must wait for that limit. If so, the lane is pumped in its turn.

@@ -77,8 +77,8 @@ public final class PeerForwarder {
 
     /// Identifies the store that the delivery ids belong to; set before the first event.
     public var origin: UInt64 = 0
-    /// The uplinks that other cells hold open to this node; nil if it accepts none.
-    public var uplinks: UplinkRegistry?
+    /// The uplinks that other cells hold open to this node.
+    public let uplinks: UplinkRegistry
     /// Learns the leaders of other cells. Its owner reports changes with ``cellChanged(_:)``.
     public weak var follower: CellFollower?
     /// Returns the organization of an account of this cell, which receivers are told.
@@ -86,7 +86,7 @@ public final class PeerForwarder {
     /// Whether an account without a route may exist all the same, because its cell has stopped or this node is cut off.
     package var mayBeAway: (AccountID) -> Bool = { _ in false }
     /// Compresses requests for slow links; nil sends them uncompressed.
-    public var compressor: (any CompressionPort)?
+    public let compressor: (any CompressionPort)?
     /// Counts.
     public internal(set) var statistics = ForwarderStatistics()
 
@@ -115,6 +115,8 @@ public final class PeerForwarder {
     ///   - clock: time and timers of the shard.
     ///   - seed: seeds the choice of nodes.
     ///   - settings: the settings.
+    ///   - economy: for the uplinks that end here.
+    ///   - compressor: compresses requests for slow links.
     ///   - dialled: on an edge, the routes of its ``UplinkKeeper``, whose uplinks then carry events too.
     public init(
         directory: any RouteDirectory,
@@ -122,11 +124,14 @@ public final class PeerForwarder {
         clock: any ClockPort,
         seed: UInt64,
         settings: ForwarderSettings,
+        economy: UplinkEconomy? = nil,
+        compressor: (any CompressionPort)? = nil,
         dialled: UplinkRoutes = UplinkRoutes()
     ) {
         precondition((1...256).contains(settings.batches.maximumItems), "a request takes 1 to 256 events")
         self.directory = directory
-        self.dialled = dialled
+        (self.dialled, self.compressor) = (dialled, compressor)
+        uplinks = UplinkRegistry(trustDomain: settings.trustDomain, clock: clock, settings: .init(economy: economy))
         self.links = links
         self.clock = clock
         self.settings = settings
@@ -166,7 +171,7 @@ public final class PeerForwarder {
         guard !entries.isEmpty else { return }
         let listed = directory.route(to: account)
         var route = listed ?? lastRoute(to: account)
-        let edge = uplinks?.cell(hosting: account)
+        let edge = uplinks.cell(hosting: account)
         let isIndirect = edge == nil && route?.nodes.isEmpty ?? true
         if isIndirect, let session = tunnels?.session(for: account) {
             route = route ?? AccountRoute(cell: CellIdentity(of: session.peer), nodes: [])
@@ -194,7 +199,7 @@ public final class PeerForwarder {
             return
         }
         // The cell would accept the events over the uplink, but its verdicts would not count.
-        if edge == nil, let route, route.nodes.isEmpty, uplinks?.hasSession(of: cell) == true {
+        if edge == nil, let route, route.nodes.isEmpty, uplinks.hasSession(of: cell) {
             let text = "Cell \(cell) has an uplink to this node, but the uplink does not cover account \(account) now."
             for item in items { fail(item, ForwardFailure(.untrusted, text)) }
             return
@@ -225,7 +230,7 @@ public final class PeerForwarder {
                 waiting: lane.waitingItems,
                 requests: lane.batcher.inFlight + lane.large.inFlight,
                 allowedRequests: lane.batcher.allowedInFlight,
-                hasUplink: uplinks?.hasSession(of: lane.cell) == true,
+                hasUplink: uplinks.hasSession(of: lane.cell),
                 trouble: lane.trouble,
                 isCompressing: isCompressing(lane),
                 slowness: slowness(of: lane)

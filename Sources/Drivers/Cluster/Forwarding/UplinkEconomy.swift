@@ -42,3 +42,31 @@ public final class UplinkEconomy {
         pacer = terms.bytesPerSecond.map { LinkPacer(bytesPerSecond: $0, clock: clock) }
     }
 }
+
+/// How a node uses the links of edges: those that dial it, and its own.
+package struct UplinkEconomies {
+    package let accepted: UplinkEconomy
+    package let dialled: UplinkEconomy
+
+    package init(_ terms: UplinkTerms, compressor: any PrefixCompressionPort, compresses: Bool, clock: any ClockPort) {
+        accepted = UplinkEconomy(terms: UplinkTerms(), compressor: compressor, compresses: compresses, clock: clock)
+        dialled = UplinkEconomy(terms: terms, compressor: compressor, compresses: compresses, clock: clock)
+    }
+
+    package var receivedRequests: UInt64 { total(\.receivedRequests) }
+
+    /// A count of both.
+    package func total(_ count: KeyPath<UplinkEconomy.Statistics, UInt64>) -> UInt64 {
+        accepted.statistics[keyPath: count] + dialled.statistics[keyPath: count]
+    }
+
+    /// The counts of a forwarder, which hands its requests to uplinks before they are compressed.
+    package func completing(_ forwarder: ForwarderStatistics) -> ForwarderStatistics {
+        var all = forwarder
+        all.compressedRequests += total(\.sentRequests)
+        all.bytesBeforeCompression += total(\.bytesBeforeCompression)
+        all.bytesAfterCompression += total(\.bytesAfterCompression)
+        all.bytes = all.bytes + total(\.bytesAfterCompression) - total(\.bytesBeforeCompression)
+        return all
+    }
+}

@@ -59,6 +59,21 @@ public final class EdgeClaimant {
     /// The number of accounts that did not fit into the last claim.
     public private(set) var accountsLeftOut = 0
 
+    /// Adds the claim to the greetings of an edge's uplinks. `onLeftOut` learns when more accounts do not fit into it.
+    public func greet(
+        with keeper: UplinkKeeper,
+        accounts: @escaping () -> [AccountID],
+        onLeftOut: @escaping (Int) -> Void
+    ) {
+        keeper.presence = { [self] dialled in
+            let before = accountsLeftOut
+            defer { if accountsLeftOut > before { onLeftOut(accountsLeftOut) } }
+            return presence(accounts: accounts(), dialled: dialled)
+        }
+        onChange = { [weak keeper] in keeper?.announce() }
+        keeper.onHeldClaim = { [self] in heard($0) }
+    }
+
     /// Returns what to present to the dialled nodes.
     ///
     /// - Parameters:

@@ -7,13 +7,6 @@ import SansIO
 ///
 /// An edge signs the statements about itself; this node adds that it holds the uplink.
 public final class EdgeSponsor {
-    /// Called once for each uplink if the claim of its edge is refused. The claim is tried again.
-    public var onRefusal: (NodeIdentity) -> Void = { _ in }
-
-    /// Called with the claim that this node knows for an edge instead of the presented one. The edge must be told: it
-    /// takes no part in gossip, and has no other way to learn that its incarnation must be higher.
-    public var onHeldClaim: (NodeIdentity, EdgePresence) -> Void = { _, _ in }
-
     /// A presented claim that this node does not know: it was refused or forgotten, or another claim of the edge is
     /// known.
     private struct Refused {
@@ -26,6 +19,8 @@ public final class EdgeSponsor {
     }
 
     private let driver: MembershipDriver
+    private weak var uplinks: UplinkRegistry?
+    private let onRefusal: (NodeIdentity) -> Void
     private let clock: any ClockPort
     private var attached: [NodeIdentity: (key: NodeKey, presence: EdgePresence)] = [:]
     /// Claims that are tried again. A claim may be refused because it came too soon after another one, or because
@@ -39,10 +34,25 @@ public final class EdgeSponsor {
     /// The number of refused edges that are tried in one turn: each may cost the verification of a signature.
     private static let retriesAtOnce = 32
 
-    /// Creates a sponsor for a driver that takes part in gossip.
-    public init(_ driver: MembershipDriver, clock: any ClockPort) {
-        self.driver = driver
-        self.clock = clock
+    /// Creates a sponsor for a driver that takes part in gossip, and presents the edges that have an uplink. `onRefusal` is
+    /// called once for each uplink if the claim of its edge is refused; the claim is tried again.
+    public init(
+        _ driver: MembershipDriver,
+        uplinks: UplinkRegistry,
+        clock: any ClockPort,
+        onRefusal: @escaping (NodeIdentity) -> Void
+    ) {
+        (self.driver, self.uplinks, self.clock, self.onRefusal) = (driver, uplinks, clock, onRefusal)
+        for (node, presence) in uplinks.presences { present(node, presence) }
+    }
+
+    /// Follows a change of the uplinks.
+    public func note(_ change: UplinkRegistry.Change) {
+        switch change {
+        case .up: break
+        case .presented(let node, let presence): present(node, presence)
+        case .down(let node): withdraw(node)
+        }
     }
 
     /// Receives what an edge with an open uplink says about itself.
@@ -77,7 +87,8 @@ public final class EdgeSponsor {
     @discardableResult
     private func tellHeld(_ node: NodeIdentity, _ presence: EdgePresence) -> Bool {
         guard let held = driver.claimHeld(of: node, insteadOf: presence.claim) else { return false }
-        onHeldClaim(node, EdgePresence(claim: held.claim, chain: held.chain))
+        // An edge takes no part in gossip, and has no other way to learn that its incarnation must be higher.
+        uplinks?.tell(node, held: EdgePresence(claim: held.claim, chain: held.chain))
         return true
     }
 

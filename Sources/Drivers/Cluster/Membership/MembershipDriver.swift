@@ -7,11 +7,6 @@ import SansIO
 /// The driver belongs to one shard: all calls, and the calls of its observers, happen there. It never closes a peer
 /// link: a node that is considered dead may still be reachable, and a working link proves more than a missing datagram.
 public final class MembershipDriver {
-    /// Identifies an observer for ``removeObserver(_:)``.
-    public struct ObserverToken: Hashable, Sendable {
-        let number: Int
-    }
-
     /// The answer of the peer listener to a request for ``MembershipSync/path``.
     public enum SyncAnswer: Equatable, Sendable {
         /// 200 with this body.
@@ -27,8 +22,7 @@ public final class MembershipDriver {
     private let clock: any ClockPort
     private let datagrams: any DatagramPort
     private let links: any PeerLinkPort
-    private var observers: [(token: ObserverToken, observe: (MembershipEvent) -> Void)] = []
-    private var nextObserver = 0
+    private var observers: [(MembershipEvent) -> Void] = []
     private var timer: (token: TimerToken, at: Timestamp)?
     private var lastNow: Timestamp
     private var isRunning = false
@@ -90,17 +84,7 @@ public final class MembershipDriver {
     }
 
     /// Calls an observer for every event of this node's view, including changes of the directory.
-    public func observe(_ observer: @escaping (MembershipEvent) -> Void) -> ObserverToken {
-        nextObserver += 1
-        let token = ObserverToken(number: nextObserver)
-        observers.append((token, observer))
-        return token
-    }
-
-    /// Removes an observer.
-    public func removeObserver(_ token: ObserverToken) {
-        observers.removeAll { $0.token == token }
-    }
+    public func observe(_ observer: @escaping (MembershipEvent) -> Void) { observers.append(observer) }
 
     /// Every core member of the view, by identity.
     public var members: [Member] { instance.members.sorted { $0.identity < $1.identity } }
@@ -197,8 +181,19 @@ public final class MembershipDriver {
         return answer.map { .answer($0) } ?? .refused
     }
 
-    /// This node's signed claim and certificate chain. An edge sends both to the nodes that it dials.
-    public var ownSignedClaim: (claim: [UInt8], chain: [UInt8]) { instance.ownSignedClaim }
+    /// Responds to another node's full-state sync; false for any other request.
+    public func answerSync(_ request: HTTPRequest, _ reply: any HTTPReply) -> Bool {
+        guard request.target == MembershipSync.path else { return false }
+        let peer = request.method == "POST" && request.fault == nil ? request.connection.clientIdentity : nil
+        switch peer.map({ answerSync(request.body, from: $0) }) {
+        case .answer(let body):
+            let type = HTTPField("content-type", "application/octet-stream")
+            reply.send(HTTPResponse(status: 200, headers: [type], body: body))
+        case .notANode: reply.send(HTTPResponse(status: 403))
+        case .refused, nil: reply.send(HTTPResponse(status: 400))
+        }
+        return true
+    }
 
     /// All known edges, by identity.
     public var edgeViews: [EdgeView] { instance.edgeViews }
@@ -269,7 +264,7 @@ public final class MembershipDriver {
     }
 
     private func publish(_ event: MembershipEvent) {
-        for (_, observe) in observers { observe(event) }
+        for observe in observers { observe(event) }
         guard event == .leaveCompleted else { return }
         stop()
         leaveCompletion?()

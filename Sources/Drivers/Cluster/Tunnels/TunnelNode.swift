@@ -58,7 +58,7 @@ public final class TunnelNode {
             own: identity,
             trustDomain: domain,
             clock: clock,
-            handler: forwarder.uplinks?.handler,
+            handler: forwarder.uplinks.handler,
             makeCipher: makeCipher,
             accounts: accounts
         )
@@ -66,7 +66,7 @@ public final class TunnelNode {
         sessions.onReachable = onReachable
         forwarder.tunnels = sessions
         paths.pool.onDial = { [weak self] in self?.attach($0, isDialler: true, isTrunk: true) }
-        forwarder.uplinks?.onSession = { [weak self, weak registry = forwarder.uplinks] session in
+        forwarder.uplinks.onSession = { [weak self, weak registry = forwarder.uplinks] session in
             self?.attach(session, isDialler: false).onHello = { [weak self, weak registry, weak session] isTrunk in
                 if isTrunk, let session, registry?.disown(session) == true { self?.paths.pool.keep(session) }
             }

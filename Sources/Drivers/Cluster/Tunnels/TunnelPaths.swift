@@ -35,14 +35,14 @@ final class TunnelPaths {
 
     /// The cell of an account, if this node knows it without asking a relay.
     func cell(hosting account: AccountID) -> CellIdentity? {
-        forwarder?.uplinks?.cell(hosting: account) ?? forwarder?.directory.route(to: account)?.cell
+        forwarder?.uplinks.cell(hosting: account) ?? forwarder?.directory.route(to: account)?.cell
     }
 
     /// The hops to try, in order. Relays come in random order, so that a faulty one cannot attract every attempt.
     func hops(to account: AccountID, mayUseRelay: Bool = true) -> [Hop] {
         guard let forwarder else { return [] }
-        if let uplinks = forwarder.uplinks, let cell = uplinks.cell(hosting: account) {
-            return uplinks.sessions(of: cell).map(Hop.uplink)
+        if let cell = forwarder.uplinks.cell(hosting: account) {
+            return forwarder.uplinks.sessions(of: cell).map(Hop.uplink)
         }
         let route = forwarder.directory.route(to: account)
         var hops: [Hop] = []

@@ -20,7 +20,7 @@ public final class PeerReceiver: PeerFrameHandler {
     var pending: [PendingKey: [(PeerVerdict) -> Void]] = [:]
 
     /// Expands compressed frames; without it they are refused.
-    public var compressor: (any CompressionPort)?
+    package var compressor: (any CompressionPort)?
 
     /// The event rates of the accounts that remote cells send for.
     var quotas: AccountQuotas
@@ -86,7 +86,7 @@ public final class PeerReceiver: PeerFrameHandler {
         annotateVerdict: @escaping (ArrivingEvent, IntakePath) -> (any VerdictAnnotation)?
     ) {
         (self.router, self.migration, self.annotateVerdict) = (router, migration, annotateVerdict)
-        self.settings = settings
+        (self.settings, compressor) = (settings, router.forwarder?.compressor)
         quotas = AccountQuotas(rate: settings.accountRate)
         scopes = AccountScopes(trustDomain: settings.trustDomain)
         held = HeldAnswers(clock: router.context.clock) { [unowned router] in router.targets.isBehind($0) }

@@ -34,7 +34,7 @@ struct EncryptionStart: Sendable {
                 eventLoop: core.eventLoop,
                 log: log
             )
-            node.admin.backup?.rootKey = { [keys] in keys.status.wrapped?.rootKey }
+            node.admin.backup.rootKey = { [keys] in keys.status.wrapped?.rootKey }
         }.get()
     }
 

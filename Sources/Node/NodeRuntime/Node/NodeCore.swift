@@ -106,7 +106,7 @@ package final class NodeCore {
             clock: cellClock,
             store: store,
             history: try history ?? NodeHistory(configuration.store, side: side),
-            network: ports?.network,
+            network: ports,
             identities: file.map { MovingIdentities(file: $0, eventLoop: eventLoop, reloads: reloads) },
             board: board,
             eventLoop: eventLoop,
@@ -122,13 +122,23 @@ package final class NodeCore {
             cluster = nil
         }
         environment.cluster = cluster
-        admin = AdminEndpoints(parts, store: store, reloads: reloads, side: side)
         gateway = try NodeGateway(configuration, cluster: cluster, front: parts.front, eventLoop: eventLoop)
+        admin = AdminEndpoints(
+            parts,
+            configuration,
+            store: store,
+            cluster: cluster,
+            gateway: gateway,
+            spans: environment.spans,
+            reloads: reloads,
+            clock: clock,
+            side: side,
+            log: log
+        )
         store.refuseRow = { [weak encryption = router.encryption] in encryption?.refusal(ofDirect: $0) }
         router.ledger.capacity.connections = configuration.http.maximumConnections
         parts.outbound.services = ServiceDirectory(configuration.services)
         apply(configuration)
-        connectAdmin()
         connectObservers()
         _ = admit(AccountTables(configuration.accounts, quotas: configuration.accountQuotas))
     }
@@ -147,13 +157,6 @@ package final class NodeCore {
 
     var loops: IOLoops? {
         didSet { loops?.setTurns(areShort: clock.isShared) }
-    }
-
-    private func connectAdmin() {
-        admin.drain = DrainEndpoint(router: router, links: cluster?.links, log: log)
-        admin.backup = BackupEndpoint(store: store, configuration: configuration, clock: clock, log: log)
-        (admin.gateway, admin.spans) = (gateway, environment.spans)
-        admin.join(cluster, configuration)
     }
 
     /// Counts API calls in the metrics, and logs what policies, quotas and moves report.

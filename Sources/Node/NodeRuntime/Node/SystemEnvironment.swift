@@ -35,7 +35,7 @@ final class SystemEnvironment: NodeEnvironment {
     let digest: any SigV4Digest = OpenSSLDigest()
     let codeInspector: CodeInspector
     let identities: (any IdentityKeeper)?
-    let network: PeerNetwork?
+    let network: (any PeerNetwork)?
     let calls: OutboundCalls
     /// Nil if the configuration names no collector.
     let spans: SpanExporter?
@@ -52,7 +52,7 @@ final class SystemEnvironment: NodeEnvironment {
         clock: any ClockPort,
         store: EmbeddedStore,
         history: NodeHistory?,
-        network: PeerNetwork?,
+        network: (any PeerNetwork)?,
         identities: MovingIdentities?,
         board: CellBoard?,
         eventLoop: any EventLoop,

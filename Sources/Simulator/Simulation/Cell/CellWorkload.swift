@@ -1,5 +1,7 @@
+import Assembly
 import Consensus
 import EventModel
+import MemoryNode
 import Replication
 import SansIO
 
@@ -11,6 +13,10 @@ public final class CellWorkload: Workload {
     public var disksLie = false
     /// True if leaders measure ages without the cell clock: a test of the checker.
     var usesMachineClocks: Bool = false
+    /// Assembles the node that a leader runs.
+    var assemble: (MemoryEnvironment) -> AssembledNode = {
+        AssembledNode(hosting: [CellPlan.account(0)], AssemblySettings(), in: $0)
+    }
 
     private(set) lazy var ledger: TenantLedger = TenantLedger(self)
     private var administrator: CellAdministrator?
@@ -55,13 +61,7 @@ public final class CellWorkload: Workload {
     func addSite() -> CellSite {
         guard let world else { preconditionFailure("the world is not prepared") }
         let name = "west-\(sites.count + 1)"
-        let machine = world.addMachine(
-            name: name,
-            endpoint: NodeEndpoint(host: "10.0.0.\(sites.count + 1)", port: 7401),
-            certificate: world.network.certificates.issue(
-                CertificateIdentity(uris: ["spiffe://example.com/cell/west/node/\(name)"], dnsNames: [])
-            )
-        )
+        let machine = world.addMachine(name, uri: "spiffe://example.com/cell/west/node/\(name)", dnsNames: [])
         machine.hasFixedAddress = true
         let site = CellSite(machine)
         if generator.chance(0.2) { site.diskTime = 60_000 }

@@ -1,24 +1,39 @@
+import Assembly
+import MemoryNode
+import MemoryPorts
 import Replication
+import Router
 import SansIO
 
-/// What a leader runs on its store: the product's clocks and its merge of the cell state, around messages that only have an age.
+/// What a leader runs: an assembled node whose durable writes wait for the log, the product's merge of the cell state, and messages
+/// that only have an age.
 final class LeaderService {
-    let clock: SteadyClock
+    let node: AssembledNode
+    var clock: SteadyClock { node.router.clock }
+    private(set) var isStarted: Bool = false
     private var content: TenantLedger.Content
     private var isWriting: Bool = false
-    private var markedAt: Timestamp?
+    /// The writes of the node that wait for the next change.
+    private var unwritten: [(image: MemoryStore.Image, completion: () -> Void)] = []
     private let site: CellSite
     private let store: LeaderStore
     private unowned let workload: CellWorkload
 
-    private static let markInterval: Duration = .seconds(60)
-
-    /// Continues the stored time, and applies the settings on which the files of most members agree.
+    /// Starts on the committed store, and applies the settings on which the files of most members agree.
     init(_ site: CellSite, store: LeaderStore, board: CellBoard, workload: CellWorkload) {
         (self.site, self.store, self.workload) = (site, store, workload)
         content = workload.ledger.content(of: site)
-        clock = SteadyClock(workload.usesMachineClocks ? site.clock : LeaderClock(site.clock, board: board))
-        if let mark = content.mark { clock.resume(mark, age: Self.markInterval) }
+        let rows = MemoryStore(content.image) { [machine = site.machine] in machine.later(1, $0) }
+        let clock: any ClockPort = workload.usesMachineClocks ? site.clock : LeaderClock(site.clock, board: board)
+        node = workload.assemble(MemoryEnvironment(clock: clock, store: rows, seed: site.machine.generator.next()))
+        rows.replicate = { [weak self] in
+            self?.unwritten.append(($0, $1))
+            self?.flush()
+        }
+        node.startEncrypted(keyName: "west") { [weak self, checker = workload.checker] in
+            self?.isStarted = $0
+            if !$0 { checker.report("\(site.name) cannot open the store") }
+        }
         let sites = workload.sites.filter { !$0.isGone }
         let proposals = sites.filter(\.machine.isRunning).map { member in
             member.edits(in: workload.ledger).filter { $0.key == TenantLedger.setting }
@@ -26,9 +41,10 @@ final class LeaderService {
         apply(StateEdit.agreed(among: proposals, memberCount: sites.count)) { _, _ in }
     }
 
-    func check() { workload.ledger.check(content, now: clock.now, on: site.name) }
+    func check() { if isStarted { workload.ledger.check(content, now: clock.now, on: site.name) } }
 
     func sendMessage() {
+        guard isStarted else { return }
         var next = content
         next.messages = next.messages.suffix(3) + [(clock.now, workload.ledger.moment)]
         write(next) { [checker = workload.checker] in checker.count("messages") }
@@ -41,20 +57,30 @@ final class LeaderService {
         write(next) { [former = content.state, state = next.state] in acknowledged(former, state) }
     }
 
+    private func flush() { if !unwritten.isEmpty { write(content) {} } }
+
     /// A request that comes during a write is refused.
     private func write(_ changed: TenantLedger.Content, acknowledged: @escaping () -> Void) {
         guard !isWriting else { return }
         isWriting = true
         var next = changed
-        if markedAt.map({ clock.now - $0 >= Self.markInterval }) ?? true { next.mark = clock.mark }
+        let count = unwritten.count
+        next.image = unwritten.last?.image ?? next.image
         let change = workload.nextChange()
         workload.ledger.propose(next, as: change)
         store.write(CellChange(number: change, size: 100)) { [weak self] isApplied in
             guard let self else { return }
             isWriting = false
-            guard isApplied else { return }
-            (content, markedAt) = (next, next.mark?.time)
+            guard isApplied else {
+                _ = site.machine.schedule(after: .milliseconds(100)) { [weak self] in self?.flush() }
+                return
+            }
+            content = next
             if site.mayAnswer { acknowledged() }
+            let written = unwritten.prefix(count)
+            unwritten.removeFirst(count)
+            for write in written { write.completion() }
+            flush()
         }
     }
 }

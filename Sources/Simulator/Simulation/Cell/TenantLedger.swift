@@ -1,3 +1,4 @@
+import MemoryPorts
 import Replication
 import SansIO
 
@@ -7,7 +8,8 @@ import SansIO
 /// from its index.
 final class TenantLedger {
     struct Content {
-        var mark: SteadyClock.Mark?
+        /// The store of the leader's node.
+        var image: MemoryStore.Image?
         var state: CellState = CellState(entries: TenantLedger.firstEntries)
         /// When the latest messages were sent, by the steady clock and in truth.
         var messages: [(sentAt: Timestamp, truth: Moment)] = []

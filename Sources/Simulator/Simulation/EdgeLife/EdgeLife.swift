@@ -44,28 +44,13 @@ public final class EdgeLife {
         let world = World(seed: seed)
         world.network.conditions = LinkConditions(delay: .wan)
         (self.world, self.isProtected, generator) = (world, isProtected, world.generator(for: "edge life"))
-        machines = (0...1).map { cell in
-            let names = CertificateIdentity(
-                uris: [Self.uri(cell)],
-                dnsNames: ["\(CellPlan.account(cell)).account.\(ForwardingWorkload.trustDomain)"]
-            )
-            return world.addMachine(
-                name: cell == 0 ? "centre" : "edge",
-                endpoint: NodeEndpoint(host: "10.0.0.\(cell + 1)", port: 7443),
-                certificate: world.network.certificates.issue(names)
-            )
-        }
+        machines = [world.addCell(0, name: "centre"), world.addCell(1, name: "edge")]
         for cell in 0...1 { machines[cell].boot = { [unowned self] in boot($0, cell) } }
-        if let identity = NodeIdentity(uri: Self.uri(0)) {
-            let node = PeerNode(identity: identity, endpoint: centre.endpoint)
-            directory.routes[CellPlan.account(0)] = AccountRoute(cell: CellIdentity(of: identity), nodes: [node])
-        }
+        directory.routes[CellPlan.account(0)] = centre.route
     }
 
     private var centre: Machine { machines[0] }
     private var edge: Machine { machines[1] }
-
-    private static func uri(_ cell: Int) -> String { CellPlan.uri(CellPlan.Site(cell: cell, node: 0)) }
 
     private static func queue(_ cell: Int, _ name: String) -> QueueKey {
         QueueKey(region: CellPlan.region, account: CellPlan.account(cell), name: name)
@@ -73,7 +58,7 @@ public final class EdgeLife {
 
     private func boot(_ machine: Machine, _ cell: Int) -> ForwardingNode {
         var plan = ForwardingNode.Plan(hosting: [CellPlan.account(cell)], trustDomain: ForwardingWorkload.trustDomain)
-        if cell == 1 { plan.uplinks = [PeerAddress(endpoint: centre.endpoint, uri: Self.uri(0))] }
+        if cell == 1 { plan.uplinks = [centre.peerAddress] }
         if cell == 1, isProtected {
             plan.router.peers?.isEdge = true
             plan.router.peers?.retention = .seconds(Self.retentionHours * 3_600)
@@ -167,14 +152,15 @@ extension EdgeLife {
         let (inbox, direct) = (Self.queue(cell, "inbox"), Self.queue(1, "direct"))
         let policy =
             #"{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":"*","Action":"sqs:SendMessage","Resource":"*"}]}"#
+        let from = { (source: BusAddress) in #"{"account":["\#(source.account)"]}"# }
         var steps: [() -> Void] = [
             { router.putStatement(PermissionStatement(sid: "s", principal: "\(other.account)"), on: bus) { _ in } },
             { router.queues.create(inbox, attributes: [], tags: []) { _ in } },
-            { Self.route("in", from: other, on: bus, of: router, to: CellPlan.queueARN(cell, inbox.name)) },
-            { Self.route("out", from: bus, on: bus, of: router, to: other.arn) },
+            { bus.putRule("in", from(other), to: CellPlan.queueARN(cell, inbox.name), on: router) },
+            { bus.putRule("out", from(bus), to: other.arn, on: router) },
         ]
         if cell == 0 {
-            steps.append { Self.route("direct", from: bus, on: bus, of: router, to: CellPlan.queueARN(1, direct.name)) }
+            steps.append { bus.putRule("direct", from(bus), to: CellPlan.queueARN(1, direct.name), on: router) }
         } else {
             steps.append {
                 router.queues.create(direct, attributes: [QueueAttribute("Policy", policy)], tags: []) { _ in }
@@ -186,32 +172,14 @@ extension EdgeLife {
         }
     }
 
-    private static func route(
-        _ name: String,
-        from source: BusAddress,
-        on bus: BusAddress,
-        of router: EventRouter,
-        to target: String
-    ) {
-        var rule = Rule(name: name, createdBy: bus.account)
-        rule.pattern = #"{"account":["\#(source.account)"]}"#
-        router.catalog.putRule(rule, on: bus) { _ in
-            let definition: JSONObject = ["Id": "t", "Arn": .string(target)]
-            router.putTargets([(id: "t", arn: target, definition: definition)], rule: name, on: bus) { _ in }
-        }
-    }
-
     private func put(on cell: Int) {
         let numbers = lastNumber + 1...lastNumber + 10
         lastNumber = numbers.upperBound
         let entries = numbers.map {
             PutEventsEntry(source: "simulation", detailType: "T", detail: Array(#"{"n":\#($0)}"#.utf8))
         }
-        let account = CellPlan.account(cell)
-        let arn = "arn:aws:iam::\(account):root"
-        let putter = EventPutter(account: account, arn: arn, region: CellPlan.region, now: machines[cell].now)
         let queues = [Self.queue(1 - cell, "inbox")] + (cell == 0 ? [Self.queue(1, "direct")] : [])
-        router(cell)?.putEvents(entries, by: putter) { [self] result in
+        router(cell)?.putEvents(entries, by: machines[cell].putter(of: cell)) { [self] result in
             for (number, entry) in zip(numbers, (try? result.get()) ?? []) {
                 guard case .accepted = entry else { continue }
                 for queue in queues { expected[queue, default: []].insert(number) }

@@ -40,27 +40,10 @@ public final class EdgeWeek {
         self.world = world
         world.network.conditions = LinkConditions(delay: .wan)
         generator = world.generator(for: "edge week")
-        let machines = (0...1).map { index in
-            let names = CertificateIdentity(
-                uris: [Self.uri(index)],
-                dnsNames: ["\(CellPlan.account(index)).account.\(ForwardingWorkload.trustDomain)"]
-            )
-            return world.addMachine(
-                name: index == 0 ? "centre" : "edge",
-                endpoint: NodeEndpoint(host: "10.0.0.\(index + 1)", port: 7443),
-                certificate: world.network.certificates.issue(names)
-            )
-        }
-        (centre, edge) = (machines[0], machines[1])
-        for index in 0...1 { machines[index].boot = { [unowned self] in boot($0, index) } }
-        if let identity = NodeIdentity(uri: Self.uri(0)) {
-            let node = PeerNode(identity: identity, endpoint: centre.endpoint)
-            directory.routes[CellPlan.account(0)] =
-                AccountRoute(cell: CellIdentity(of: identity), nodes: [node])
-        }
+        (centre, edge) = (world.addCell(0, name: "centre"), world.addCell(1, name: "edge"))
+        for (index, machine) in [centre, edge].enumerated() { machine.boot = { [unowned self] in boot($0, index) } }
+        directory.routes[CellPlan.account(0)] = centre.route
     }
-
-    private static func uri(_ cell: Int) -> String { CellPlan.uri(CellPlan.Site(cell: cell, node: 0)) }
 
     private func boot(_ machine: Machine, _ index: Int) -> ForwardingNode {
         let trustDomain = ForwardingWorkload.trustDomain
@@ -69,7 +52,7 @@ public final class EdgeWeek {
         plan.router.peers?.queues.maximumDeliveries = options.queueLimit
         plan.router.peers?.queues.overflow = .refuseNew
         plan.router.peers?.queues.drainRate = options.drainRate
-        if index == 1 { plan.uplinks = [PeerAddress(endpoint: centre.endpoint, uri: Self.uri(0))] }
+        if index == 1 { plan.uplinks = [centre.peerAddress] }
         return ForwardingNode(machine, plan, directory: directory)
     }
 
@@ -98,18 +81,10 @@ public final class EdgeWeek {
         let buses = (0...1).map { CellPlan.bus($0) }
         let sender = PermissionStatement(sid: "edge", principal: buses[1].account.description)
         inner.putStatement(sender, on: buses[0]) { _ in }
-        put("collect", on: buses[0], of: inner, to: "arn:aws:sqs:us-east-1:\(buses[0].account):received")
-        put("out", on: buses[1], of: outer, to: buses[0].arn)
+        let pattern = #"{"account":["\#(buses[1].account)"]}"#
+        buses[0].putRule("collect", pattern, to: CellPlan.queueARN(0, "received"), on: inner)
+        buses[1].putRule("out", pattern, to: buses[0].arn, on: outer)
         world.run(for: .seconds(2))
-    }
-
-    private func put(_ name: String, on bus: BusAddress, of router: EventRouter, to target: String) {
-        var rule = Rule(name: name, createdBy: bus.account)
-        rule.pattern = #"{"account":["\#(CellPlan.account(1))"]}"#
-        router.catalog.putRule(rule, on: bus) { _ in
-            let definition: JSONObject = ["Id": "t", "Arn": .string(target)]
-            router.putTargets([(id: "t", arn: target, definition: definition)], rule: name, on: bus) { _ in }
-        }
     }
 
     private func beOffline() {
@@ -248,10 +223,7 @@ extension EdgeWeek {
         let entries = numbers.map { number in
             PutEventsEntry(source: "simulation", detailType: "T", detail: Array(#"{"n":\#(number)}"#.utf8))
         }
-        let account = CellPlan.account(1)
-        let arn = "arn:aws:iam::\(account):root"
-        let putter = EventPutter(account: account, arn: arn, region: "us-east-1", now: edge.now)
-        node.router.putEvents(entries, by: putter) { [record] result in
+        node.router.putEvents(entries, by: edge.putter(of: 1)) { [record] result in
             guard case .success(let results) = result else { return }
             for (number, result) in zip(numbers, results) {
                 if case .accepted = result { record.acknowledge(number) }

@@ -10,8 +10,18 @@ import Queues
 import Router
 import SansIO
 
+/// What the nodes of a world need for gossip, in addition to their other work.
+public struct GossipPlan {
+    /// Knows every certificate of the world.
+    public var authority: SimulatedAuthority
+    /// The key ring of the cluster.
+    public var ring: SimulatedKeyRing
+    /// The addresses through which a node joins.
+    public var seeds: [NodeEndpoint]
+}
+
 /// A cell with one node. It runs every service on an encrypted store; its plan decides about gossip.
-public final class ForwardingNode: SimulatedNode {
+public final class ForwardingNode: SimulatedNode, HTTPRequestHandler {
     /// The parts of a node.
     public struct Plan {
         /// The accounts that the cell hosts.
@@ -53,126 +63,92 @@ public final class ForwardingNode: SimulatedNode {
     /// The cell's router.
     public var router: EventRouter { parts.router }
     /// Sends events to other cells.
-    public let forwarder: PeerForwarder
+    public var forwarder: PeerForwarder { peers.forwarder }
     /// Accepts events from other cells.
-    public let receiver: PeerReceiver
+    public var receiver: PeerReceiver { peers.receiver }
     /// The uplinks that edges hold open to this node.
-    public let registry: UplinkRegistry
+    public var registry: UplinkRegistry { peers.uplinks }
     /// The uplinks that this node holds open; nil if it is not an edge.
-    public private(set) var keeper: UplinkKeeper?
+    public var keeper: UplinkKeeper? { peers.keeper }
     /// Opens, accepts and relays tunnels.
-    public private(set) var tunnels: TunnelNode?
-    /// The part of the node in gossip; nil for an edge or without gossip.
-    private let member: CellMember?
-    /// What an edge announces in gossip, and the keys that sign it.
-    private var claim: (claimant: EdgeClaimant, crypto: SimulatedCrypto)?
+    public var tunnels: TunnelNode? { peers.tunnels }
     /// Whether the store was read and the node serves requests.
     public private(set) var isReady = false
-    /// Called if the store cannot be read at the start.
-    public var onFailedStart: () -> Void = {}
+    private let peers: NodePeers
+    private unowned let machine: Machine
+    /// These three are nil without gossip. An edge has a claimant, and any other node a driver.
+    private let crypto: SimulatedCrypto?
+    private var gossip: MembershipDriver?
+    private var claimant: EdgeClaimant?
+    private let seeds: [NodeEndpoint]
 
     /// Builds a node on a machine.
     public init(_ machine: Machine, _ plan: Plan, directory: any RouteDirectory) {
-        let peers = plan.router.peers ?? PeerSettings(trustDomain: plan.forwarder.trustDomain)
-        member = plan.uplinks.isEmpty ? plan.gossip.map { CellMember(machine, $0, hosting: plan.accounts) } : nil
-        let routes = UplinkRoutes()
-        let isTold = plan.tellsAccounts && !plan.uplinks.isEmpty
-        let economy = { (terms: UplinkTerms?) in
-            terms.map { UplinkEconomy(terms: $0, compressor: NoCompressor(), compresses: true, clock: machine) }
+        let (isEdge, domain) = (!plan.uplinks.isEmpty, plan.forwarder.trustDomain)
+        (self.machine, seeds) = (machine, plan.gossip?.seeds.filter { $0 != machine.endpoint } ?? [])
+        crypto = plan.gossip.map { SimulatedCrypto(machine: machine, authority: $0.authority, ring: $0.ring) }
+        if let crypto, !isEdge {
+            gossip = machine.makeMembershipDriver(
+                accounts: plan.accounts.sorted(),
+                trustDomain: domain,
+                configuration: .lan,
+                crypto: crypto
+            )
+        }
+        var network = MemoryNetwork(of: machine.certificate.identity.uris.first ?? "", links: machine.links)
+        network.directory = plan.tellsAccounts && isEdge ? network.dialled : gossip ?? directory
+        (network.settings, network.compressor) = (plan.forwarder, plan.compressor)
+        network.uplinkSeeds = isEdge ? plan.uplinks : nil
+        network.economies = plan.terms.map {
+            UplinkEconomies($0, compressor: NoCompressor(), compresses: true, clock: machine)
+        }
+        network.tunnelCipher = plan.tunnels.map { authority in
+            { SimulatedCipher(machine, authority: authority, isClient: $0) }
         }
         var environment = MemoryEnvironment(clock: machine, store: machine.store, seed: machine.generator.next())
-        environment.network = PeerNetwork(
-            links: machine.links,
-            directory: isTold ? routes : member?.driver ?? directory,
-            settings: plan.forwarder,
-            compressor: plan.compressor,
-            dialled: plan.terms == nil ? UplinkRoutes() : routes,
-            economy: economy(plan.terms.map { _ in UplinkTerms() })
-        )
+        environment.network = network
         plan.prepare(&environment)
         var settings = AssemblySettings()
         (settings.router, settings.regions) = (plan.router, plan.regions)
-        settings.router.peers = peers
         parts = AssembledNode(hosting: plan.accounts, settings, in: environment)
-        guard let links = parts.peers else { preconditionFailure("a node with a network has peers") }
-        (forwarder, receiver, registry) = (links.forwarder, links.receiver, links.uplinks)
-        router.encryption.unlock(storeKey: Array((Array(machine.name.utf8) + (0..<32)).prefix(32)))
-        if !plan.tellsAccounts { registry.accounts = nil }
-        registry.onChange = { [weak router, weak member] change in
-            if case .up(_, let accounts) = change { router?.retryForwards(to: accounts) }
-            member?.heard(change)
-        }
-        addTunnels(machine, plan)
-        guard !plan.uplinks.isEmpty else {
-            member?.receiver = receiver
-            machine.requestHandler = member ?? receiver
-            machine.channelAcceptor = registry
-            return
-        }
-        let keeper = UplinkKeeper(
-            to: plan.uplinks,
-            trustDomain: peers.trustDomain,
-            links: machine.links,
-            clock: router.clock,
-            seed: machine.generator.next(),
-            handler: receiver,
-            settings: UplinkSession.Settings(economy: economy(plan.terms)),
-            routes: routes,
-            accounts: { [weak router] in router?.catalog.state.accounts.sorted() ?? [] }
-        )
-        keeper.onHosted = { [weak router] in router?.retryForwards(to: $0) }
-        self.keeper = keeper
-        tunnels?.use(keeper)
-        if let gossip = plan.gossip { advertise(through: keeper, machine, gossip) }
-    }
-
-    private func addTunnels(_ machine: Machine, _ plan: Plan) {
-        guard let authority = plan.tunnels, let identity = machine.nodeIdentity else { return }
-        tunnels = TunnelNode(
-            identity,
-            forwarder: forwarder,
-            seed: machine.generator.next(),
-            makeCipher: { SimulatedCipher(machine, authority: authority, isClient: $0) },
-            accounts: { [weak router] in router?.catalog.state.accounts ?? [] },
-            onReachable: { [weak router] in router?.retryForwards(to: $0) }
-        )
+        guard let peers = parts.peers else { preconditionFailure("the plan has no settings for peers") }
+        self.peers = peers
         tunnels?.relay.settings = plan.relay
-        tunnels?.locateSponsors { [weak member] in member?.driver.endpoint(of: $0) }
+        if !plan.tellsAccounts { registry.accounts = nil }
+        if !isEdge { (machine.requestHandler, machine.channelAcceptor) = (self, registry) }
+        guard let keeper, let crypto else { return }
+        claimant = EdgeClaimant(
+            identity: network.identity,
+            version: "1.0.0",
+            trustDomain: domain,
+            crypto: crypto,
+            clock: machine,
+            seed: machine.generator.next()
+        )
+        let catalog = router.catalog
+        claimant?.greet(with: keeper, accounts: { catalog.state.accounts.sorted() }, onLeftOut: { _ in })
     }
 
-    private func advertise(through keeper: UplinkKeeper, _ machine: Machine, _ gossip: GossipPlan) {
-        let crypto = gossip.crypto(for: machine)
-        let claimant = machine.nodeIdentity.flatMap { identity in
-            EdgeClaimant(
-                identity: identity,
-                version: "1.0.0",
-                trustDomain: gossip.authority.trustDomain,
-                crypto: crypto,
-                clock: machine,
-                seed: machine.generator.next()
-            )
-        }
-        guard let claimant else { preconditionFailure("\(machine.name) has no certificate of a node") }
-        claimant.greet(with: keeper) { [weak router] in router?.catalog.state.accounts.sorted() ?? [] }
-        claim = (claimant, crypto)
+    /// Responds to a request of another node.
+    public func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
+        if gossip?.answerSync(request, reply) != true { receiver.handle(request, reply) }
     }
 
     /// Changes the accounts that the node hosts, and announces them.
     public func host(_ accounts: Set<AccountID>) {
         router.host(accounts)
-        member?.driver.describe { $0.accounts = accounts.sorted() }
-        keeper?.announce()
-        registry.announce()
-        tunnels?.announce()
+        gossip?.describe { $0.accounts = accounts.sorted() }
+        peers.announce()
     }
 
-    /// Reads the store and starts to serve requests.
+    /// Reads the store and starts to serve requests. If that fails, a supervisor starts the process again.
     public func start() {
-        parts.start { [weak self] result in
-            guard let self else { return }
-            guard case .success = result else { return onFailedStart() }
-            router.encryption.enable { [weak self] result in
-                if case .success = result { self?.serve() } else { self?.onFailedStart() }
+        parts.startEncrypted(keyName: machine.name) { [weak self, unowned machine, life = machine.life] hasStarted in
+            guard !hasStarted else { return self?.serve() ?? () }
+            machine.world.after(.seconds(1)) {
+                guard machine.life == life else { return }
+                machine.crash()
+                machine.start()
             }
         }
     }
@@ -180,23 +156,36 @@ public final class ForwardingNode: SimulatedNode {
     private func serve() {
         isReady = true
         keeper?.start()
-        member?.start(router, registry)
+        guard let gossip else { return }
+        gossip.start(seeds: seeds)
+        peers.use(gossip) { _ in }
     }
 
     /// Stops all activity.
     public func leave() {
         isReady = false
-        tunnels?.stop()
-        keeper?.stop()
-        member?.driver.leave {}
+        peers.stop()
+        gossip?.leave {}
         router.stop()
     }
 
     /// Reads certificates and revocations again.
     public func certificatesChanged() {
-        member?.certificatesChanged()
-        claim?.crypto.reload()
-        claim?.claimant.certificateRenewed()
+        crypto?.reload()
+        gossip?.certificateRenewed()
+        gossip?.trustChanged()
+        claimant?.certificateRenewed()
+    }
+}
+
+extension AssembledNode {
+    /// Starts on a store that is encrypted with a key made from a name. Completes with whether that worked.
+    func startEncrypted(keyName: String, completion: @escaping (Bool) -> Void) {
+        router.encryption.unlock(storeKey: Array((Array(keyName.utf8) + (0..<32)).prefix(32)))
+        start { [weak self] result in
+            guard case .success = result else { return completion(false) }
+            self?.router.encryption.enable { completion((try? $0.get()) != nil) }
+        }
     }
 }
 

@@ -13,9 +13,9 @@ extension ForwardingWorkload {
             router.queues.create(queue.key(cell, in: plan), attributes: [], tags: []) { _ in }
         }
         let others = #"{"account":[{"anything-but":"\#(CellPlan.account(cell))"}]}"#
-        put(router, "collect", others, bus, to: Queue.received.arn(cell, in: plan))
+        bus.putRule("collect", others, to: Queue.received.arn(cell, in: plan), on: router)
         router.catalog.createBus(Bus(created: machines[index].now), at: CellPlan.bus(cell, "roles")) { [self] _ in
-            put(router, "collect", others, CellPlan.bus(cell, "roles"), to: Queue.roled.arn(cell, in: plan))
+            CellPlan.bus(cell, "roles").putRule("collect", others, to: Queue.roled.arn(cell, in: plan), on: router)
             allowRole(index, router)
         }
         let letters: JSONObject =
@@ -26,31 +26,14 @@ extension ForwardingWorkload {
             let pattern = #"{"account":["\#(CellPlan.account(cell))"],"detail":{"to":["\#(route)"]}}"#
             var more = letters
             if route == .role { more.members += role.members }
-            put(router, route.rawValue, pattern, bus, to: route.destination(from: cell, in: plan).arn, more)
+            bus.putRule(route.rawValue, pattern, to: route.destination(from: cell, in: plan).arn, more, on: router)
         }
         set(PolicyHistory.Pair(site: index, sender: (cell + plan.cells - 1) % plan.cells, statement: .next), true)
         guard plan.hosts.contains(cell) else { return }
         let everything = #"{"detail":{"to":["wanderer"]}}"#
-        put(router, "collect", everything, CellPlan.bus(plan.wanderer), to: Queue.wandered.arn(cell, in: plan))
+        CellPlan.bus(plan.wanderer).putRule("collect", everything, to: Queue.wandered.arn(cell, in: plan), on: router)
         for sender in 0..<plan.cells {
             set(PolicyHistory.Pair(site: index, sender: sender, statement: .wanderer), true)
-        }
-    }
-
-    private func put(
-        _ router: EventRouter,
-        _ name: String,
-        _ pattern: String,
-        _ bus: BusAddress,
-        to target: String,
-        _ more: JSONObject = [:]
-    ) {
-        var rule = Rule(name: name, createdBy: bus.account)
-        rule.pattern = pattern
-        var definition: JSONObject = ["Id": "t", "Arn": .string(target)]
-        definition.members += more.members
-        router.catalog.putRule(rule, on: bus) { _ in
-            router.putTargets([(id: "t", arn: target, definition: definition)], rule: name, on: bus) { _ in }
         }
     }
 

@@ -72,15 +72,7 @@ extension ForwardingWorkload {
         return PutEventsEntry(source: "simulation", detailType: "T", detail: Array(detail.utf8), bus: bus)
     }
 
-    private func putter(_ site: Int) -> EventPutter {
-        let account = CellPlan.account(plan.sites[site].cell)
-        return EventPutter(
-            account: account,
-            arn: "arn:aws:iam::\(account):root",
-            region: CellPlan.region,
-            now: machines[site].now
-        )
-    }
+    private func putter(_ site: Int) -> EventPutter { machines[site].putter(of: plan.sites[site].cell) }
 
     private func put(_ count: Int, on site: Int) {
         guard let router = serving(site)?.router else { return }

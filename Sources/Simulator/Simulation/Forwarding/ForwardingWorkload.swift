@@ -178,9 +178,7 @@ extension ForwardingWorkload {
         let site = plan.sites[index]
         claimed(index)
         var settings = plan.settings(site.cell, hosting: hosted(by: site.cell))
-        settings.uplinks = plan.dialled(by: site.cell).map { other in
-            PeerAddress(endpoint: machines[other].endpoint, uri: CellPlan.uri(plan.sites[other]))
-        }
+        settings.uplinks = plan.dialled(by: site.cell).map { machines[$0].peerAddress }
         settings.tunnels = plan.hasTunnels ? gossip?.authority : nil
         settings.gossip = gossip.map { authority, ring in
             GossipPlan(authority: authority, ring: ring, seeds: (0..<Self.seedCount).map(Self.endpoint))
@@ -188,17 +186,7 @@ extension ForwardingWorkload {
         // Cell 1 is of a release without the short form.
         settings.terms = site.cell == 1 ? nil : UplinkTerms()
         settings.prepare = { [unowned self] in $0.onNotice = { [unowned self] in heard($0, from: index) } }
-        let node = ForwardingNode(machine, settings, directory: directory)
-        node.onFailedStart = { [unowned self, unowned machine] in
-            // A supervisor starts the process again.
-            let life = machine.life
-            world.after(.seconds(1)) {
-                guard machine.life == life else { return }
-                machine.crash()
-                machine.start()
-            }
-        }
-        return node
+        return ForwardingNode(machine, settings, directory: directory)
     }
 
     /// Returns the accounts of a cell. At the beginning, all hosts of the wanderer have its bus and queue; after that,

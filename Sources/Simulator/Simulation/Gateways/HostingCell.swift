@@ -105,11 +105,7 @@ extension World {
 
     fileprivate func addNode(_ name: String, of cell: String, dnsNames: [String]) -> Machine {
         let uri = "spiffe://\(SimulatedGateway.trustDomain)/cell/\(cell)/node/\(name)"
-        let machine = addMachine(
-            name: name,
-            endpoint: NodeEndpoint(host: "10.0.\(machines.count / 250).\(machines.count % 250 + 1)", port: 7443),
-            certificate: network.certificates.issue(CertificateIdentity(uris: [uri], dnsNames: dnsNames))
-        )
+        let machine = addMachine(name, uri: uri, dnsNames: dnsNames)
         machine.hasFixedAddress = true
         return machine
     }

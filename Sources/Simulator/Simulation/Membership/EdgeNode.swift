@@ -65,7 +65,7 @@ public final class EdgeNode: SimulatedNode {
             accounts: { accounts }
         )
         self.keeper = keeper
-        claimant.greet(with: keeper) { accounts }
+        claimant.greet(with: keeper, accounts: { accounts }, onLeftOut: { _ in })
     }
 
     /// Opens the uplinks.

@@ -55,23 +55,15 @@ public final class MembershipNode: SimulatedNode, HTTPRequestHandler {
         self.seeds = seeds
         self.accounts = accounts
         uplinks = UplinkRegistry(trustDomain: trustDomain, clock: machine)
-        sponsor = EdgeSponsor(driver, clock: machine)
-        sponsor.onHeldClaim = { [uplinks] node, held in uplinks.tell(node, held: held) }
-        uplinks.onChange = { [weak self] change in
-            guard let self, isDeafToUplinks?(change) != true else { return }
-            switch change {
-            case .up: break
-            case .presented(let node, let presence): sponsor.present(node, presence)
-            case .down(let node): sponsor.withdraw(node)
-            }
-        }
+        sponsor = EdgeSponsor(driver, uplinks: uplinks, clock: machine) { _ in }
+        uplinks.onChange = { [weak self] in if let self, isDeafToUplinks?($0) != true { sponsor.note($0) } }
     }
 
     /// Starts to take part in gossip.
     public func start() {
         machine.requestHandler = self
         machine.channelAcceptor = uplinks
-        _ = driver.observe { [unowned self] event in onEvent(event) }
+        driver.observe { [unowned self] event in onEvent(event) }
         driver.start(seeds: seeds)
         guard isDeaf != nil, let hear = machine.datagrams.onReceive else { return }
         machine.datagrams.onReceive = { [unowned self] bytes, source in

@@ -62,8 +62,6 @@ final class RemoteTargetWorkload: Workload {
         return node.isReady ? node.parts : nil
     }
 
-    private static func uri(_ cell: Int) -> String { CellPlan.uri(CellPlan.Site(cell: cell, node: 0)) }
-
     private static func function(_ cell: Int) -> FunctionAddress {
         FunctionAddress(region: CellPlan.region, account: CellPlan.account(cell), name: "f")
     }
@@ -79,30 +77,15 @@ final class RemoteTargetWorkload: Workload {
     private func previous(_ cell: Int) -> Int { (cell + cells - 1) % cells }
 
     private func addMachine(_ cell: Int) {
-        let (account, domain) = (CellPlan.account(cell), ForwardingWorkload.trustDomain)
-        let names = CertificateIdentity(uris: [Self.uri(cell)], dnsNames: ["\(account).account.\(domain)"])
-        let machine = world.addMachine(
-            name: "c\(cell)",
-            endpoint: NodeEndpoint(host: "10.0.0.\(cell + 1)", port: 7443),
-            certificate: world.network.certificates.issue(names)
-        )
+        let machine = world.addCell(cell, name: "c\(cell)")
         machine.hasFixedAddress = true
-        var plan = ForwardingNode.Plan(hosting: [account], trustDomain: domain)
+        var plan = ForwardingNode.Plan(hosting: [CellPlan.account(cell)], trustDomain: ForwardingWorkload.trustDomain)
         plan.router.delivery.backoff = RetryBackoff(base: .seconds(1), cap: .seconds(10))
         plan.router.delivery.breaker = CircuitBreaker.Settings(openTimeCap: .seconds(10))
-        if cell == cells - 1 {
-            plan.uplinks = (0..<cell).map { PeerAddress(endpoint: machines[$0].endpoint, uri: Self.uri($0)) }
-        }
+        if cell == cells - 1 { plan.uplinks = machines.map(\.peerAddress) }
         machine.boot = { [unowned self] machine in
             let node = ForwardingNode(machine, plan, directory: directory)
             if cell == cells { machine.requestHandler = falseReceiver }
-            node.onFailedStart = { [unowned self, unowned machine, life = machine.life] in
-                world.after(.seconds(1)) {
-                    guard machine.life == life else { return }
-                    machine.crash()
-                    machine.start()
-                }
-            }
             return node
         }
         machines.append(machine)
@@ -110,9 +93,7 @@ final class RemoteTargetWorkload: Workload {
     }
 
     private func route(_ cell: Int, to host: Int) {
-        guard let identity = NodeIdentity(uri: Self.uri(host)) else { return }
-        let node = PeerNode(identity: identity, endpoint: machines[host].endpoint)
-        directory.routes[CellPlan.account(cell)] = AccountRoute(cell: CellIdentity(of: identity), nodes: [node])
+        directory.routes[CellPlan.account(cell)] = machines[host].route
     }
 
     private func configure(_ cell: Int) {
@@ -172,10 +153,7 @@ final class RemoteTargetWorkload: Workload {
             let detail = #"{"to":0,"cell":\#(cell),"number":\#(number)}"#
             return PutEventsEntry(source: "simulation", detailType: "T", detail: Array(detail.utf8), bus: nil)
         }
-        let account = CellPlan.account(cell)
-        let root = "arn:aws:iam::\(account):root"
-        let putter = EventPutter(account: account, arn: root, region: CellPlan.region, now: machines[cell].now)
-        router.putEvents(entries, by: putter) { [checker] result in
+        router.putEvents(entries, by: machines[cell].putter(of: cell)) { [checker] result in
             for case (let number, .accepted) in zip(numbers, (try? result.get()) ?? []) {
                 checker.acknowledge(ForwardingRecord.Event(cell: cell, number: number))
             }

@@ -117,8 +117,6 @@ public final class SlowLinkRun {
         return report
     }
 
-    private static func uri(_ cell: Int) -> String { CellPlan.uri(CellPlan.Site(cell: cell, node: 0)) }
-
     private static func queue(_ cell: Int) -> QueueKey {
         QueueKey(region: CellPlan.region, account: CellPlan.account(cell), name: "received")
     }
@@ -135,19 +133,13 @@ public final class SlowLinkRun {
     }
 
     private func addMachine(_ cell: Int, _ authority: SimulatedAuthority) {
-        let (account, domain) = (CellPlan.account(cell), ForwardingWorkload.trustDomain)
-        let names = CertificateIdentity(uris: [Self.uri(cell)], dnsNames: ["\(account).account.\(domain)"])
-        let machine = world.addMachine(
-            name: "c\(cell)",
-            endpoint: NodeEndpoint(host: "10.0.0.\(cell + 1)", port: 7443),
-            certificate: world.network.certificates.issue(names)
-        )
+        let machine = world.addCell(cell, name: "c\(cell)")
         machines.append(machine)
-        var plan = ForwardingNode.Plan(hosting: [account], trustDomain: domain)
+        var plan = ForwardingNode.Plan(hosting: [CellPlan.account(cell)], trustDomain: ForwardingWorkload.trustDomain)
         (plan.tunnels, plan.tellsAccounts, plan.relay.isEnabled) = (authority, true, cell == 0)
         plan.terms = UplinkTerms(isMetered: cell > 0 && generator.chance(0.5))
         if cell > 0 {
-            plan.uplinks = [PeerAddress(endpoint: machines[0].endpoint, uri: Self.uri(0))]
+            plan.uplinks = [machines[0].peerAddress]
             lines.append(world.network.setLine(drawLine(), of: machine))
         }
         machine.boot = { [directory, plan] in ForwardingNode($0, plan, directory: directory) }
@@ -168,13 +160,7 @@ public final class SlowLinkRun {
                 let sender = CellPlan.account(way.from).description
                 router.putStatement(PermissionStatement(sid: "s\(index)", principal: sender), on: bus) { _ in }
             }
-            var rule = Rule(name: "way\(index)", createdBy: bus.account)
-            rule.pattern = #"{"source":["way\#(index)"]}"#
-            router.catalog.putRule(rule, on: bus) { _ in
-                let definition: JSONObject = ["Id": "t", "Arn": .string(target)]
-                router.putTargets([(id: "t", arn: target, definition: definition)], rule: "way\(index)", on: bus) { _ in
-                }
-            }
+            bus.putRule("way\(index)", #"{"source":["way\#(index)"]}"#, to: target, on: router)
             world.run(for: .milliseconds(100))
         }
     }
@@ -183,11 +169,8 @@ public final class SlowLinkRun {
         let cell = Self.ways[way].from
         let detail = #"{"number":\#(events.count),"text":"\#(String(repeating: "x", count: bytes))"}"#
         events.append(Event(way: way, putAt: world.time))
-        let account = CellPlan.account(cell)
-        let root = "arn:aws:iam::\(account):root"
-        let putter = EventPutter(account: account, arn: root, region: CellPlan.region, now: machines[cell].now)
         let entry = PutEventsEntry(source: "way\(way)", detailType: "T", detail: Array(detail.utf8), bus: nil)
-        router(cell)?.putEvents([entry], by: putter) { _ in }
+        router(cell)?.putEvents([entry], by: machines[cell].putter(of: cell)) { _ in }
     }
 
     private func advance(seconds: Int) {

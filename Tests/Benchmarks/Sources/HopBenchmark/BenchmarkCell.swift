@@ -41,14 +41,10 @@ enum BenchmarkCell {
             store: store,
             seed: Usage.clock()
         )
-        environment.network = PeerNetwork(
-            links: PeerLinks(eventLoop: eventLoop, tls: tls, seed: 1),
-            directory: StaticDirectory(routes),
-            settings: ForwarderSettings(trustDomain: trustDomain),
-            compressor: nil,
-            dialled: UplinkRoutes(),
-            economy: nil
-        )
+        let links = PeerLinks(eventLoop: eventLoop, tls: tls, seed: 1)
+        var network = MemoryNetwork(of: "spiffe://\(trustDomain)/cell/c/node/n", links: links)
+        network.directory = StaticDirectory(routes)
+        environment.network = network
         var settings = AssemblySettings()
         settings.router.peers = PeerSettings(trustDomain: trustDomain)
         return AssembledNode(hosting: [account], settings, in: environment)
