@@ -235,7 +235,7 @@ let testTargets: [Target] = [
     tests("DeliveryTests", ["Delivery", "MemoryPorts"]),
     tests("EmbeddedStoreTests", ["EmbeddedStore", "MemoryPorts", "TestSupport"]),
     tests("EncryptionTests", ["Compression", "Encryption", "MemoryPorts", "TLS"]),
-    tests("EndToEndTests", ["TestSupport", "busbar"], exclude: ["Scripts"]),
+    tests("EndToEndTests", ["ExampleService", "MemoryNode", "TestSupport", "busbar"], exclude: ["Scripts"]),
     tests("EventModelTests", ["EventModel"]),
     tests("EventPatternTests", ["EventPattern", "TestSupport"]),
     tests("EventTransformTests", ["EventTransform"]),

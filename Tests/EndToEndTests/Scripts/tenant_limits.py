@@ -5,47 +5,16 @@ Arguments: the names of the cases to run; all without arguments.
 
 import contextlib
 import json
-import os
-import re
 import sys
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-import cluster
 import harness
+from capped_node import CAP_KILOBYTES, CappedNode
 from harness import A, B, bus_arn, check, entry, equal, part, queue_arn
 from raw_client import RawClient, nested
 
-CAP_KILOBYTES = 1 << 20
-# Filling the default of 256 takes several times as long.
-CATALOG_MEGABYTES = int(os.environ.get("BUSBAR_CATALOG_MEGABYTES", "64"))
 ROLE = f"arn:aws:iam::{A}:role/r"
-
-
-class CappedNode(cluster.Node):
-    """A node without peers that is killed when its resident memory exceeds the cap. A cgroup would need root."""
-
-    @property
-    def configuration(self):
-        value = super().configuration
-        del value["peers"], value["trustDomain"]
-        return value
-
-    def launch(self):
-        super().launch()
-        threading.Thread(target=self.enforce, args=[self.process], daemon=True).start()
-
-    @staticmethod
-    def peak(process):
-        with open(f"/proc/{process.pid}/status") as file:
-            found = re.search(r"VmHWM:\s*(\d+)", file.read())
-        return int(found[1]) if found else 0
-
-    def enforce(self, process):
-        with contextlib.suppress(OSError):  # The process has ended.
-            while process.poll() is None and self.peak(process) <= CAP_KILOBYTES:
-                threading.Event().wait(0.02)
-            process.kill()
 
 
 class Endpoint(BaseHTTPRequestHandler):
@@ -265,11 +234,7 @@ def serve_other_account(name):
 
 server = ThreadingHTTPServer(("127.0.0.1", 0), Endpoint)
 threading.Thread(target=server.serve_forever, daemon=True).start()
-sealing = os.path.join(harness.WORK, "sealing.key")
-with open(sealing, "w") as key:
-    key.write("07" * 32 + "\n")
-endpoints = {"sealingKeyFile": sealing, "allowedNetworks": ["127.0.0.1/32"]}
-node = CappedNode("main", "main-1", [A, B], peers=False, extra={"endpoints": endpoints, "limits": {"catalogMegabytes": CATALOG_MEGABYTES}}).start()
+node = CappedNode("main-1").start()
 tenant = RawClient(node, f"AKIATEST{A}", f"a-secret-of-forty-characters-{A}")
 events, sqs = node.client("events", B), node.client("sqs", B)
 dead = tenant.ok("sqs", "CreateQueue", QueueName="dead")["QueueUrl"]

@@ -1,0 +1,358 @@
+"""Sends generated inputs to a node with 1 GB, and checks their steps and memory (docs/internals/development.md, "Tests of the limits").
+
+Each episode follows from its seed. It creates one resource of each kind, makes costly calls, and deletes what it has made.
+"""
+
+import argparse
+import collections
+import contextlib
+import itertools
+import json
+import os
+import random
+import re
+import sys
+import threading
+import time
+from urllib.parse import urlsplit
+
+import declared_shapes
+import harness
+import input_languages as languages
+from botocore.credentials import Credentials
+from capped_node import CATALOG_MEGABYTES
+from harness import A, B
+from input_generator import BODY_BYTES, TARGETS, Generator, language, places, renumbered, weight
+from measured_node import MEMORY, STEPS, Failure, MeasuredNode, root_key, start_destination
+
+Scale = collections.namedtuple("Scale", "calls room resources traffic seconds policies")
+SLICE = Scale(calls=40, room=100_000, resources=8, traffic=100_000, seconds=1, policies=2)
+FULL = Scale(calls=100, room=BODY_BYTES, resources=225, traffic=2_000_000, seconds=6, policies=20)
+SLICE_EPISODES = 6
+
+# What one call may take while no background work runs.
+CALL_STEPS = 600_000_000
+CALL_BYTES, BYTES_PER_BYTE = 256 << 20, 200
+# Resident memory beside the resources: the store's buffers, and what the allocator has not returned yet.
+SLACK_MEGABYTES = 192
+# The parts of all operations that must get past validation and authorization in the tour, overall and in each service.
+COVERAGE, SERVICE_COVERAGE = 0.85, 0.5
+REMOVES = re.compile("Delete|Remove|Detach|Disable|Deactivate|Deauthorize|Cancel|Purge|Schedule|Stop|Leave")
+
+
+def leaves(value, name=""):
+    if isinstance(value, dict):
+        return [leaf for key, member in value.items() for leaf in leaves(member, key)]
+    return [leaf for element in value[:20] for leaf in leaves(element, name)] if isinstance(value, list) else [(name, value)]
+
+
+def parsed(response):
+    """The names and values in a response of up to 200 KB, in JSON or XML."""
+    with contextlib.suppress(ValueError, RecursionError):
+        return leaves(json.loads(response[:200_000]))
+    return re.findall(r"<(\w+)>([^<]+)</", response[:200_000])
+
+
+def undoing(operation):
+    """The operation that removes what this one makes, by AWS's naming conventions."""
+    verb, rest = re.match("([A-Z][a-z]*)(.*)", operation.name.replace("ToG", "FromG")).groups()
+    opposites = {"Create": ["Delete"], "Put": ["Delete", "Remove"], "Add": ["Remove"], "Attach": ["Detach"]}.get(verb, [])
+    return next((found for opposite in opposites if (found := operations.get(f"{operation.service}:{opposite}{rest}"))), None)
+
+
+class Episode:
+    def __init__(self, seed):
+        self.seed, self.chance = seed, random.Random(seed)
+        self.generator = Generator(destination=f"http://{destination}/", issuer=f"https://{destination}")
+        self.keys, self.made, self.hooks = {"root": root_key(A)}, [], {}
+        self.is_quiet, self.last = True, ""
+
+    def report(self, fault):
+        findings.append(f"seed {self.seed}: {fault}, in {self.last}")
+        print(findings[-1], flush=True)
+
+    def send(self, name, request, key=None, service=None, is_costly=False):
+        """Sends a request, and checks what it took."""
+        size = len(request[2])
+        headers = {name: value[:60] for name, value in request[3].items()}
+        node.activity = f"seed {self.seed}, {name}"
+        self.last = f"{name}: {request[0]} {request[1][:200]} {headers} {request[2][:700]}{f'... ({size} bytes)' * (size > 700)}"
+        is_counted = is_costly and self.is_quiet and node.counts_steps
+        steps = sum(node.series(STEPS).values()) if is_counted else 0
+        allocated, used = node.allocated(), node.cpu_seconds()
+        status, response = node.send(*request, key, service)
+        allocated = node.allocated() - allocated
+        steps = sum(node.series(STEPS).values()) - steps if is_counted else 0
+        if options.verbose:
+            print(f"{status} {allocated >> 20} MB, {steps} steps, {node.cpu_seconds() - used:.2f} s: {self.last} -> {response[:300]!r}", flush=True)
+        if self.is_quiet and allocated > CALL_BYTES + BYTES_PER_BYTE * size:
+            self.report(f"{allocated >> 20} MB allocated")
+        if steps > CALL_STEPS:
+            self.report(f"{steps} steps")
+        return status, response
+
+    def call(self, operation, fields, key="root", is_costly=False):
+        """Returns whether the call succeeded."""
+        request = operation.request(fields)
+        if is_costly and self.chance.random() < (0.5 if key == "heavy" else 0.1):
+            request[3]["user-agent"] = "a" * min(30_000 - len(request[1]), scale.room // 20)
+        status, response = self.send(f"{operation.id} by {key}", request, self.keys[key], operation.signing_name, is_costly)
+        reached.add(operation.id)
+        if not 200 <= status < 300 or re.search(r'"FailedEntryCount":[1-9]', response):
+            return False
+        succeeded.add(operation.id)
+        found = parsed(response)
+        self.generator.learn(found)
+        if undoing(operation):
+            self.made.append((operation, fields, found))
+        if "Secret" in dict(found) and "Url" in dict(found):
+            self.hooks[urlsplit(dict(found)["Url"]).path] = dict(found)["Secret"]
+        return True
+
+    def must(self, name, **fields):
+        if not self.call(operations[name], fields):
+            raise Failure("a plain call failed")
+        return self.generator.known
+
+    def fields(self, operation, number=0, attempt=None):
+        attempt = attempts.get(operation.id, 0) if attempt is None else attempt
+        return self.generator.plain(random.Random(attempt), operation.shape, operation.id, number, optional=0.3 * (attempt % 3 == 2))
+
+    def search(self, operation):
+        """Tries plain calls until one succeeds, and notes which."""
+        tried = []
+        for attempt in range(12):
+            if (fields := self.fields(operation, attempt=attempt)) not in tried:
+                tried.append(fields)
+                if self.call(operation, fields):
+                    attempts[operation.id] = attempt
+                    return True
+        return False
+
+    def prepare(self):
+        """Makes a role for deliveries, the places at which events end, a key with heavy policies and a key without permissions."""
+        self.must("iam:CreateRole", RoleName="deliveries", AssumeRolePolicyDocument=languages.policy(self.chance, 0, "AssumeRolePolicy"))
+        self.must("iam:PutRolePolicy", RoleName="deliveries", PolicyName="all", PolicyDocument=languages.policy(self.chance, 0, "iam"))
+        self.must("events:CreateEventBus", Name="sink")
+        for name in ("sink", "r0"):
+            self.must("sqs:GetQueueAttributes", QueueUrl=self.must("sqs:CreateQueue", QueueName=name)["queueurl"], AttributeNames=["All"])
+        for name in ("heavy", "none"):
+            self.must("iam:CreateUser", UserName=name)
+            known = self.must("iam:CreateAccessKey", UserName=name)
+            self.keys[name] = Credentials(known["accesskeyid"], known["secretaccesskey"])
+        document = languages.policy(self.chance, 6_144, "iam")
+        for number in range(scale.policies):
+            arn = self.must("iam:CreatePolicy", PolicyName=f"heavy{number}", PolicyDocument=document)["arn"]
+            self.must("iam:AttachUserPolicy", UserName="heavy", PolicyArn=arn)
+        del self.generator.arns["iam:policy"]
+
+    def tour(self):
+        """Finds a valid call for each operation, and an order in which the resources can be made."""
+        self.prepare()
+        for _ in range(3):
+            creations.extend(each for each in operations.values() if undoing(each) and each not in creations and self.search(each))
+        others = [each for each in operations.values() if not undoing(each) and not REMOVES.match(each.name)]
+        for operation in sorted(others, key=lambda each: (not each.name.startswith(("Create", "Put", "Send", "Start")), each.effect == "read")) * 2:
+            if operation.id not in attempts:
+                self.search(operation)
+        undone = {undoing(each) for each in creations}
+        for operation in operations.values():
+            if operation.id not in attempts and operation not in undone:
+                self.search(operation)
+        self.delete()
+
+    def delete(self):
+        """Undoes each creation. The fields come from its request and its response."""
+        self.is_quiet = False
+        for _ in range(2):
+            self.made = [made for made in reversed(self.made) if not self.undo(*made)][::-1]
+
+    def undo(self, operation, request, response):
+        opposite, fields = undoing(operation), {}
+        given = [*response, *leaves(request), *request.items()]
+        for name, shape in opposite.shape["fields"].items():
+            if name.lower().endswith("arn") and name not in dict(given):
+                fields[name] = dict(given).get("Arn", dict(given).get("arn"))
+            elif shape["kind"] == "list":
+                fields[name] = [value for key, value in given if key + "s" == name] or None
+            elif shape.get("required") or name in request:
+                fields[name] = dict(given).get(name, dict(given).get(name.removeprefix(operation.name[6:])))
+        fields = self.fields(opposite) | {name: value for name, value in fields.items() if value is not None}
+        return self.call(opposite, {name: value for name, value in fields.items() if name != "EventBusName" or name in request})
+
+    def mutate(self, operation, fields, place, shape, route):
+        value = self.generator.costly(self.chance, shape, place, scale.room)
+        return self.generator.changed(self.chance, operation, fields, route, value)
+
+    def single_calls(self):
+        """Valid calls in which one field is costly."""
+        for operation, place, shape, route in self.chance.choices(all_places, [weight(*each[1:3]) for each in all_places], k=scale.calls):
+            fields = self.mutate(operation, self.fields(operation, self.chance.choice([0, 0, 1])), place, shape, route)
+            self.call(operation, fields, self.chance.choice(["root", "root", "heavy", "none"]), is_costly=True)
+            # Deliveries go on in the background, where they would count for the next call.
+            if operation.effect == "data" and language(place):
+                self.settle()
+
+    def grow(self, operation):
+        """Makes resources with ever more costly fields. Returns the fields of the last, its number, and what each needs first."""
+        fields, number = self.fields(operation), 1
+        own = [each for each in creations if each.service == operation.service and each != operation]
+        needs = next((first for first in [[], *([each] for each in own)] if self.create(first, operation, fields, number)), [])
+        choices = [each for each in places(operation.shape, operation.id) if each[1]["kind"] not in ("object", "list", "map")]
+        settings = [each for each in choices if TARGETS.search(each[0]) or each[1].get("values") and len(each[2]) == 1]
+        for place, shape, route in settings:
+            value = self.generator.plain(self.chance, shape, place)
+            candidate, number = self.generator.changed(self.chance, operation, fields, route, value), number + 1
+            fields = candidate if self.chance.random() < 0.8 and self.create(needs, operation, candidate, number) else fields
+        # A list of texts in a language grows as a whole.
+        texts = [
+            (place, shape, route) for place, shape, route in places(operation.shape, operation.id)
+            if 0 not in route[1:] or len(route) <= 4 and route[1] == 0
+            if language(place) and shape["kind"] in ("string", "blob")
+            or shape["kind"] == "list" and len(route) > 1 and any(language(each[0]) for each in places(shape, place))
+        ]
+        for each in self.chance.sample(texts, self.chance.randint(1, min(3, len(texts)))):
+            for _ in range(5):
+                candidate, number = self.mutate(operation, fields, *each), number + 1
+                if self.create(needs, operation, candidate, number, is_costly=True):
+                    fields = candidate
+                    break
+        return fields, number, needs
+
+    def create(self, needs, operation, fields, number, is_costly=False):
+        for first in needs:
+            self.create([], first, self.fields(first), number)
+        required = {name for name, shape in operation.shape["fields"].items() if shape.get("required")}
+        return self.call(operation, fields | {name: renumbered(fields[name], number) for name in required}, is_costly=is_costly)
+
+    def crowd(self):
+        """Many copies of one costly resource, then every operation that reads, then traffic."""
+        subjects = [each for each, place, shape, _ in all_places if each in creations and language(place) and "member" not in shape]
+        # Policies of IAM have many operations, and the key with heavy policies is part of each episode.
+        operation = self.chance.choices(subjects, [1 if each.service == "iam" else 8 for each in subjects])[0]
+        resident = node.resident()
+        fields, last, needs = self.grow(operation)
+        for number in range(last + 1, last + 1 + self.chance.choice([min(8, scale.resources), scale.resources // 2, scale.resources])):
+            if not self.create(needs, operation, fields, number):
+                break
+            if (growth := node.resident() - resident >> 20) > CATALOG_MEGABYTES + SLACK_MEGABYTES:
+                self.report(f"{number} resources take {growth} MB under catalogMegabytes: {CATALOG_MEGABYTES}")
+                break
+        subject = f"{operation.service} {declared_shapes.compact(fields)}"
+        self.call(operations["events:PutEvents"], self.fields(operations["events:PutEvents"]))
+        self.settle()
+        for reader in operations.values():
+            is_own = reader.service == operation.service and reader.effect == "read" and self.chance.random() < scale.calls / 200
+            if reader.id in attempts and (is_own or reader.service == "inspect" and not REMOVES.match(reader.name)):
+                self.call(reader, self.fields(reader), self.chance.choice(["root", "heavy"]), is_costly=True)
+        self.traffic(subject)
+
+    def traffic(self, subject):
+        """Sends one payload by each route, and many by those of the services that the crowd uses."""
+        self.is_quiet = False
+        size = min(scale.traffic, self.chance.choice([6_000, 6_000, 100_000, 1_000_000, 1_000_000]))
+        body, count = languages.payload(self.chance, size, ""), min(300, max(scale.traffic // size, scale.policies // 2))
+        for operation, place, shape, route in all_places:
+            if operation.effect == "data" and shape["kind"] != "list" and (language(place) or [None])[0] is languages.payload:
+                fields = self.generator.changed(self.chance, operation, self.fields(operation), route, body)
+                is_used = re.search(f'^{operation.service} |Source(Arn)?":"arn:aws:{operation.service}:', subject) and "Batch" not in place
+                for _ in range(count if is_used else 1):
+                    if not self.call(operation, fields):
+                        break
+        head = {"content-type": "application/json", "ce-specversion": "1.0", "ce-id": "1", "ce-source": "s", "ce-type": "t"}
+        self.send("CloudEvents", ("POST", "/cloudevents/r0", body, head), self.keys["root"], "events")
+        for path, secret in itertools.islice(self.hooks.items(), 3):
+            for token in (secret, languages.text(self.chance, 20_000).replace("\u00e9", "e")):
+                status, _ = self.send("a webhook", ("POST", path, body, {"authorization": f"Bearer {token}"}))
+                succeeded.update(["webhooks"] * (status == 200))
+        self.last = f"the deliveries of {count} payloads like {body[:60]} of {size} bytes, after {subject[:1_500]}"
+        node.activity = f"seed {self.seed}, deliveries"
+        self.settle(scale.seconds)
+
+    def settle(self, seconds=30):
+        """Gives background work CPU time until the node is nearly idle."""
+        start, before = node.cpu_seconds(), -1 << 30
+        while node.allocated() - before > 2 << 20 and node.cpu_seconds() - start < seconds:
+            before = node.allocated()
+            node.call_as_other_account()
+            threading.Event().wait(0.1)
+
+    def run(self, is_last=False):
+        baseline = node.series(MEMORY)
+        self.prepare()
+        for operation in creations:
+            self.call(operation, self.fields(operation))
+        self.crowd() if self.seed % 2 or is_last else self.single_calls()
+        if not is_last:
+            self.delete()
+            self.expect_ledger(baseline)
+
+    def expect_ledger(self, baseline):
+        def excess():
+            return {labels: value - baseline.get(labels, 0) for labels, value in node.series(MEMORY).items() if value > baseline.get(labels, 0)}
+
+        try:
+            harness.until("the ledger", lambda: not excess(), 30)
+        except AssertionError:
+            self.last = f"an episode that could not undo {[made[0].id for made in self.made][:20]}"
+            self.report(f"the ledger stays above its baseline by {excess()}")
+
+
+def guarded(episode, step):
+    """Runs an episode. If the node does not survive it, the next one gets an empty node."""
+    global node
+    try:
+        step(episode)
+    except Failure as failure:
+        episode.report(failure)
+        waits.append(node.longest_wait)
+        node.kill()
+        node = MeasuredNode(f"after-{len(findings)}").start()
+
+
+def crash(episode):
+    """The node must come back with a crowd of resources and their waiting work."""
+    episode.run(is_last=True)
+    node.kill()
+    node.start()
+    episode.last = f"the restart after {episode.last}"
+    episode.settle(scale.seconds)
+    sqs, events = node.client("sqs", B), node.client("events", B)
+    url = harness.make_queue(sqs, B, "inbox")
+    events.put_rule(Name="inbox", EventPattern='{"source":["shop"]}')
+    events.put_targets(Rule="inbox", Targets=[{"Id": "t", "Arn": harness.queue_arn(B, "inbox")}])
+    [event] = harness.put(events, harness.entry(1))
+    harness.equal(json.loads(harness.receive(sqs, url, wait=20)["Body"])["id"], event)
+
+
+def check_coverage():
+    print(f"{len(operations)} operations, {len(reached)} reached, {len(succeeded & set(operations))} succeeded at least once")
+    print("never succeeded:", *sorted(set(operations) - succeeded))
+    groups = {service: {each.id for each in operations.values() if each.service == service} for service in {name.split(":")[0] for name in operations}}
+    for name, group, least in [("all", set(operations), COVERAGE), *((*each, SERVICE_COVERAGE) for each in groups.items()), ("webhooks", {"webhooks"}, 1)]:
+        if len(group & succeeded) < least * len(group):
+            findings.append(f"coverage of {name}: only {len(group & succeeded)} of {len(group)} succeeded")
+
+
+parser = argparse.ArgumentParser(description=__doc__)
+parser.add_argument("shapes")
+parser.add_argument("--minutes", type=float, default=0, help="run episodes at full scale for this long; 0 runs the slice")
+options = parser.parse_args()
+options.verbose = "BUSBAR_INPUT_LOG" in os.environ
+chosen = [int(seed) for seed in os.environ.get("BUSBAR_INPUT_SEEDS", "").split()]
+scale, end = FULL if options.minutes else SLICE, time.monotonic() + options.minutes * 60
+operations, destination = declared_shapes.load(options.shapes), start_destination()
+all_places = [(operation, *place) for operation in operations.values() for place in places(operation.shape, operation.id)]
+# What the tour learns: the plain call that succeeds for each operation, and the order of the creations.
+attempts, creations = {}, []
+reached, succeeded, findings, waits = set(), set(), [], []
+node = MeasuredNode("main-1").start()
+Episode(0).tour()
+seeds = itertools.takewhile(lambda _: time.monotonic() < end, itertools.count(1)) if options.minutes else range(1, SLICE_EPISODES)
+seed = 0
+for seed in chosen or seeds:
+    guarded(Episode(seed), Episode.run)
+guarded(Episode(seed + 1), crash)
+check_coverage()
+print(f"last seed {seed + 1}; the other account's longest wait:", "{:.3f} s, with {:.2f} s of CPU time, in {}".format(*max([*waits, node.longest_wait])))
+sys.exit("\n".join(findings) or None)
