@@ -305,7 +305,7 @@ struct DenyTable {
         add("DeleteFunction", function, "'FunctionName':'@'")
         let worker = "'FunctionName':'@','Worker':'w','TimeoutSeconds':1,'RequestId':'r'"
         add(
-            "ReceiveInvocation BeginInvocation ReportInvocation LeaveFunction",
+            "ReceiveInvocation BeginInvocation ReportInvocation ReportResult LeaveFunction",
             function,
             worker,
             action: "lambda:RunFunction"

@@ -1,8 +1,10 @@
 import AWSWire
+import Authorization
 import CloudWatchAPI
 import EventsAPI
 import FunctionsAPI
 import HTTPTargets
+import IAM
 import IAMAPI
 import IdentityAPI
 import InspectionAPI
@@ -11,6 +13,7 @@ import PipesAPI
 import QueuesAPI
 import Router
 import SchedulerAPI
+import Sessions
 import SourcesAPI
 
 extension AssembledNode {
@@ -71,7 +74,8 @@ extension AssembledNode {
     }
 
     private static func identity(_ node: AssembledNode, _ environment: any NodeEnvironment) -> any APIService {
-        IdentityService(
+        node.sessions.onIssue = { [weak iam = node.iam] in iam?.noteUse(ofRole: $0.id, in: $0.account, region: $1) }
+        return IdentityService(
             router: node.router,
             issuer: node.sessions,
             webIdentities: node.webIdentities,

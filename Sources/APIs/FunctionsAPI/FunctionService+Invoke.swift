@@ -10,16 +10,17 @@ extension FunctionService {
 
     private typealias Call = (type: String?, context: String?, trace: String, payload: String)
 
+    private static let payload: RESTPayload = RESTPayload(
+        "Payload",
+        status: "StatusCode",
+        headers: [
+            WireMember("FunctionError", as: "x-amz-function-error"),
+            WireMember("ExecutedVersion", as: "x-amz-executed-version"),
+            WireMember("ContentType", as: "content-type"),
+        ]
+    )
+
     var invoke: DeclaredOperation {
-        let payload = RESTPayload(
-            "Payload",
-            status: "StatusCode",
-            headers: [
-                WireMember("FunctionError", as: "x-amz-function-error"),
-                WireMember("ExecutedVersion", as: "x-amz-executed-version"),
-                WireMember("ContentType", as: "content-type"),
-            ]
-        )
         let rest = RESTBinding(
             "POST",
             "/2015-03-31/functions/{FunctionName}/invocations",
@@ -32,7 +33,7 @@ extension FunctionService {
                 WireMember("DurableExecutionName", as: "x-amz-durable-execution-name"),
                 WireMember("TenantId", as: "x-amz-tenant-id"),
             ],
-            payload: payload
+            payload: Self.payload
         )
         return AWSOperation("Invoke", action: "lambda:InvokeFunction", on: anyFunction, audit: .data, rest: rest) {
             input -> Call in
@@ -94,7 +95,10 @@ extension FunctionService {
         var output: JSONObject = ["StatusCode": 200, "ContentType": "application/json"]
         output["ExecutedVersion"] = .string(invocation.version ?? FunctionVersion.latest)
         switch outcome {
-        case .succeeded(let payload): output["Payload"] = .string(String(decoding: payload, as: UTF8.self))
+        case .succeeded(let body):
+            output.members += payload.members(of: body)?.members ?? []
+            // A caller's cell of an earlier release knows only this field.
+            if output["Payload"] == nil { output["Payload"] = .string(String(decoding: body, as: UTF8.self)) }
         case .failed(let error):
             output["FunctionError"] = "Unhandled"
             output["Payload"] = .string(String(decoding: error, as: UTF8.self))

@@ -74,7 +74,7 @@ extension FunctionService {
             seconds: RoleFacts.defaultSessionSeconds,
             assumedBy: call.caller.arn
         )
-        sessions.issue(claims, of: role, digest: inspector.digest) { result in
+        sessions.issue(claims, of: role, in: reference.function.region, digest: inspector.digest) { result in
             switch result {
             case .success(let session):
                 output["Credentials"] = .object([

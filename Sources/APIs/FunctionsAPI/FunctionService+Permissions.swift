@@ -132,12 +132,12 @@ extension FunctionService {
 
     private func remove(_ request: Removal, _ answer: @escaping Respond) throws(AWSError) {
         let (reference, (sid, revision), policy) = (request.address, request.fields, request.resource.policy)
-        guard functions.function(reference.function) != nil else {
+        guard let function = functions.function(reference.function) else {
             throw AWSError(.functionNotFound, "No policy found for: \(reference.function.arn)")
         }
         // The policies have not seen the principal of a statement that is still being added.
         guard Self.principal(request) != nil else {
-            guard revision == nil || revision == policy.map(Function.revision) else {
+            guard functions.matches(revision, reference, of: function) else {
                 throw AWSError(.otherRevision, reference)
             }
             throw AWSError(policy == nil ? .noPolicy : .noSuchStatement, reference, statement: sid)

@@ -9,7 +9,7 @@ import Router
 /// Only the function's own account may run a function, with the action `lambda:RunFunction`.
 extension FunctionService {
     private typealias Poll = (worker: String, timeout: Int, wait: Int, handler: String?, start: Int?, ready: String?)
-    private typealias Report = (worker: String, id: String, answer: String, error: String?)
+    private typealias Report = (worker: String, id: String, outcome: InvocationOutcome)
 
     var workerOperations: [DeclaredOperation] {
         [
@@ -31,13 +31,32 @@ extension FunctionService {
                     return [:]
                 },
             ofWorker("ReportInvocation", "/outcome") { input -> Report in
-                (Self.worker(&input), Self.requestID(&input), input.string("Answer") ?? "", input.string("Error"))
+                let (answer, error) = (input.string("Answer") ?? "", input.string("Error"))
+                let outcome = error.map { InvocationOutcome.failed(Array($0.utf8)) } ?? .succeeded(Array(answer.utf8))
+                return (Self.worker(&input), Self.requestID(&input), outcome)
             }.returning(reportInvocation),
+            reportResult,
             ofWorker("LeaveFunction", "/leave", decode: Self.worker).returning { [functions] request in
                 functions.workers.leave(request.address, worker: request.fields)
                 return [:]
             },
         ]
+    }
+
+    /// Takes a result as the body of the request. In a JSON string, it could not be binary and would grow by its escapes.
+    private var reportResult: DeclaredOperation {
+        var form = RESTPayload("Result", status: "StatusCode")
+        form.acceptsBinary = true
+        var declared = ofWorker("ReportResult", "/result") { [form] input -> Report in
+            (Self.worker(&input), Self.requestID(&input), .succeeded(form.body(in: input.unchecked)))
+        }
+        .returning { [self] request throws(AWSError) in
+            _ = try reportInvocation(request)
+            return ["Result": "{}"]
+        }
+        declared.operation.rest?.query = [WireMember("Worker"), WireMember("RequestId")]
+        declared.operation.rest?.payload = form
+        return declared
     }
 
     /// Declares an operation of a worker.
@@ -111,6 +130,8 @@ extension FunctionService {
             "WantsAnswer": .bool(invocation.wantsAnswer),
             "Payload": .string(String(decoding: invocation.payload, as: UTF8.self)),
         ]
+        // Earlier releases lack ReportResult.
+        if invocation.wantsAnswer { members["TakesResult"] = true }
         if !invocation.traceHeader.isEmpty { members["TraceHeader"] = .string(invocation.traceHeader) }
         members["ClientContext"] = invocation.clientContext.map(JSONValue.string)
         if let (name, version) = workers.version(of: invocation) {
@@ -121,8 +142,7 @@ extension FunctionService {
     }
 
     private func reportInvocation(_ request: Request<FunctionAddress, Report>) throws(AWSError) -> JSONObject? {
-        let (function, (worker, id, answer, error)) = (request.address, request.fields)
-        let outcome = error.map { InvocationOutcome.failed(Array($0.utf8)) } ?? .succeeded(Array(answer.utf8))
+        let (function, (worker, id, outcome)) = (request.address, request.fields)
         guard functions.workers.report(outcome, of: id, by: worker, function: function) else {
             throw AWSError(.functionNotFound, "The worker does not run the invocation \(id) any more.")
         }

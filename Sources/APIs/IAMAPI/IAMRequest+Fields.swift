@@ -59,7 +59,10 @@ extension ConstraintChecker {
     mutating func iamARN(_ field: String, required: Bool) throws(AWSError) -> String? {
         guard let text = string(field, required: required, length: 20...2_048) else { return nil }
         try finish()
-        guard ARN(text)?.service == "iam", text.utf8.allSatisfy({ $0 < 0x7F }) else {
+        guard let arn = ARN(text) else {
+            throw AWSError(iam: IAMError(.validation, "Invalid ARN:  Could not be parsed!"))
+        }
+        guard arn.service == "iam", text.utf8.allSatisfy({ $0 < 0x7F }) else {
             throw AWSError(iam: IAMError(.invalidInput, "ARN \(text) is not valid."))
         }
         return text

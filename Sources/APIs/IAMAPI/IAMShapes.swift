@@ -21,10 +21,10 @@ enum IAMShapes {
             of: entity
         )
 
-    private static let entity: WireShape = .structure(
-        fields("PermissionsBoundary PermissionsBoundaryDecisionDetail", .structure([]))
-            + lists("Tags MatchedStatements", of: .structure([])) + lists("MissingContextValues")
-    )
+    private static let entity: WireShape = .structure(parts + lists("ResourceSpecificResults", of: .structure(parts)))
+    private static let parts: [WireMember] =
+        fields("PermissionsBoundary PermissionsBoundaryDecisionDetail RoleLastUsed", .structure([]))
+        + lists("Tags MatchedStatements", of: .structure([])) + lists("MissingContextValues")
 
     private static func fields(_ names: String, _ shape: WireShape) -> [WireMember] {
         names.split(separator: " ").map { WireMember(String($0), shape) }

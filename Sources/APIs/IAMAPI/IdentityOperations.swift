@@ -30,7 +30,14 @@ struct IdentityOperations {
 
     private func roleOperations(_ target: IAMTarget<IAMIdentity>) -> [DeclaredOperation] {
         [
-            target.read("GetRole") { request, role in ["Role": request.show(role, withDetails: true)] },
+            target.read("GetRole") { request, role in
+                var shown = request.show(role, withDetails: true).object ?? [:]
+                let use = request.store.lastUse(ofRole: role, in: request.account)
+                shown["RoleLastUsed"] = .object(
+                    use.map { ["LastUsedDate": .date($0.time), "Region": .string($0.region)] } ?? [:]
+                )
+                return ["Role": .object(shown)]
+            },
             target.create("UpdateRole") { request, role, change throws(IAMError) in
                 var role = role
                 try readSettings(of: &role, request)

@@ -137,14 +137,16 @@ struct PolicySimulation {
             case .deny(.explicit): "explicitDeny"
             case .deny(.implicit): "implicitDeny"
             }
-        var object: JSONObject = [
-            "EvalActionName": .string(action), "EvalResourceName": .string(arn), "EvalDecision": decision,
-        ]
+        var object: JSONObject = ["EvalResourceName": .string(arn)]
         object["MatchedStatements"] = .array(result.policyName.map { [.object(["SourcePolicyId": .string($0)])] } ?? [])
         object["MissingContextValues"] = JSONValue(texts: result.missingKeys)
         object["PermissionsBoundaryDecisionDetail"] = result.isAllowedByBoundary.map {
             .object(["AllowedByPermissionsBoundary": .bool($0)])
         }
+        var specific = object
+        specific["EvalResourceDecision"] = decision
+        (object["EvalActionName"], object["EvalDecision"]) = (.string(action), decision)
+        if arn != "*" { object["ResourceSpecificResults"] = .array([.object(specific)]) }
         return .object(object)
     }
 }

@@ -34,7 +34,7 @@ struct SessionGrant {
         }
         guard let role = decider.role(arn) else { throw AWSError(.roleDeleted) }
         try check(request, against: role)
-        issuer.issue(request.claims, of: role, digest: digest) { result in
+        issuer.issue(request.claims, of: role, in: region, digest: digest) { result in
             respond(result.map { Self.output($0, region: region) }.mapError { AWSError($0) })
         }
     }

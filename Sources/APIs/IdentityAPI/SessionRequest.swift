@@ -68,7 +68,10 @@ struct SessionRequest {
         else { throw .invalid("RoleArn must be the ARN of a role.") }
         (self.account, self.claims) = (account, claims)
         if let key = claims.transitiveTagKeys.first(where: { !hasTag($0) }) {
-            throw .invalid("The transitive tag key \(key) must be among the tags of the request.")
+            throw AWSError(
+                AWSErrorKind("InvalidParameterValue"),
+                "The transitive tag key \(key) must be among the tags of the request."
+            )
         }
         guard (claims.policyARNs.joined() + (claims.policy ?? "")).unicodeScalars.count <= Self.maximumPolicyCharacters
         else {

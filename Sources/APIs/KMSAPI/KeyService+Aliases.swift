@@ -93,7 +93,8 @@ extension KeyService {
     }
 
     private func alias(_ text: String, _ call: APICall) throws(AWSError) -> Resolved<ResourceKey> {
-        guard text.hasPrefix("alias/"), !text.contains(":"), text != "alias/", !text.hasPrefix("alias/aws/") else {
+        guard text.hasPrefix("alias/") else { throw .validation(#"Alias must start with the prefix "alias/"."#) }
+        guard !text.contains(":"), text != "alias/", !text.hasPrefix("alias/aws/") else {
             let rule = "An alias is alias/NAME, with letters, digits, /, _ and -. The prefix alias/aws/ is reserved."
             throw AWSError(.invalidAliasName, rule)
         }

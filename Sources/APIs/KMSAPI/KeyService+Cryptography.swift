@@ -33,7 +33,7 @@ extension KeyService {
                 try Self.blob("Plaintext", atMost: 4_096, &input)
             }
             .returning { [self] request throws(AWSError) in
-                var output = try seal(request.fields.data, under: request.address, request.fields.use)
+                var output = try seal(request.fields.data, under: request.address, request.fields.use, idField: nil)
                 output.put("EncryptionAlgorithm", Self.algorithm)
                 return try finish(request.call, output)
             },
@@ -42,6 +42,7 @@ extension KeyService {
                 let output: JSONObject = [
                     "KeyId": .string(request.address.kmsARN), "Plaintext": .string(Base64.encode(plaintext)),
                     "EncryptionAlgorithm": .string(Self.algorithm),
+                    "KeyMaterialId": .string(request.fields.data.materialID),
                 ]
                 return try finish(request.call, output)
             },
@@ -94,7 +95,13 @@ extension KeyService {
             try request.access.require(from.name, on: source.resource, conditions: conditions)
             try check(use, of: source.address)
             let plaintext = try open(request.fields.data, under: source.address, use, request.call)
-            var output = try seal(plaintext, under: request.address, request.fields.use)
+            var output = try seal(
+                plaintext,
+                under: request.address,
+                request.fields.use,
+                idField: "DestinationKeyMaterialId"
+            )
+            output.put("SourceKeyMaterialId", request.fields.data.materialID)
             output.put("SourceKeyId", source.address.kmsARN)
             output.put("SourceEncryptionAlgorithm", Self.algorithm)
             output.put("DestinationEncryptionAlgorithm", Self.algorithm)
@@ -107,7 +114,7 @@ extension KeyService {
             guard let plaintext = catalog.randomBytes(request.fields.data) else {
                 throw AWSError(.keyUnavailable, "This node cannot generate a data key.")
             }
-            var output = try seal(plaintext, under: request.address, request.fields.use)
+            var output = try seal(plaintext, under: request.address, request.fields.use, idField: "KeyMaterialId")
             if showsPlaintext { output.put("Plaintext", Base64.encode(plaintext)) }
             return try finish(request.call, output)
         }
@@ -152,11 +159,18 @@ extension KeyService {
         }
     }
 
-    private func seal(_ plaintext: [UInt8], under address: ResourceKey, _ use: Use) throws(AWSError) -> JSONObject {
+    /// `idField` is the field of the response that names the key's material.
+    private func seal(_ plaintext: [UInt8], under address: ResourceKey, _ use: Use, idField: String?) throws(AWSError)
+        -> JSONObject
+    {
         guard let ciphertext = catalog.encrypt(plaintext, under: address, context: use.context) else {
             throw AWSError(.keyUnavailable, "This node cannot encrypt with \(address.kmsARN).")
         }
-        return ["KeyId": .string(address.kmsARN), "CiphertextBlob": .string(Base64.encode(ciphertext.bytes))]
+        var output: JSONObject = [
+            "KeyId": .string(address.kmsARN), "CiphertextBlob": .string(Base64.encode(ciphertext.bytes)),
+        ]
+        if let idField { output.put(idField, ciphertext.materialID) }
+        return output
     }
 
     private func open(_ ciphertext: KeyCiphertext, under address: ResourceKey, _ use: Use, _ call: APICall)

@@ -132,6 +132,7 @@ extension KeyService {
             "EncryptionAlgorithms": .array([.string(algorithm)]),
         ]
         for (name, value) in fixedFields { fields.put(name, value) }
+        fields.put("CurrentKeyMaterialId", key.currentMaterialID(at: address))
         fields.put("DeletionDate", key.state.deletionDate?.jsonSeconds)
         return ["KeyMetadata": .object(fields)]
     }

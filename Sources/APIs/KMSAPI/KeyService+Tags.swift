@@ -21,7 +21,7 @@ extension KeyService {
         return dialect
     }()
     private static let tooManyTags: AWSError = AWSError(
-        .limitExceeded,
+        .invalidTag,
         "A key can have at most \(ManagedKey.maximumTags) tags."
     )
 
@@ -41,9 +41,8 @@ extension KeyService {
         ]
     }
 
-    /// KMS refuses faulty tags before it asks the policies, and their number is a constraint of its model.
+    /// KMS refuses faulty tags before it asks the policies.
     static func tags(_ input: inout ConstraintChecker, required: Bool) throws(AWSError) -> TagList {
-        _ = input.list("Tags", length: 0...ManagedKey.maximumTags)
         let list = tagging.read(&input, required: required)
         try input.finish()
         try list.check()

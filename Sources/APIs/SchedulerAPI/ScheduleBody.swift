@@ -51,8 +51,15 @@ struct ScheduleBody {
         checker.object("KinesisParameters") { _ = $0.string("PartitionKey", required: true, length: 1...256) }
     }
 
-    /// Checks what the model does not state. `known` is the start date that the schedule has already, which may be in the past.
-    func check(_ zones: any TimeZones, now: Timestamp, known: Timestamp? = nil) throws(AWSError) {
+    /// `known` is the start date that the schedule has already, which may be in the past.
+    func checkStart(now: Timestamp, known: Timestamp? = nil) throws(AWSError) {
+        if let start = schedule.start, start != known, now - start > Self.startTolerance {
+            throw .validation("The StartDate you specify cannot be earlier than 5 minutes ago.")
+        }
+    }
+
+    /// Checks what the model does not state. AWS reports these faults before those of the role.
+    func check(_ zones: any TimeZones) throws(AWSError) {
         do throws(ScheduleError) {
             _ = try ScheduleExpression(schedule.expression, dialect: .scheduler)
         } catch {
@@ -66,9 +73,6 @@ struct ScheduleBody {
         }
         if mode == "OFF", schedule.window != nil {
             throw .validation("A FlexibleTimeWindow of the mode OFF has no MaximumWindowInMinutes.")
-        }
-        if let start = schedule.start, start != known, now - start > Self.startTolerance {
-            throw .validation("The StartDate you specify cannot be earlier than 5 minutes ago.")
         }
         if let start = schedule.start, let end = schedule.end, end <= start {
             throw .validation("The EndDate you specify must be later than the StartDate.")

@@ -61,6 +61,7 @@ extension ScheduleService {
         return AWSOperation(name, on: schedule, audit: .change(audited), rest: RESTBinding(method, Self.place)) {
             [router] in (ScheduleBody(&$0, now: router.now), Self.token(&$0))
         }
+        .checking { [zones] request throws(AWSError) in try request.fields.body.check(zones) }
         .passing(user) { [$0.fields.body.target["RoleArn"]?.string ?? ""] }
         .ignoring([
             .targetParameters("Target.EcsParameters"), .targetParameters("Target.SageMakerPipelineParameters"),
@@ -87,7 +88,7 @@ extension ScheduleService {
 
     private func createSchedule(_ request: Definition, _ answer: @escaping Respond) throws(AWSError) {
         let (call, address, (body, token)) = (request.call, request.address, request.fields)
-        try body.check(zones, now: call.now)
+        try body.checkStart(now: call.now)
         try check(body.target, of: address)
         let schedule = try sealed(body.schedule, at: address, replacing: nil, call)
         driver.create(schedule, at: address, token: token) { result in
@@ -105,7 +106,7 @@ extension ScheduleService {
                 case .failure(let fault): throw AWSError(fault)
                 // Clients repeat the start date of a schedule that runs already.
                 case .success(let present):
-                    try body.check(zones, now: call.now, known: present.start)
+                    try body.checkStart(now: call.now, known: present.start)
                     schedule = try sealed(body.schedule, at: address, replacing: present, call)
                 }
             } catch {

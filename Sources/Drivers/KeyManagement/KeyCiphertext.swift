@@ -20,6 +20,14 @@ package struct KeyCiphertext {
         self.version = version
     }
 
+    /// Names the material that made this ciphertext. It follows from the key's id and the version, and reveals nothing.
+    package var materialID: String {
+        var generator = SeededGenerator(
+            seed: keyID.utf8.reduce(UInt64(version)) { $0 &* 1_099_511_628_211 ^ UInt64($1) }
+        )
+        return (0..<32).map { _ in Hexadecimal.text([UInt8(truncatingIfNeeded: generator.next())]) }.joined()
+    }
+
     package init?(_ bytes: [UInt8]) {
         var reader = ByteReader(bytes)
         guard reader.byte() == Self.format, let digits = reader.range(12), let id = reader.range(36),

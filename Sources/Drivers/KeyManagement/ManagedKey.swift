@@ -76,6 +76,10 @@ package struct ManagedKey {
             """
     }
 
+    package func currentMaterialID(at address: ResourceKey) -> String {
+        KeyCiphertext(under: address, version: UInt32(material.count - 1)).materialID
+    }
+
     /// When the key is deleted or rotated next, by the wall clock.
     var due: Timestamp? { state == .enabled ? rotation?.next : state.deletionDate }
 }

@@ -18,7 +18,7 @@ enum CredentialProcess {
             let key = FetchedKey(field: { name in object[name].flatMap { $0.isNull ? nil : $0.string ?? "" } })
         else {
             throw failure(
-                "must print JSON with Version 1, AccessKeyId and SecretAccessKey, and any Expiration in RFC 3339"
+                "must print JSON with Version 1, AccessKeyId and SecretAccessKey, and any Expiration as a time with its zone, such as 2030-01-01T00:00:00Z"
             )
         }
         return key

@@ -30,7 +30,7 @@ extension FetchedKey {
         guard (id + token).utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else { return nil }
         self.init(key: ClientKey(id: id, secret: secret, sessionToken: token.isEmpty ? nil : token))
         guard let expiration = field("Expiration") else { return }
-        guard let time = Timestamp(rfc3339: expiration) else { return nil }
+        guard let time = Timestamp(expiration: expiration) else { return nil }
         expiresAt = time
     }
 }

@@ -91,19 +91,28 @@ final class FunctionNode {
     /// Whether a failure makes the credentials renew, so that the request may soon succeed.
     func renews(after failure: Failure) -> Bool { failure.status == 403 && credentials.isRenewable }
 
-    /// Calls an operation for workers.
+    /// Calls an operation for workers. With a `payload`, that is the body, and the texts of `input` are in the query string.
     @discardableResult
     func call(
         _ operation: String,
         _ input: JSONObject,
+        payload: [UInt8]? = nil,
         timeout: Duration = .seconds(10),
         completion: @escaping (Result<JSONObject, Failure>) -> Void
     ) -> HTTPExchangeToken? {
-        let body = JSONValue.object(input).bytes
-        guard var request = HTTPClientRequest(method: "POST", url: "\(function)/\(operation)", body: body) else {
+        var url = "\(function)/\(operation)"
+        if payload != nil {
+            url +=
+                "?"
+                + input.members.map { "\($0.key)=\(PercentEncoding.encode($0.value.string ?? ""))" }.joined(
+                    separator: "&"
+                )
+        }
+        let body = payload ?? JSONValue.object(input).bytes
+        guard var request = HTTPClientRequest(method: "POST", url: url, body: body) else {
             preconditionFailure("the address was checked")
         }
-        request.headers = [HTTPField("content-type", "application/json")]
+        request.headers = [HTTPField("content-type", payload == nil ? "application/json" : "application/octet-stream")]
         switch credentials.current {
         case .success(let key): signer.sign(&request, with: key, at: clock.now)
         case .failure(let failure):

@@ -17,6 +17,8 @@ final class FunctionWorker: HTTPRequestHandler {
         var wantsAnswer: Bool
         /// When the worker gives up to report the outcome.
         var limit: Timestamp
+        /// Whether the node takes the result as it is, and not only in a JSON string.
+        var takesResult: Bool = false
         var timer: TimerToken?
         var isReported = false
         /// The invocation, while it waits for its program to start.
@@ -347,7 +349,8 @@ extension FunctionWorker {
         var task = Task(
             id: id,
             wantsAnswer: invocation["WantsAnswer"]?.bool ?? false,
-            limit: deadline + Self.grace
+            limit: deadline + Self.grace,
+            takesResult: invocation["TakesResult"]?.bool ?? false
         )
         task.timer = clock.schedule(after: timeout) { [self] in timeOut(id) }
         self.task = task
@@ -369,7 +372,7 @@ extension FunctionWorker {
     }
 
     /// Reports the outcome of the present event until the node has it, and then runs `done`.
-    private func report(_ outcome: JSONObject, refusals: Int = 0, done: @escaping () -> Void) {
+    private func report(_ outcome: JSONObject, result: [UInt8]? = nil, refusals: Int = 0, done: @escaping () -> Void) {
         guard var task else { return done() }
         if !task.isReported { task.limit = max(task.limit, clock.now + Self.patience) }
         (task.isReported, task.pending) = (true, nil)
@@ -377,9 +380,9 @@ extension FunctionWorker {
         self.task = task
         var request = identified(["RequestId": .string(task.id)])
         request.members += outcome.members
-        node.call("outcome", request) { [self] result in
-            if case .failure(let failure) = result {
-                if failure.status == 413, outcome["Answer"] != nil {
+        node.call(result == nil ? "outcome" : "result", request, payload: result) { [self] response in
+            if case .failure(let failure) = response {
+                if failure.status == 413, outcome["Error"] == nil {
                     let error: JSONObject = [
                         "errorType": "Function.ResponseSizeTooLarge",
                         "errorMessage": "The response is longer than the node takes (http.maximumBodyBytes).",
@@ -389,7 +392,7 @@ extension FunctionWorker {
                 let awaitsRenewal = node.renews(after: failure) && refusals < Self.maximumRefusals
                 if !failure.isPermanent || awaitsRenewal, clock.now < task.limit {
                     node.retry(after: .milliseconds(500)) { [self] in
-                        report(outcome, refusals: refusals + (awaitsRenewal ? 1 : 0), done: done)
+                        report(outcome, result: result, refusals: refusals + (awaitsRenewal ? 1 : 0), done: done)
                     }
                     return
                 }
@@ -490,6 +493,7 @@ extension FunctionWorker {
         if !isError || request.body.isEmpty, let error = RuntimeFailure.document(in: request) {
             return report(["Error": .string(error)]) { [self] in accept(reply) }
         }
+        if !isError, task.takesResult { return report([:], result: request.body) { [self] in accept(reply) } }
         // What nobody waits for need not travel.
         let text = isError || task.wantsAnswer ? String(decoding: request.body, as: UTF8.self) : ""
         report([isError ? "Error" : "Answer": .string(text)]) { [self] in accept(reply) }

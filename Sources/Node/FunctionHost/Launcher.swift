@@ -78,6 +78,7 @@ final class Launcher {
         var environment = job.environment
         let root = workspace.sandbox == nil ? folder.path : Sandbox.codeFolder
         environment["LD_LIBRARY_PATH"] = "\(root):\(root)/lib"
+        environment["NODE_PATH"] = [job.environment["NODE_PATH"], root].compactMap(\.self).joined(separator: ":")
         for variable in fields["Environment"]?.object?["Variables"]?.object?.members ?? [] {
             environment[variable.key] = variable.value.string
         }

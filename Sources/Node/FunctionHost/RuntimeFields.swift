@@ -19,9 +19,17 @@ struct RuntimeFields {
             HTTPField("lambda-runtime-trace-id", Self.plain(invocation["TraceHeader"]?.string) ?? trace),
         ]
         let context = invocation["ClientContext"]?.string.flatMap { Base64.decode(Array($0.utf8).span) }
-        if let context = Self.plain(context.map { String(decoding: $0, as: UTF8.self) }) {
+        if let context = context.flatMap({ Self.plain(String(decoding: $0, as: UTF8.self)) ?? Self.escaped($0) }) {
             list.append(HTTPField("lambda-runtime-client-context", context))
         }
+    }
+
+    /// The same JSON on one line and in ASCII; nil if it is not JSON.
+    private static func escaped(_ json: [UInt8]) -> String? {
+        (try? JSONValue(parsing: json))?.text.utf16.map { unit in
+            unit < 0x7F
+                ? String(UnicodeScalar(UInt8(unit))) : "\\u" + Hexadecimal.text([UInt8(unit >> 8), UInt8(unit & 0xFF)])
+        }.joined()
     }
 
     /// A text that a header can hold; nil for any other.

@@ -1,9 +1,13 @@
 /// The runtimes for deployed code. They need nothing but the interpreter and its standard library.
 enum RuntimeScript {
     static let python: String = #"""
-        import decimal, http.client, importlib, json, logging, os, sys, time, traceback, types
+        import decimal, http.client, importlib, json, logging, os, re, sys, time, traceback, types
 
         API = os.environ["AWS_LAMBDA_RUNTIME_API"]
+        RUNTIME = os.environ["AWS_EXECUTION_ENV"].split("_")[-1]
+        # The module json cannot write a Decimal exactly, so it writes a string with this mark, which is then unquoted.
+        MARK = os.urandom(16).hex()
+        request_id = ""
 
 
         def call(method, path, body=None):
@@ -17,6 +21,7 @@ enum RuntimeScript {
             return json.dumps({
                 "errorType": kind or type(error).__name__,
                 "errorMessage": prefix + str(error),
+                "requestId": request_id,
                 "stackTrace": traceback.format_tb(error.__traceback__)[1:],
             }).encode()
 
@@ -36,11 +41,17 @@ enum RuntimeScript {
                 self._deadline = int(headers["Lambda-Runtime-Deadline-Ms"])
                 if "Lambda-Runtime-Client-Context" in headers:
                     given = json.loads(headers["Lambda-Runtime-Client-Context"])
-                    client = given.get("client") and types.SimpleNamespace(**given["client"])
+                    names = "installation_id", "app_title", "app_version_name", "app_version_code", "app_package_name"
+                    client = given.get("client")
+                    if client is not None:
+                        client = types.SimpleNamespace(**{**dict.fromkeys(names), **client})
                     self.client_context = types.SimpleNamespace(custom=given.get("custom"), env=given.get("env"), client=client)
 
             def get_remaining_time_in_millis(self):
                 return max(0, self._deadline - int(time.time() * 1000))
+
+            def log(self, message):
+                sys.stdout.write(str(message))
 
 
         def load():
@@ -63,38 +74,61 @@ enum RuntimeScript {
 
 
         def plain(value):
+            if isinstance(value, (str, int, float)):
+                return value
             if isinstance(value, decimal.Decimal):
-                return int(value) if value == value.to_integral_value() else float(value)
+                return float("nan") if value.is_nan() else MARK + str(value)
             if isinstance(value, bytes):
                 return value.decode()
-            raise TypeError(f"Object of type {type(value).__name__} is not JSON serializable")
+            if callable(getattr(value, "_asdict", None)):
+                value = value._asdict()
+            if isinstance(value, dict):
+                return {key.decode() if isinstance(key, bytes) else key: plain(each) for key, each in value.items()}
+            return [plain(each) for each in value] if isinstance(value, (list, tuple)) else value
+
+
+        def marshal(result):
+            if isinstance(result, bytes):
+                return result
+            text = json.dumps(plain(result), ensure_ascii=RUNTIME in [f"python3.{minor}" for minor in range(12)])
+            return re.sub(f'"{MARK}([^"]*)"', r"\1", text).encode(errors="backslashreplace")
 
 
         def run(handler, headers, body):
             os.environ["_X_AMZN_TRACE_ID"] = headers["Lambda-Runtime-Trace-Id"]
-            kind = "Runtime.UnmarshalError"
+            kind, prefix = "Runtime.UnmarshalError", "Unable to unmarshal input: "
             try:
-                event, context, kind = json.loads(body), Context(headers), None
+                event, context, kind, prefix = json.loads(body), Context(headers), None, ""
                 result = handler(event, context)
-                kind = "Runtime.MarshalError"
-                return "response", result if isinstance(result, bytes) else json.dumps(result, default=plain).encode()
+                kind, prefix = "Runtime.MarshalError", "Unable to marshal response: "
+                return "response", marshal(result)
             except Exception as error:
-                return "error", describe(error, kind)
+                return "error", describe(error, kind, prefix)
+
+
+        def identify(record):
+            record.aws_request_id, record.tenant_id = request_id, None
+            return True
 
 
         def main():
-            wanted, present = os.environ["AWS_EXECUTION_ENV"].split("_")[-1], "python%d.%d" % sys.version_info[:2]
-            if wanted != present:
-                print(f"warning: the function's runtime is {wanted}, and this host runs it with {present}", file=sys.stderr)
-            logging.basicConfig(stream=sys.stdout, format="[%(levelname)s]\t%(asctime)s\t%(message)s")
+            global request_id
+            present = "python%d.%d" % sys.version_info[:2]
+            if RUNTIME != present:
+                print(f"warning: the function's runtime is {RUNTIME}, and this host runs it with {present}", file=sys.stderr)
+            logging.Formatter.converter = time.gmtime
+            form = "[%(levelname)s]\t%(asctime)s.%(msecs)03dZ\t%(aws_request_id)s\t%(message)s"
+            logging.basicConfig(stream=sys.stdout, format=form, datefmt="%Y-%m-%dT%H:%M:%S")
+            logging.root.handlers[0].addFilter(identify)
             sys.path.insert(0, os.environ["LAMBDA_TASK_ROOT"])
             handler = load()
             while True:
                 response, body = call("GET", "invocation/next")
                 if response.status != 200:
                     return
+                request_id = response.headers["Lambda-Runtime-Aws-Request-Id"]
                 outcome, result = run(handler, response.headers, body)
-                call("POST", f"invocation/{response.headers['Lambda-Runtime-Aws-Request-Id']}/{outcome}", result)
+                call("POST", f"invocation/{request_id}/{outcome}", result)
 
 
         if __name__ == "__main__":

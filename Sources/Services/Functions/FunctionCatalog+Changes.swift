@@ -33,7 +33,7 @@ extension FunctionCatalog {
     /// - Parameters:
     ///   - permission: the statement.
     ///   - reference: the function, with the qualifier whose policy gets the statement.
-    ///   - revision: the revision that the policy must have; nil for any.
+    ///   - revision: the revision that the policy, or what it belongs to, must have; nil for any.
     ///   - completion: receives the changed function.
     public func addPermission(
         _ permission: FunctionPermission,
@@ -71,6 +71,19 @@ extension FunctionCatalog {
         }
     }
 
+    /// Whether a policy may be changed under a revision: its own, or that of the version or alias which has it. Nil matches any.
+    package func matches(_ revision: String?, _ reference: FunctionReference, of function: Function) -> Bool {
+        guard let revision else { return true }
+        let owner: String? =
+            if let name = reference.qualifier {
+                function.deployment?.aliases[name]?.revision
+                    ?? catalog.state.version(reference).flatMap { $0.0 == name ? $0.1.revision : nil }
+            } else {
+                function.deployment?.latest.revision
+            }
+        return revision == owner || revision == function.policies[reference.qualifier ?? ""].map(Function.revision)
+    }
+
     private func changePolicy(
         of reference: FunctionReference,
         revision: String?,
@@ -80,10 +93,8 @@ extension FunctionCatalog {
     ) {
         let place = reference.qualifier ?? ""
         changeFunction(reference.function, createsIt: createsIt, completion: completion) {
-            (function) throws(FunctionFault) in
-            guard revision == nil || revision == function.policies[place].map(Function.revision) else {
-                throw .otherRevision
-            }
+            [self] (function) throws(FunctionFault) in
+            guard matches(revision, reference, of: function) else { throw .otherRevision }
             var policy = FunctionPolicy(function.policies[place])
             try change(&policy)
             function.policies[place] = policy.text

@@ -187,7 +187,8 @@ final class EndpointTarget: HTTPTarget {
             destination: way.destination,
             credentials: way.credentials,
             parameters: parameters,
-            hasInputForm: target.input != .event
+            hasInputForm: target.input != .event,
+            isStrict: endpoints.context.settings.strictCompatibility
         )
         if self.requests !== requests { self.requests?.byTarget[id] = nil }
         self.requests = requests

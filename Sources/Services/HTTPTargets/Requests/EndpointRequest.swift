@@ -16,6 +16,7 @@ struct EndpointRequest {
     private let credentials: ConnectionCredentials
     private let parameters: HTTPParameters
     private let hasInputForm: Bool
+    private let isStrict: Bool
     /// The head for all events; nil if it depends on the event, is large, or cannot be made.
     private var fixedHead: Head?
     /// Each target would keep a copy of its connection's parameters in the head, so they must be small.
@@ -26,8 +27,10 @@ struct EndpointRequest {
         destination: APIDestination,
         credentials: ConnectionCredentials,
         parameters: HTTPParameters,
-        hasInputForm: Bool
+        hasInputForm: Bool,
+        isStrict: Bool
     ) {
+        self.isStrict = isStrict
         self.destination = destination
         self.credentials = credentials
         self.parameters = parameters
@@ -45,6 +48,13 @@ struct EndpointRequest {
     private static let reserved: Set = [
         "connection", "content-length", "expect", "host", "keep-alive", "max-forwards", "proxy-authenticate",
         "proxy-connection", "range", "te", "trailer", "transfer-encoding", "upgrade", "user-agent", "via",
+    ]
+
+    /// The further header fields that AWS removes, and `strictCompatibility` therefore too.
+    private static let removedByAWS: Set<String> = [
+        "a-im", "accept-charset", "accept-datetime", "accept-encoding", "cache-control", "content-encoding",
+        "content-md5", "date", "forwarded", "from", "http2-settings", "if-match", "if-modified-since", "if-none-match",
+        "if-range", "if-unmodified-since", "origin", "pragma", "proxy-authorization", "referer", "warning",
     ]
 
     /// The request for a payload. Only a token is not in it.
@@ -92,6 +102,7 @@ struct EndpointRequest {
             $0.lowercased()
         }.map { HTTPField.written($0.key, $0.value) }
         headers.removeAll { Self.isReserved($0.name) || !Self.isFieldValue($0.value) }
+        if isStrict { headers.removeAll { Self.removedByAWS.contains($0.name) } }
         headers.append(HTTPField("user-agent", Self.userAgent))
         let form = RequestForm(headers)
         if form == .plain { complete(&headers) }

@@ -22,6 +22,12 @@ package struct IAMIdentity: Sendable {
         package init(_ kind: PrincipalDeclaration.Kind) { self = kind == .user ? .user : .role }
     }
 
+    /// The start of a session of a role.
+    package struct Use: Sendable {
+        package let time: Int
+        package let region: String
+    }
+
     package let kind: Kind
     package let id: String
     package var name: String
@@ -40,6 +46,7 @@ package struct IAMIdentity: Sendable {
     package var trust: TrustPolicy?
     package var description: String?
     package var maximumSessionSeconds: Int = RoleFacts.defaultSessionSeconds
+    var lastUse: Use?
     /// The entry in the configuration that this read-only value shows; nil for a stored identity.
     package private(set) var declaration: PrincipalDeclaration?
 
@@ -86,6 +93,9 @@ extension IAMIdentity: IAMRecord, TaggedRecord {
             let seconds = object["sessionSeconds"]?.integer
         else { return nil }
         (trust, maximumSessionSeconds) = (TrustPolicy(text: text, principalIDs: ids), seconds)
+        if let time = object["used"]?.integer, let region = object["region"]?.string, (0..<1 << 37).contains(time) {
+            lastUse = Use(time: time, region: region)
+        }
     }
 
     package var object: JSONObject {
@@ -101,6 +111,8 @@ extension IAMIdentity: IAMRecord, TaggedRecord {
         object["trust"] = .string(trust.text)
         object["trustedIDs"] = JSONValue(textMap: trust.principalIDs)
         object["sessionSeconds"] = .integer(maximumSessionSeconds)
+        object["used"] = lastUse.map { .integer($0.time) }
+        object["region"] = lastUse.map { .string($0.region) }
         return object
     }
 }

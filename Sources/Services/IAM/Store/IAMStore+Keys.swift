@@ -22,8 +22,8 @@ final class OpenKey {
 }
 
 extension IAMStore {
-    /// The most by which the stored last use of a key lags behind.
-    private static let useIntervalSeconds: Int = 900
+    /// The most by which the stored last use of a key or a role lags behind.
+    static let useIntervalSeconds: Int = 900
 
     package func key(_ id: String, in account: AccountID) -> IAMAccessKey? { keys[keys.key(id, of: account)] }
 

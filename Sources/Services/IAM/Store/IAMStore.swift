@@ -21,6 +21,8 @@ package final class IAMStore {
     var awaitingRename: [AccountID: [() -> Void]] = [:]
     /// The keys that requests have named since the start.
     var openKeys: [String: OpenKey] = [:]
+    /// By role: its last use since the start, and the time of the last one that was given to the store.
+    var roleUses: [ResourceKey: (use: IAMIdentity.Use, written: Int)] = [:]
     /// Changes whenever an ``OpenKey`` may be out of date.
     var keyGeneration: UInt64 = 1
 
@@ -42,6 +44,7 @@ package final class IAMStore {
         identities.onReplace = { [weak self] key, old, new in
             guard let self else { return }
             indexes[key.account, default: AccountIndex()].replace(old, with: new)
+            if new == nil { roleUses[key] = nil }
             for id in indexes[key.account]?.keys[key.name] ?? [] { openKeys[id]?.generation = 0 }
         }
         identities.onAccountChange = { [weak self] in self?.warnIfHidden($0) }

@@ -33,6 +33,9 @@ package final class SessionIssuer {
         package let expiresAt: Timestamp
     }
 
+    /// Is told of each session that is issued.
+    package var onIssue: (RoleFacts, _ region: String) -> Void = { _, _ in }
+
     let keys: SessionKeys
     private unowned let router: EventRouter
     /// For each role, the latest session of each of its latest callers.
@@ -50,6 +53,7 @@ package final class SessionIssuer {
     package func issue(
         _ claims: SessionClaims,
         of role: RoleFacts,
+        in region: String,
         digest: any SigV4Digest,
         completion: @escaping (Result<SessionCredentials, Failure>) -> Void
     ) {
@@ -61,7 +65,9 @@ package final class SessionIssuer {
             completion(
                 result.mapError(Failure.key).flatMap { key in
                     guard let token = SessionToken(claims, key: key, digest) else { return .failure(.tooLarge) }
-                    return verify(token.text, digest: digest).map { .success($0) } ?? .failure(.roleDeleted)
+                    guard let credentials = verify(token.text, digest: digest) else { return .failure(.roleDeleted) }
+                    onIssue(role, region)
+                    return .success(credentials)
                 }
             )
         }
