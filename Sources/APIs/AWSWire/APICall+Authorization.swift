@@ -1,5 +1,4 @@
 import Authorization
-import EventModel
 import KeyManagement
 
 extension APICall {

@@ -1,4 +1,3 @@
-import EventModel
 import SansIO
 
 /// The holder of a verified web identity token, for the audit log.

@@ -69,10 +69,6 @@ extension AWSErrorKind {
     public static let invalidMessageContents = queues("InvalidMessageContents")
     /// `ReceiptHandleIsInvalid`
     public static let receiptHandleIsInvalid = queues("ReceiptHandleIsInvalid")
-    /// `MessageNotInflight`
-    public static let messageNotInflight = queryPrefixed("MessageNotInflight")
-    /// `UnsupportedOperation` of SQS.
-    public static let queueUnsupportedOperation = queryPrefixed("UnsupportedOperation")
     /// `AccessDenied` of SQS.
     public static let queueAccessDenied = queues("AccessDeniedException", status: 403, query: "AccessDenied")
     /// `OverLimit`

@@ -1,5 +1,4 @@
 import Authorization
-import EventModel
 
 /// An action that an operation asks the policies about.
 package struct DeclaredAction: Sendable {

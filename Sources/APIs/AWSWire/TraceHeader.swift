@@ -1,4 +1,3 @@
-import EventModel
 import SansIO
 
 /// The trace that a call belongs to, as `X-Amzn-Trace-Id` writes it: `Root=1-5759e988-bd862e3fe1be46a994272793;Sampled=1`.

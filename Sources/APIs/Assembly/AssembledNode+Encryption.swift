@@ -1,5 +1,4 @@
 import Archiving
-import EventModel
 import HTTPTargets
 import KeyManagement
 import Queues

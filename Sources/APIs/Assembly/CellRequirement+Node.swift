@@ -4,11 +4,9 @@ import EventModel
 import Functions
 import HTTPTargets
 import IAM
-import Partners
 import Router
 import ServiceKit
 import Sessions
-import WebhookSources
 
 extension CellRequirement {
     /// What the services of a node need of a cell. Settings that a reload changes are read from the services.

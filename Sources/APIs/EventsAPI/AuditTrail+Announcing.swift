@@ -1,5 +1,4 @@
 import AWSWire
-import EventModel
 import Router
 
 extension AuditTrail {

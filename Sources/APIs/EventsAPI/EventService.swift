@@ -1,7 +1,6 @@
 import AWSWire
 import Archiving
 import Authorization
-import EventModel
 import HTTPTargets
 import Partners
 import Router

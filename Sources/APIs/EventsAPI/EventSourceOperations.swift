@@ -1,9 +1,7 @@
 import AWSWire
-import Authorization
 import EventModel
 import Partners
 import Router
-import SansIO
 
 /// The customer's operations on partner event sources (spec: control §4.11).
 extension EventService {

@@ -1,7 +1,6 @@
 import AWSWire
 import Authorization
 import EventModel
-import EventTransform
 import Router
 
 /// Operations on targets (spec: control §4.3, patterns §4.7).

@@ -3,7 +3,6 @@ import Authorization
 import EventModel
 import Functions
 import Mappings
-import Router
 import ServiceKit
 
 /// The tags of functions and mappings.

@@ -1,8 +1,6 @@
 import AWSWire
-import Authorization
 import EventModel
 import Functions
-import Router
 
 /// The operations of workers. AWS has none of them: `busbar function run` calls them, with the signatures of `lambda`.
 ///

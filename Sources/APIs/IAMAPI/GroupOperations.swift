@@ -2,7 +2,6 @@ import AWSWire
 import Authorization
 import EventModel
 import IAM
-import Router
 
 /// The members of groups.
 enum GroupOperations {

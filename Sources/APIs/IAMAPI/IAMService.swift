@@ -1,5 +1,4 @@
 import AWSWire
-import EventModel
 import IAM
 import Router
 import SigV4

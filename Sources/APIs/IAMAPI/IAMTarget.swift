@@ -1,8 +1,6 @@
 import AWSWire
-import Authorization
 import EventModel
 import IAM
-import Router
 
 /// The fields that policies see, besides the entity's name.
 struct IAMFields {

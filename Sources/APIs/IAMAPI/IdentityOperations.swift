@@ -2,7 +2,6 @@ import AWSWire
 import Authorization
 import EventModel
 import IAM
-import Router
 
 /// Creates, reads, updates and deletes users, groups or roles.
 struct IdentityOperations {

@@ -1,7 +1,6 @@
 import AWSWire
 import EventModel
 import IAM
-import Router
 
 /// The inline policies, attached policies and boundaries of users, groups or roles.
 struct PermissionOperations {

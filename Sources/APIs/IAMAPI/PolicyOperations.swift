@@ -1,7 +1,6 @@
 import AWSWire
 import EventModel
 import IAM
-import Router
 
 /// Managed policies and their versions.
 enum PolicyOperations {

@@ -1,7 +1,6 @@
 import AWSWire
 import EventModel
 import IAM
-import Router
 
 /// OpenID Connect providers.
 enum ProviderOperations {

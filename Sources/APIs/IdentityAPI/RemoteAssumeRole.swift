@@ -4,7 +4,6 @@ import Cluster
 import EventModel
 import PeerProtocol
 import Router
-import Sessions
 
 /// AssumeRole across cells. The caller's cell checks the caller's policies, and the role's cell the trust policy.
 ///

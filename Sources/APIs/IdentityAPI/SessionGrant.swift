@@ -2,7 +2,6 @@ import AWSWire
 import Authorization
 import EventModel
 import Router
-import SansIO
 import Sessions
 import SigV4
 

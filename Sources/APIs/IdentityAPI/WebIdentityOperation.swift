@@ -1,7 +1,6 @@
 import AWSWire
 import Authorization
 import EventModel
-import Router
 import Sessions
 
 /// AssumeRoleWithWebIdentity (spec: sts §3).

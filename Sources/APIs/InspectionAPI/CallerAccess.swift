@@ -1,7 +1,6 @@
 import AWSWire
 import Authorization
 import Encryption
-import EventModel
 import Explain
 import KeyManagement
 import Router

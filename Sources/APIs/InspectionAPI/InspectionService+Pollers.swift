@@ -2,7 +2,6 @@ import AWSWire
 import EventModel
 import Explain
 import Polling
-import Router
 import SansIO
 
 extension InspectionService {

@@ -5,7 +5,6 @@ import EventModel
 import Explain
 import Queues
 import Router
-import ServiceHosting
 
 /// Shows a tenant what happens in its own account. AWS has no such service; the console and the `busbar` commands are its clients.
 ///

@@ -3,7 +3,6 @@ import Authorization
 import EventModel
 import KeyManagement
 import SansIO
-import ServiceHosting
 import ServiceKit
 
 /// The operations that use a key (spec: kms §2). No error quotes a plaintext.

@@ -1,5 +1,4 @@
 import AWSWire
-import Authorization
 import EventModel
 import KeyManagement
 import Router

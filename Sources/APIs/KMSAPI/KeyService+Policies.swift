@@ -4,8 +4,6 @@ import Authorization
 import EventModel
 import KeyManagement
 import Router
-import SansIO
-import ServiceHosting
 import ServiceKit
 
 /// Key policies (spec: kms §3).

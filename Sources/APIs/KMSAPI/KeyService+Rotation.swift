@@ -1,9 +1,7 @@
 import AWSWire
-import Authorization
 import EventModel
 import KeyManagement
 import SansIO
-import ServiceHosting
 import ServiceKit
 
 /// Rotation (spec: kms §2).

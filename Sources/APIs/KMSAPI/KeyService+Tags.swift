@@ -2,8 +2,6 @@ import AWSWire
 import Authorization
 import EventModel
 import KeyManagement
-import SansIO
-import ServiceHosting
 import ServiceKit
 
 /// The tags of keys, whose fields are `TagKey` and `TagValue`.

@@ -3,7 +3,6 @@ import Authorization
 import EventModel
 import KeyManagement
 import Router
-import ServiceHosting
 import ServiceKit
 import SigV4
 import StorePorts

@@ -1,5 +1,4 @@
 import AWSWire
-import KeyManagement
 import Pipes
 import Router
 import ServiceKit

@@ -1,5 +1,4 @@
 import AWSWire
-import EventModel
 import Queues
 
 /// The rules for the attributes of queues (spec: control §13.2).

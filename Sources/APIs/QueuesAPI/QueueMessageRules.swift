@@ -1,5 +1,4 @@
 import AWSWire
-import EventModel
 import Queues
 
 /// Reads and checks the messages that clients send (spec: control §13.3, §13.6).

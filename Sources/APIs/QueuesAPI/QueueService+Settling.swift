@@ -1,5 +1,4 @@
 import AWSWire
-import EventModel
 import Queues
 import SansIO
 import StorePorts

@@ -1,7 +1,6 @@
 import AWSWire
 import AccessPolicy
 import Authorization
-import EventModel
 import Router
 
 extension APIFront {

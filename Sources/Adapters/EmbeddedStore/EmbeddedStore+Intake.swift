@@ -1,5 +1,4 @@
 import DequeModule
-import SansIO
 import StorePorts
 
 extension EmbeddedStore {

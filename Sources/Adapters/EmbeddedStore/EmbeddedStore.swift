@@ -1,5 +1,4 @@
 import DequeModule
-import SansIO
 import StorePorts
 
 /// The store of a cell with one node: an intake journal in front of RocksDB (architecture §10).

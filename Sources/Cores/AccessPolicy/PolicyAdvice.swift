@@ -1,5 +1,3 @@
-import EventModel
-
 /// A warning about a policy that is valid but probably does not do what its author wants.
 public struct PolicyAdvice: Sendable, Hashable, CustomStringConvertible {
     /// The kinds of warning.

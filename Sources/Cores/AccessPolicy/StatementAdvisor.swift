@@ -1,5 +1,3 @@
-import EventModel
-
 /// Finds suspicious parts of one statement.
 struct StatementAdvisor {
     let statement: PolicyStatement

@@ -1,5 +1,3 @@
-import EventModel
-
 /// A lazy tokenizer of pattern texts.
 ///
 /// The text of an error contains the position that the tokenizer has reached. Therefore it reads ahead exactly as far as

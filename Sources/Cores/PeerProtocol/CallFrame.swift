@@ -1,5 +1,4 @@
 import EventModel
-import SansIO
 
 /// A request to the cell that hosts an account, which answers with a ``CallResponse``.
 ///

@@ -1,4 +1,3 @@
-import EventModel
 import SansIO
 
 /// The members and the leader of a cell, as one member knows them.

@@ -1,4 +1,3 @@
-import EventModel
 import SansIO
 
 /// One message of an uplink: a channel over which both sides send requests and answers.

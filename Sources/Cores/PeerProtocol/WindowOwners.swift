@@ -1,5 +1,4 @@
 import HeapModule
-import SansIO
 
 /// A part of a duplicate window that takes memory, and that can forget some of its ids.
 protocol WindowOwner: AnyObject {

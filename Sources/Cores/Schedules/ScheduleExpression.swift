@@ -1,4 +1,3 @@
-import EventModel
 import SansIO
 
 /// The API whose rules an expression follows.

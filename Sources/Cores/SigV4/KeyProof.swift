@@ -1,5 +1,4 @@
 import EventModel
-import SansIO
 
 /// Lets a server prove that it has the secret behind a request before it sees the request.
 ///

@@ -1,6 +1,5 @@
 import AccessPolicy
 import EventModel
-import SansIO
 
 /// Finds the principal and the compiled policies of a subject, in the configuration or else in the ``PrincipalStore``.
 ///

@@ -33,9 +33,6 @@ struct LogIndex {
 
     var firstIndex: UInt64 { files.first?.firstIndex ?? lastIndex + 1 }
 
-    /// Where the log ends; nil without files.
-    var end: LogPosition? { files.last.map { LogPosition(file: $0.number, offset: $0.end) } }
-
     mutating func begin(file number: UInt32) {
         files.append(File(number: number, firstIndex: lastIndex + 1, end: LogFormat.fileHeaderBytes))
         isApart = true

@@ -156,11 +156,6 @@ extension [DeliveryResult] {
     public static func all(_ count: Int, _ outcome: DeliveryOutcome) -> [DeliveryResult] {
         (0..<count).map { DeliveryResult($0, outcome) }
     }
-
-    /// An outcome for each attempt of a batch, in the order of the attempts.
-    public static func inOrder(_ outcomes: [DeliveryOutcome]) -> [DeliveryResult] {
-        outcomes.enumerated().map { DeliveryResult($0, $1) }
-    }
 }
 
 /// A delivery that is given up, on its way to the dead-letter queue.

@@ -17,11 +17,6 @@ extension DeliveryDriver {
         queues[target]?.size ?? .zero
     }
 
-    /// What waits for each target, by key. Targets that nothing waits for are left out.
-    public var backlogs: [(target: UInt64, size: BacklogSize)] {
-        queues.keys.sorted().map { ($0, backlog(of: $0)) }.filter { $0.1 != .zero }
-    }
-
     /// How much of what its limits allow a target's queue holds, in thousandths; nil for one without limits.
     public func fullness(of target: UInt64, beside others: BacklogSize = .zero) -> Int? {
         guard let limits = dispatcher.backlogLimits(of: target), limits.isBounded else { return nil }

@@ -1,6 +1,5 @@
 import RetryControl
 import SansIO
-import StorePorts
 
 /// A large event takes minutes over a slow link. While its target counts as failing, it must not keep the other events waiting.
 extension DeliveryDriver {

@@ -1,5 +1,4 @@
 import Accounting
-import RetryControl
 import SansIO
 import StorePorts
 

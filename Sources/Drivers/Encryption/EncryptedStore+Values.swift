@@ -1,5 +1,3 @@
-import EventModel
-import SansIO
 import StorePorts
 
 /// Chooses the key of each value, and turns failures into errors of the store.

@@ -1,4 +1,3 @@
-import SansIO
 import StorePorts
 
 /// The operations of ``StorePort`` that write values.

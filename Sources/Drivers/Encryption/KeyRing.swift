@@ -1,7 +1,6 @@
 import EventModel
 import SansIO
 import ServiceKit
-import StorePorts
 
 /// Binds resources to customer keys, and keeps their wrapped data keys. Bindings move and are purged with their account.
 package final class KeyRing {

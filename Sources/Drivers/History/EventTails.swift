@@ -1,5 +1,4 @@
 import Arrivals
-import EventModel
 import EventPattern
 import RuleCatalog
 import SansIO
@@ -83,9 +82,6 @@ public final class EventTails {
     private static let patience = Duration.seconds(15)
 
     package init(_ clock: any ClockPort) { self.clock = clock }
-
-    /// The number of tails.
-    public var count: Int { tails.count }
 
     package func isWatching(_ bus: BusAddress) -> Bool { !byBus.isEmpty && byBus[bus] != nil }
 

@@ -1,4 +1,3 @@
-import EventModel
 import SansIO
 
 /// What a question looks for in a block of the history.

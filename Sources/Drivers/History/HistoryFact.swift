@@ -1,4 +1,3 @@
-import EventModel
 import SansIO
 
 /// A fact in the history of events.

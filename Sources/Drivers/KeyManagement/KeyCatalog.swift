@@ -1,6 +1,5 @@
 import Authorization
 import Encryption
-import EventModel
 import SansIO
 import ServiceKit
 import StorePorts

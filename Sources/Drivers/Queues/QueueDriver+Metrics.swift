@@ -1,4 +1,3 @@
-import EventModel
 import Metrics
 import SansIO
 import StorePorts

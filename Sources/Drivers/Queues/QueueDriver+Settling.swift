@@ -1,5 +1,4 @@
 import Accounting
-import EventModel
 import Metrics
 import SansIO
 import StorePorts

@@ -1,5 +1,4 @@
 import Accounting
-import EventModel
 import HeapModule
 import SansIO
 import StorePorts

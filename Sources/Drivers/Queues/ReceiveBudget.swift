@@ -1,6 +1,5 @@
 import Accounting
 import DequeModule
-import EventModel
 import SansIO
 import StorePorts
 

@@ -1,6 +1,4 @@
 import Delivery
-import EventModel
-import Queues
 import ServiceKit
 import StorePorts
 

@@ -1,5 +1,4 @@
 import Encryption
-import EventModel
 import KeyManagement
 import Queues
 import ServiceKit

@@ -1,8 +1,6 @@
 import Delivery
 import Encryption
-import EventModel
 import Queues
-import SansIO
 import ServiceKit
 import StorePorts
 

@@ -1,6 +1,5 @@
 import Authorization
 import Cluster
-import EventModel
 import PeerProtocol
 import SansIO
 import StorePorts

@@ -1,5 +1,4 @@
 import EventModel
-import SansIO
 import Scheduler
 import StorePorts
 

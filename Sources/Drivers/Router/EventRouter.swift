@@ -7,9 +7,7 @@ import PeerProtocol
 import Queues
 import SansIO
 import Scheduler
-import Schedules
 import ServiceKit
-import StorePorts
 
 /// The router of a cell: takes events into buses, finds the matching rules and delivers the events to their targets.
 ///

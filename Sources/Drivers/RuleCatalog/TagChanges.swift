@@ -30,21 +30,6 @@ public enum TaggedResource: Sendable, Equatable {
         guard !name.isEmpty, !bus.isEmpty else { return nil }
         self = .rule(String(name), BusAddress(region: arn.region, account: account, name: String(bus)))
     }
-
-    /// The ARN in the one spelling that policies are asked about.
-    public var arn: String {
-        switch self {
-        case .bus(let address): address.arn
-        case .rule(let name, let address): address.ruleARN(name)
-        }
-    }
-
-    /// The account that owns the resource.
-    public var account: AccountID {
-        switch self {
-        case .bus(let address), .rule(_, let address): address.account
-        }
-    }
 }
 
 /// Tags of buses and rules (spec: control §3.5).

@@ -1,4 +1,3 @@
-import EventModel
 import SansIO
 
 /// A schedule's entry in the store: how far the schedule has come, and the schedule as JSON.

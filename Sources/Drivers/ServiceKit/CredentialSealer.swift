@@ -1,4 +1,3 @@
-import SansIO
 import StorePorts
 
 /// Seals the credentials that a node issues. Without a configured sealing key it uses a generated one, which is kept in the

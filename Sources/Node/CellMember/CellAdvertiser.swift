@@ -1,6 +1,5 @@
 import Cluster
 import Consensus
-import EventModel
 import Membership
 import NodeSettings
 import NodeSupport

@@ -1,5 +1,4 @@
 import Consensus
-import EmbeddedStore
 import Foundation
 import Logging
 import NIOCore
@@ -8,7 +7,6 @@ import NodeRuntime
 import NodeSettings
 import NodeSupport
 import Replication
-import StorePorts
 import Transport
 
 /// Makes a lone node of the last member of a cell, whose configuration names no members any more.

@@ -2,7 +2,6 @@ import AdminAPI
 import Consensus
 import EmbeddedStore
 import Enrollment
-import EventModel
 import Logging
 import NIOCore
 import NIOPosix

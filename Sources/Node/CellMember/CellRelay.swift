@@ -1,4 +1,3 @@
-import EventModel
 import SansIO
 
 /// Passes requests of clients to the active member of the cell. Belongs to the shard.
@@ -71,10 +70,6 @@ final class CellRelay {
 
     func leave(_ listener: CellFront.Listener) { fronts[listener] = nil }
 
-    /// Requests that the active member works on.
-    var requestsUnderWay: Int { underWay.count }
-    /// Requests that wait, including some whose clients have just gone.
-    var requestsWaiting: Int { line.count }
     /// Whether requests wait.
     var hasWaiting: Bool { !line.isEmpty }
 

@@ -1,5 +1,4 @@
 import AdminAPI
-import Consensus
 import EventModel
 import HTTP2
 import NIOCore

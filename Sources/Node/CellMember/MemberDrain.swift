@@ -1,10 +1,8 @@
 import AdminAPI
-import EventModel
 import Logging
 import NIOCore
 import NodeSupport
 import Replication
-import SansIO
 import Synchronization
 
 /// The drain of one member: it fails its readiness probe and avoids the leadership, but still votes, replicates and relays requests.

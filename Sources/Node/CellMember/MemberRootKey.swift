@@ -3,7 +3,6 @@ import NIOCore
 import NodeSupport
 import Replication
 import RootKeys
-import SansIO
 import Synchronization
 
 /// A member unwraps the store key while it stands by, so that a failover needs no key holder. Without the key, it is unfit to lead.

@@ -3,7 +3,6 @@ import Assembly
 import EventModel
 import NodeSupport
 import SansIO
-import ServiceHosting
 
 /// Why a member has no answer for a client.
 enum RelayRefusal {

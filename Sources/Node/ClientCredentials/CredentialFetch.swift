@@ -1,7 +1,6 @@
 import Foundation
 import NodeSettings
 import SansIO
-import SigV4
 import XMLReader
 
 /// Sends a request to STS, and blocks until the response has come.

@@ -1,8 +1,6 @@
 import Cluster
 import EventModel
 import Explain
-import Membership
-import Replication
 
 extension ClusterNode {
     /// Lines about the cell of a remote account: its nodes, the state of the links to it, and the command to run on its nodes.

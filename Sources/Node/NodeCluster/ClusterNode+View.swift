@@ -2,9 +2,7 @@ import Cluster
 import EventModel
 import Membership
 import NodeSettings
-import Queues
 import Router
-import SansIO
 
 extension ClusterNode {
     /// The most accounts in `GET /cluster`; every account also has its own path.

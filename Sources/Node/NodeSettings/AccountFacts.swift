@@ -1,6 +1,5 @@
 import Accounting
 import Authorization
-import EventModel
 
 /// Accounts as single facts, each under words that name it, to find what two lists of accounts differ in.
 package struct AccountFacts {

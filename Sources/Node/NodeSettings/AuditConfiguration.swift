@@ -1,5 +1,3 @@
-import SansIO
-
 extension NodeConfiguration {
     /// The audit log.
     package struct Audit: Equatable, Sendable {

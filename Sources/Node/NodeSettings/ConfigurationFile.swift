@@ -34,12 +34,6 @@ package enum ConfigurationFile {
         return (reading.configuration, AddressCheck.problems(of: reading) + reading.configuration.obstacles)
     }
 
-    /// As ``load(_:)``, but the identity file is not read, and may be missing.
-    package static func loadWithoutIdentities(_ file: String, environment: [String: String]) throws -> NodeConfiguration
-    {
-        try sound(try text(file), file: file, environment: environment).configuration
-    }
-
     private static func open(_ file: String, _ environment: [String: String]) throws -> Reading {
         var reading = try sound(try text(file), file: file, environment: environment)
         try reading.configuration.addIdentities(environment: environment)

@@ -1,5 +1,4 @@
 import EventModel
-import SansIO
 import TLS
 
 /// The intermediate CA with which a cell issues certificates to edges. Its key is online, so it must be name-constrained.

@@ -1,5 +1,4 @@
 import Gateway
-import SansIO
 
 /// Reads the section `gateway`.
 enum GatewayReader {

@@ -1,5 +1,4 @@
 import Foundation
-import SansIO
 
 /// A file or directory that a configuration names.
 struct NamedPath: Codable, Equatable, Sendable {

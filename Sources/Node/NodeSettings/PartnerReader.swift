@@ -1,4 +1,3 @@
-import EventModel
 import Partners
 
 /// Reads `partners`: which account owns the event sources of a domain.

@@ -3,7 +3,6 @@ import EventModel
 import Foundation
 import NodeSettings
 import SansIO
-import Transport
 
 /// A root key in AWS KMS.
 struct KMSHolder: RootKeyHolder {

@@ -1,7 +1,6 @@
 import Accounting
 import Cluster
 import EventModel
-import Membership
 import PeerProtocol
 import Router
 import SansIO

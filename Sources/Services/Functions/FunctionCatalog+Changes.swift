@@ -2,7 +2,6 @@ import AccessPolicy
 import EventModel
 import Router
 import SansIO
-import StorePorts
 
 /// Changes of functions.
 extension FunctionCatalog {

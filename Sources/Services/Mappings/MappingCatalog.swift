@@ -1,8 +1,6 @@
 import Authorization
 import Delivery
-import EventModel
 import Polling
-import Queues
 import Router
 import ServiceKit
 

@@ -2,7 +2,6 @@ import Cluster
 import EventModel
 import PeerProtocol
 import Router
-import SansIO
 import ServiceKit
 
 /// Carries a partner's requests to the customer's side, in this cell or by a call to another.

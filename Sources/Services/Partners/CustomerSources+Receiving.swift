@@ -1,5 +1,4 @@
 import Accounting
-import EventModel
 import Router
 import SansIO
 import ServiceKit

@@ -1,8 +1,6 @@
 import AdminAPI
 import ArgumentParser
-import EventModel
 import Foundation
-import NodeSettings
 import NodeSupport
 import SansIO
 

@@ -1,6 +1,5 @@
 import AdminAPI
 import ArgumentParser
-import EventModel
 import Glibc
 import NodeSettings
 import NodeSupport

@@ -1,6 +1,5 @@
 import AdminAPI
 import Glibc
-import NodeSettings
 
 /// Shows how far a replay is: as a bar that moves on terminals, and as a line for each tenth of the way elsewhere.
 struct ReplayProgress {

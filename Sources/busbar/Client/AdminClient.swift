@@ -6,7 +6,6 @@ import Foundation
 import Glibc
 import NodeSupport
 import SansIO
-import Transport
 
 /// Sends requests to the admin address of a running node, over HTTP or HTTPS, each on its own connection.
 struct AdminClient {

@@ -2,7 +2,6 @@ import AdminAPI
 import ArgumentParser
 import EventModel
 import NodeCluster
-import NodeSettings
 import NodeSupport
 
 struct ClusterCommand: AsyncParsableCommand {

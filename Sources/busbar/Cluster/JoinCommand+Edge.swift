@@ -1,7 +1,6 @@
 import AdminAPI
 import ArgumentParser
 import Enrollment
-import EventModel
 import NodeCluster
 import NodeSettings
 import SansIO

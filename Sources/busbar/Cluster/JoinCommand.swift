@@ -1,6 +1,5 @@
 import ArgumentParser
 import Enrollment
-import EventModel
 import Foundation
 import NodeSettings
 import SansIO

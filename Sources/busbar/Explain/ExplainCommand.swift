@@ -2,7 +2,6 @@ import AdminAPI
 import ArgumentParser
 import EventModel
 import Explain
-import NodeSettings
 
 struct ExplainCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

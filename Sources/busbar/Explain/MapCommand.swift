@@ -1,7 +1,6 @@
 import AdminAPI
 import ArgumentParser
 import EventModel
-import NodeSettings
 
 struct MapCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

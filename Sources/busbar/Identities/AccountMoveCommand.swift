@@ -1,7 +1,6 @@
 import AdminAPI
 import ArgumentParser
 import EventModel
-import NodeSettings
 import NodeSupport
 
 extension AccountCommand {

@@ -1,5 +1,4 @@
 import ArgumentParser
-import EventModel
 import Foundation
 import NodeSettings
 

@@ -1,6 +1,5 @@
 import ArgumentParser
 import Authorization
-import EventModel
 import Foundation
 import NodeSettings
 

@@ -1,6 +1,5 @@
 import AdminAPI
 import ArgumentParser
-import NodeSettings
 import NodeSupport
 
 struct DrainCommand: AsyncParsableCommand {

@@ -5,7 +5,6 @@ import FunctionHost
 import NIOCore
 import NIOPosix
 import NodeSettings
-import Transport
 import UnixSignals
 
 struct FunctionCommand: AsyncParsableCommand {

@@ -1,10 +1,8 @@
 import AdminAPI
 import ArgumentParser
 import EmbeddedStore
-import EventModel
 import Foundation
 import Glibc
-import NodeSettings
 import NodeSupport
 import RootKeys
 import StorePorts

@@ -2,7 +2,6 @@ import AdminAPI
 import ArgumentParser
 import CellMember
 import EmbeddedStore
-import EventModel
 import NodeSettings
 import NodeSupport
 import StorePorts

@@ -1,5 +1,4 @@
 import ArgumentParser
-import NodeSettings
 import SansIO
 import Simulation
 

@@ -3,7 +3,6 @@ import ArgumentParser
 import EventModel
 import Foundation
 import Glibc
-import NodeSettings
 import NodeSupport
 
 struct TopCommand: AsyncParsableCommand {

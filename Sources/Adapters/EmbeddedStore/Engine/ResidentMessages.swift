@@ -1,5 +1,4 @@
 import DequeModule
-import SansIO
 import StorePorts
 
 /// The messages that are served from memory (decision note 0049). Confined to the RocksDB thread.

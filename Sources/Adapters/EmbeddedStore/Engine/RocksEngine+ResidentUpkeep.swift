@@ -1,4 +1,3 @@
-import SansIO
 import StorePorts
 
 /// What the engine's loop needs to know about resident messages.

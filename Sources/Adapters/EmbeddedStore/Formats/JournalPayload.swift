@@ -125,9 +125,4 @@ struct JournalNotes {
     var count: Int { deliveries.count + events.count }
     var isEmpty: Bool { deliveries.isEmpty && events.isEmpty }
     var frameBytes: Int { JournalFormat.frameBytes(deliveries: deliveries.count, events: events.count) }
-
-    mutating func removeAll() {
-        deliveries.removeAll(keepingCapacity: true)
-        events.removeAll(keepingCapacity: true)
-    }
 }

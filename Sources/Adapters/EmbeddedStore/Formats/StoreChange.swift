@@ -1,4 +1,3 @@
-import SansIO
 import StorePorts
 
 /// One change of a store's files, as the log of a cell contains it.

@@ -1,4 +1,3 @@
-import HTTP2
 import NIOCore
 import SansIO
 import TLS
@@ -115,9 +114,6 @@ public final class HTTPSClient: HTTPClientPort {
 
     /// What has happened so far. Read it on the loop.
     public var counters: PeerLinkCounters { pools.counters }
-
-    /// How many connections there are, including those that are being opened or closed.
-    public var openConnections: Int { pools.openConnections }
 
     /// Starts nothing new, lets open requests finish, and closes.
     ///

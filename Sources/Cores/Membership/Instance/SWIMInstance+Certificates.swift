@@ -1,4 +1,3 @@
-import EventModel
 import SansIO
 
 /// Certificates: which nodes may take part, renewals, revocation, and chains that are not known yet.

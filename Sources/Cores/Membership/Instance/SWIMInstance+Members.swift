@@ -1,4 +1,3 @@
-import EventModel
 import SansIO
 
 /// The table of members: slots, states, lists and sums.

@@ -1,5 +1,3 @@
-import EventModel
-
 /// What a node remembers to decide which certificate has the right to a name.
 struct NameState: Sendable {
     var ownDoubleAllowance = Allowance()

@@ -1,4 +1,3 @@
-import EventModel
 import SansIO
 
 /// Suspicions: raising and receiving them, counting their signers, and declaring the subject dead if it does not refute

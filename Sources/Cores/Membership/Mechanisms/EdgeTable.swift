@@ -1,4 +1,3 @@
-import EventModel
 import SansIO
 
 /// The known edges. Edges are not probed; their sponsors state that they are present.

@@ -1,5 +1,4 @@
 import HeapModule
-import SansIO
 
 /// The timers of the instance, by time and then in the order of scheduling. Timers are never removed: one that is not
 /// needed any more fires, and its payload shows that it is stale.

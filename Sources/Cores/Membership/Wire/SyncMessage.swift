@@ -54,7 +54,6 @@ package struct SyncMessage: Equatable {
     }
 
     static let formatVersion: UInt8 = 1
-    static let headerBytes = 26
     /// The maximum size of the claims and chains in one body; the rest follows with the next sync.
     static let contentBytes = 700_000
     /// The maximum size of a body that is processed.

@@ -1,4 +1,3 @@
-import EventModel
 import SansIO
 
 /// A part of a large frame. Parts are sent as inquiries, which earlier releases refuse without a warning.

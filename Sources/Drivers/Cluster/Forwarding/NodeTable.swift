@@ -1,5 +1,4 @@
 import EventModel
-import PeerProtocol
 import SansIO
 
 /// Where a request to a cell can go: to one of its nodes that accept connections, or over an open uplink.

@@ -1,5 +1,4 @@
 import EventModel
-import Membership
 import PeerProtocol
 import SansIO
 

@@ -1,6 +1,5 @@
 import EventModel
 import Membership
-import SansIO
 
 /// Tells which cell hosts an account, and where its nodes are. It is read for every batch, so it must be fast.
 ///

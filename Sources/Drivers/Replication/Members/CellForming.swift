@@ -1,5 +1,4 @@
 import Consensus
-import SansIO
 
 /// How a member without a log begins.
 package enum CellForming {

@@ -1,4 +1,3 @@
-import Consensus
 import EventModel
 import SansIO
 
@@ -28,8 +27,6 @@ final class CellGathering {
         self.completion = completion
         ask()
     }
-
-    func stop() { completion = nil }
 
     private func ask() {
         guard completion != nil else { return }

@@ -1,4 +1,3 @@
-import EventModel
 import PeerProtocol
 import ServiceKit
 import StorePorts

@@ -1,8 +1,6 @@
 import Authorization
 import Delivery
 import EventModel
-import SansIO
-import StorePorts
 
 /// An operation of this node's own services, with the schedule's `Input` as its members (spec: patterns §8.7).
 final class OperationTarget: TargetKind {

@@ -1,5 +1,4 @@
 import EventModel
-import SansIO
 import StorePorts
 
 /// How long the edges want events to wait for their accounts. It is in the store, because it matters while they are away.

@@ -1,4 +1,3 @@
-import SansIO
 import Schedules
 import ServiceKit
 import StorePorts

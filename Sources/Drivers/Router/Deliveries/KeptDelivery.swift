@@ -1,5 +1,3 @@
-import Delivery
-import EventModel
 import SansIO
 
 /// What a dead letter keeps of its delivery, beside the payload that the target would have got

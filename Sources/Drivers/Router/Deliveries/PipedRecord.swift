@@ -1,7 +1,5 @@
-import Delivery
 import EventModel
 import SansIO
-import StorePorts
 
 /// What a pipe sends to its target or its enrichment, with the parameters that it has resolved for it.
 ///

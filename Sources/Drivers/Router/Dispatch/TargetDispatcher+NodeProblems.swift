@@ -1,5 +1,4 @@
 import Delivery
-import EventModel
 
 /// A problem of this node must not end a tenant's deliveries. They wait without using up attempts, as if the node were down.
 extension TargetDispatcher {

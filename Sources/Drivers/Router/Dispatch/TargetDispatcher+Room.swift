@@ -1,5 +1,4 @@
 import Delivery
-import EventModel
 import StorePorts
 
 /// Room in queues that refuse events when they are full.

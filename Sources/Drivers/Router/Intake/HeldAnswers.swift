@@ -1,4 +1,3 @@
-import PeerProtocol
 import SansIO
 
 /// Delays answers until the targets that got the events have caught up.

@@ -1,7 +1,6 @@
 import Accounting
 import Authorization
 import Delivery
-import EventModel
 import KeyManagement
 import SansIO
 import StorePorts

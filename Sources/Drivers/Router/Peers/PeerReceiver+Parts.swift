@@ -1,7 +1,6 @@
 import Cluster
 import EventModel
 import Membership
-import PeerProtocol
 import SansIO
 
 extension PeerReceiver {

@@ -5,7 +5,6 @@ import Membership
 import PeerProtocol
 import Queues
 import SansIO
-import StorePorts
 
 /// Takes in the entries of remote cells for queues and functions, and passes them to their ``TargetInbox``.
 ///

@@ -1,7 +1,6 @@
 import Delivery
 import EventModel
 import SansIO
-import Scheduler
 import StorePorts
 
 /// Keeps the target revisions of schedules.

@@ -1,9 +1,6 @@
 import Cluster
-import Delivery
-import EventModel
 import PeerProtocol
 import SansIO
-import StorePorts
 
 /// The latest failure for each bus of a remote cell.
 package struct RecentVerdicts {

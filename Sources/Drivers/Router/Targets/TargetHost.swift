@@ -1,4 +1,3 @@
-import Authorization
 import Delivery
 import EventModel
 import KeyManagement

@@ -1,4 +1,3 @@
-import Authorization
 import Encryption
 import KeyManagement
 import Queues

@@ -1,5 +1,4 @@
 import EventModel
-import SansIO
 
 /// The API request that a templated target of a schedule stands for, as its dead letters show it (spec: patterns §8.8).
 struct TemplatedRequest {

@@ -1,6 +1,5 @@
 import Archiving
 import Assembly
-import EventModel
 import NodeSupport
 import Router
 import SansIO

@@ -1,4 +1,3 @@
-import AccountMigration
 import Accounting
 import EventModel
 import Foundation

@@ -4,10 +4,6 @@ import Membership
 import NodeCluster
 import NodeSettings
 import NodeSupport
-import Queues
-import Replication
-import Router
-import SansIO
 
 /// `GET /cluster`, `GET /cluster/events`, and the changes that `busbar cluster` makes by POST.
 package final class ClusterEndpoints {

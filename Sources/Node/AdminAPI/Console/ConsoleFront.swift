@@ -3,7 +3,6 @@ import EventModel
 import NodeSettings
 import NodeSupport
 import SansIO
-import Transport
 
 /// Serves `/console/` in front of the handler of a listener. It needs no leader, and grants nothing that the listener does not.
 package final class ConsoleFront: HTTPSenderDirectory {

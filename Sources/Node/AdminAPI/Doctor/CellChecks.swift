@@ -1,6 +1,5 @@
 import Consensus
 import Replication
-import SansIO
 
 /// Checks what a member knows of its cell.
 package struct CellChecks {

@@ -1,6 +1,4 @@
 import AccessPolicy
-import Authorization
-import EventModel
 import Functions
 import Queues
 import Router

@@ -4,7 +4,6 @@ import EventModel
 import IAM
 import Router
 import SansIO
-import ServiceKit
 
 /// Finds the stored policies of every kind that have a condition value which cannot be read.
 package final class UnreadableValueCheck {

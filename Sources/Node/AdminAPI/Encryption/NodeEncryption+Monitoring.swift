@@ -1,6 +1,5 @@
 import Assembly
 import Encryption
-import EventModel
 import KeyManagement
 import RootKeys
 import Router

@@ -1,12 +1,10 @@
 import Assembly
 import EmbeddedStore
 import Encryption
-import EventModel
 import Logging
 import NIOCore
 import RootKeys
 import Router
-import SansIO
 import StorePorts
 
 /// `/encryption`: shows the status, enables encryption, and rotates the root key. Belongs to the shard.

@@ -1,4 +1,3 @@
-import NodeCluster
 import Router
 import SansIO
 import StorePorts

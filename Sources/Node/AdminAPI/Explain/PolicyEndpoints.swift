@@ -1,10 +1,8 @@
 import Assembly
-import Authorization
 import EventModel
 import Explain
 import NodeSupport
 import Router
-import SansIO
 
 /// `POST /policy/explain` and `POST /policy/simulate`: questions about the current policies, rules and targets.
 ///

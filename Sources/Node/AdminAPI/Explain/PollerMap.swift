@@ -1,7 +1,6 @@
 import Assembly
 import EventModel
 import Polling
-import Router
 
 /// The mappings and pipes in the operator's map.
 struct PollerMap {

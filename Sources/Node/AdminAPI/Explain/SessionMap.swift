@@ -1,5 +1,4 @@
 import Assembly
-import Authorization
 import EventModel
 import Router
 import Sessions

@@ -1,4 +1,3 @@
-import EmbeddedStore
 import EventModel
 import Queues
 import StorePorts

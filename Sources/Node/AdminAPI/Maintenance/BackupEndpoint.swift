@@ -1,5 +1,4 @@
 import EmbeddedStore
-import EventModel
 import Foundation
 import Logging
 import NodeSettings

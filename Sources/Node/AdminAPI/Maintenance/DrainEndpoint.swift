@@ -3,7 +3,6 @@ import Logging
 import NodeSupport
 import Queues
 import Router
-import SansIO
 import Transport
 
 /// `/drain`: GET tells what still waits on the node, and POST with `{"drain": true}` or `{"drain": false}` changes whether the node

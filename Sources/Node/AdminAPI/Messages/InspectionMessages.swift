@@ -1,6 +1,5 @@
 import Authorization
 import EventModel
-import Explain
 import NodeSupport
 import Router
 import SansIO

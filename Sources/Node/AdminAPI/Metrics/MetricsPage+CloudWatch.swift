@@ -1,5 +1,4 @@
 import Metrics
-import Monitoring
 
 /// The metrics of CloudWatch, added up over all accounts.
 extension MetricsPage {

@@ -1,9 +1,6 @@
 import Cluster
-import EventModel
 import Membership
 import NodeCluster
-import Queues
-import Replication
 import Router
 import SansIO
 import TLS

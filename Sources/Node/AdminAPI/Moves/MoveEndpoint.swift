@@ -2,8 +2,6 @@ import AccountMigration
 import Assembly
 import EventModel
 import PeerProtocol
-import Router
-import SansIO
 import ServiceKit
 
 /// `/moves`, which `busbar account move` asks: POST begins or undoes the move of an account, and GET `/moves/ACCOUNT` shows it.

@@ -1,7 +1,6 @@
 import AWSWire
 import EventModel
 import NodeSettings
-import SansIO
 
 extension OperatorChanges {
     /// Records what a reload has changed.

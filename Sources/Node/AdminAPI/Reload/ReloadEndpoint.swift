@@ -1,6 +1,4 @@
-import EventModel
 import NodeSupport
-import SansIO
 
 /// `POST /config/reload`: reads the files of the node again, as SIGHUP does, and answers with what came of it.
 package final class ReloadEndpoint {

@@ -3,7 +3,6 @@ import NodeCluster
 import NodeSettings
 import NodeSupport
 import SansIO
-import StorePorts
 
 /// The routes of the admin API (docs/reference/admin-api.md), each with its request, response, role and audit rule.
 package struct AdminRoutes: Sendable {

@@ -1,15 +1,12 @@
 import AdminAPI
-import EventModel
 import Logging
 import NIOCore
 import NIOPosix
 import NodeRuntime
 import NodeSettings
 import NodeSupport
-import Replication
 import SansIO
 import StorePorts
-import Transport
 
 /// Keeps a member in step with the state of its cell, and runs its reloads, in every role (architecture §10).
 final class CellStateService: @unchecked Sendable {

@@ -6,7 +6,6 @@ import NodeSettings
 import Replication
 import SansIO
 import StorePorts
-import Transport
 
 extension MemberState {
     /// Takes the state from the member's own store, which has everything that is committed. Returns the configuration to lead with.

@@ -1,14 +1,10 @@
 import AdminAPI
 import Consensus
-import EventModel
 import Logging
 import NodeRuntime
 import NodeSettings
 import Replication
 import SansIO
-import StorePorts
-import TLS
-import Transport
 
 /// A member's copy of the cell state, and its files. Its methods block, and run on the thread of ``CellStateService``.
 final class MemberState {

@@ -8,8 +8,6 @@ import NodeCluster
 import NodeRuntime
 import NodeSettings
 import Replication
-import Router
-import StorePorts
 
 /// The leader's side of the cell state: it stores changes, applies them to the running node and tells the standbys. Its methods block.
 final class StateLeader {

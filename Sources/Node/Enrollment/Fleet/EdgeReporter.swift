@@ -1,5 +1,4 @@
 import Cluster
-import EventModel
 import Logging
 import Membership
 import NodeCluster

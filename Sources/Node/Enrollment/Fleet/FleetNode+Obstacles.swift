@@ -5,8 +5,6 @@ import Logging
 import Membership
 import NodeCluster
 import NodeSettings
-import Router
-import SansIO
 import TLS
 
 /// Why the events of an edge do not flow.

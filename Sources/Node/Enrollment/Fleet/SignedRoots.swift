@@ -1,4 +1,3 @@
-import NodeSettings
 import NodeSupport
 import SansIO
 import TLS

@@ -3,7 +3,6 @@ import Assembly
 import EventModel
 import Gateway
 import SansIO
-import ServiceHosting
 import SigV4
 
 /// Responds to the requests that a gateway cannot relay. The client is not authenticated, so the messages name no cell.

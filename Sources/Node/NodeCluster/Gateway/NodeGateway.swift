@@ -1,6 +1,5 @@
 import AWSWire
 import Cluster
-import EventModel
 import Gateway
 import Logging
 import Membership
@@ -9,7 +8,6 @@ import NodeSettings
 import NodeSupport
 import PeerProtocol
 import Router
-import SansIO
 import TLS
 import Transport
 

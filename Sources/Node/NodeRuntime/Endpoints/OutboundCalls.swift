@@ -4,10 +4,7 @@ import NIOCore
 import NIOPosix
 import NodeSettings
 import NodeSupport
-import Router
-import SansIO
 import ServiceKit
-import Sessions
 import TLS
 import Transport
 

@@ -1,7 +1,6 @@
 import Functions
 import NIOCore
 import NodeSettings
-import Router
 import TLS
 import Transport
 

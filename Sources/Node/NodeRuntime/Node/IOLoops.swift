@@ -6,7 +6,6 @@ import NIOCore
 import NIOPosix
 import NodeSettings
 import NodeSupport
-import ServiceHosting
 
 /// The event loops for the connections of the API and webhook listeners (architecture §5). They run until the process ends.
 package struct IOLoops: Sendable {

@@ -1,6 +1,5 @@
 import AdminAPI
 import Enrollment
-import EventModel
 import NIOCore
 import NodeCluster
 import NodeSettings

@@ -2,7 +2,6 @@ import Accounting
 import AdminAPI
 import Assembly
 import Cluster
-import EventModel
 import Foundation
 import HTTPTargets
 import Logging
@@ -16,8 +15,6 @@ import Router
 import SansIO
 import Scheduler
 import Sessions
-import TLS
-import Transport
 import WebhookSources
 import Webhooks
 

@@ -1,4 +1,3 @@
-import EventModel
 import HTTPTargets
 import NodeSettings
 import SansIO

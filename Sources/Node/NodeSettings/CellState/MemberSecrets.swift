@@ -1,4 +1,3 @@
-import EventModel
 import SansIO
 
 /// The secrets that a member has found in its files. It remembers earlier ones, because the cell may still use them.

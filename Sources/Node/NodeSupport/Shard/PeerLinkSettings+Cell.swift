@@ -1,4 +1,3 @@
-import SansIO
 import Transport
 
 extension PeerLinkSettings {

@@ -1,5 +1,4 @@
 import Encryption
-import EventModel
 import Router
 import SansIO
 import ServiceKit

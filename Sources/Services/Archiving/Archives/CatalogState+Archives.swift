@@ -5,11 +5,6 @@ extension CatalogState {
     /// The archive at an address; nil when there is none.
     public func archive(_ address: ArchiveAddress) -> Archive? { archives[address] }
 
-    /// The archive with an ARN; nil when there is none.
-    public func archive(arn: String) -> Archive? {
-        ArchiveAddress(arn: arn).flatMap { archives[$0] }
-    }
-
     /// The archive at an address.
     ///
     /// - Throws: ``CatalogError/missing(_:)`` with the text for the client.

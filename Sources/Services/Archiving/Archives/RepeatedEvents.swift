@@ -1,4 +1,3 @@
-import Delivery
 import SansIO
 import StorePorts
 

@@ -20,15 +20,6 @@ public struct ReplayAddress: Hashable, Sendable {
         self.name = name
     }
 
-    /// Reads a replay's ARN; nil for any other text.
-    public init?(arn text: String) {
-        guard let arn = ARN(text), arn.hasPartitionOfRegion, arn.service == "events",
-            let account = AccountID(arn.account),
-            arn.resource.utf8.starts(with: Self.keyPrefix.utf8)
-        else { return nil }
-        self.init(region: arn.region, account: account, name: String(arn.resource.dropFirst(Self.keyPrefix.count)))
-    }
-
     /// Reads the key of an entry in the store.
     init?(key: String) {
         let parts = key.split(separator: "/", omittingEmptySubsequences: false).map(String.init)

@@ -1,5 +1,4 @@
 import DequeModule
-import EventModel
 import Router
 import SansIO
 import StorePorts

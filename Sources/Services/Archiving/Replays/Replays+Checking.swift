@@ -1,4 +1,3 @@
-import EventModel
 import EventPattern
 import Router
 import SansIO

@@ -2,7 +2,6 @@ import Cluster
 import EventModel
 import PeerProtocol
 import Router
-import SansIO
 
 /// Sends one question, and turns every outcome into a report.
 struct HopCall {

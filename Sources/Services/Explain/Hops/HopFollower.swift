@@ -2,7 +2,6 @@ import Authorization
 import EventModel
 import PeerProtocol
 import Router
-import SansIO
 
 /// Completes a story with the reports of the cells that the event went to. They do the same, so each question takes a link that
 /// the event took, on behalf of the principal that sent it.

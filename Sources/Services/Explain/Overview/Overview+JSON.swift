@@ -1,5 +1,4 @@
 import EventModel
-import Polling
 import Router
 import SansIO
 

@@ -3,7 +3,6 @@ import Delivery
 import EventModel
 import EventPattern
 import PeerProtocol
-import Queues
 import Router
 import StorePorts
 

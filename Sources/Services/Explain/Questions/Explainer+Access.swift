@@ -1,6 +1,5 @@
 import Authorization
 import EventModel
-import Queues
 import Router
 
 /// A question to the current policies: may this principal do this action on that resource?

@@ -1,4 +1,3 @@
-import EventModel
 import Router
 
 /// The part of a story that another cell or a tenant may see.

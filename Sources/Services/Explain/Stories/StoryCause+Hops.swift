@@ -1,5 +1,4 @@
 import EventModel
-import Router
 
 /// Causes that lie at later hops.
 extension StoryCause {

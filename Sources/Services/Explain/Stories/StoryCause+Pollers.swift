@@ -2,7 +2,6 @@ import Delivery
 import EventModel
 import Polling
 import Queues
-import Router
 
 /// Messages in queues that mappings and pipes read.
 extension StoryCause {

@@ -1,4 +1,3 @@
-import EventModel
 import Router
 import SansIO
 import StorePorts

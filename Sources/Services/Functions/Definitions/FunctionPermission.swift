@@ -1,4 +1,3 @@
-import AccessPolicy
 import EventModel
 
 /// The statement that AddPermission makes of its members, and its place in a function's policy.

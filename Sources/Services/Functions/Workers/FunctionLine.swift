@@ -1,4 +1,3 @@
-import EventModel
 import SansIO
 
 /// One function with its workers, and with the invocations that wait or run.

@@ -1,5 +1,3 @@
-import EventModel
-
 /// One event for a function, on its way to a worker.
 public struct Invocation: Sendable, Equatable {
     /// The function as the target or the caller names it.

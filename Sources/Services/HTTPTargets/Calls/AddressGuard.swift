@@ -1,5 +1,4 @@
 import AccessPolicy
-import EventModel
 
 /// Decides to which IP addresses a node connects on behalf of accounts (spec: control §11.6).
 ///

@@ -1,5 +1,4 @@
 import Delivery
-import EventModel
 import Router
 import SansIO
 

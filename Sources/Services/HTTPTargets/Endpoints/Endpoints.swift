@@ -3,7 +3,6 @@ import KeyManagement
 import Router
 import ServiceKit
 import SigV4
-import StorePorts
 
 /// The connections and API destinations of a router: their operations, their credentials and their rates
 /// (spec: control §4.8, §4.9, §11).

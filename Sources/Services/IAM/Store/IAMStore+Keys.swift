@@ -1,6 +1,5 @@
 import EventModel
 import Router
-import SansIO
 import ServiceKit
 
 /// What authentication needs of an access key.

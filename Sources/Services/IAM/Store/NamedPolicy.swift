@@ -2,7 +2,6 @@ import AccessPolicy
 import Authorization
 import EventModel
 import Router
-import ServiceKit
 
 /// The text of a policy, with the place where people find it.
 package struct NamedPolicy: Hashable {

@@ -1,6 +1,5 @@
 import EventModel
 import Polling
-import Queues
 import Router
 
 /// The source of a pipe with its `SourceParameters`, validated and with their defaults (spec: pipes §4, §6).

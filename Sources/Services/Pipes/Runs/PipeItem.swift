@@ -2,7 +2,6 @@ import Delivery
 import EventModel
 import Polling
 import Router
-import SansIO
 
 /// An input of a stage: the record of a message, or an element of the enrichment's response.
 struct PipeItem {

@@ -1,5 +1,4 @@
 import Authorization
-import EventModel
 import Router
 import SansIO
 import ServiceKit

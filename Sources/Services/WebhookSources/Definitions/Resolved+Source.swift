@@ -1,5 +1,4 @@
 import Authorization
-import EventModel
 import ServiceKit
 
 extension Resolved where Address == ResourceKey {

@@ -1,6 +1,5 @@
 import EventModel
 import PeerProtocol
-import Router
 import ServiceKit
 import StorePorts
 import Webhooks

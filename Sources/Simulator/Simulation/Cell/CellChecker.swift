@@ -1,6 +1,5 @@
 import Consensus
 import Replication
-import SansIO
 import StorePorts
 
 /// Checks what a cell promises to its clients, with a record of its own of all entries and answers.

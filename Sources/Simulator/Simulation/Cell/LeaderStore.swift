@@ -1,6 +1,5 @@
 import Consensus
 import Replication
-import SansIO
 import StorePorts
 
 /// The ``StoreModel`` of the leader: submits the changes of clients, and acknowledges them where the driver says they are committed.

@@ -1,6 +1,5 @@
 import Consensus
 import Replication
-import SansIO
 import StorePorts
 
 /// The ``StoreModel`` of a standby, on a thread that takes a random time for each operation.

@@ -2,7 +2,6 @@
 public final class Outsider {
     private unowned let injector: FaultInjector
     private var seen: [[UInt8]] = []
-    private var next = 0
     private var isAttacking = 0
     /// The number of datagrams that it has sent.
     public private(set) var sent: UInt64 = 0

@@ -2,7 +2,6 @@ import Cluster
 import Delivery
 import EventModel
 import PeerProtocol
-import Queues
 import RetryControl
 import Router
 import SansIO

@@ -1,4 +1,3 @@
-import EventModel
 import MemoryPorts
 import Router
 import StorePorts

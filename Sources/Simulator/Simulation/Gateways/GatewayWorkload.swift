@@ -1,4 +1,3 @@
-import Cluster
 import EventModel
 import Gateway
 import SansIO

@@ -1,4 +1,3 @@
-import EventModel
 import Membership
 import SansIO
 

@@ -1,4 +1,3 @@
-import HTTP2
 import NIOCore
 import NIOHTTP1
 import SansIO

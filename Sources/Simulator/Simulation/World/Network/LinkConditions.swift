@@ -11,10 +11,6 @@ public struct DelayDistribution: Sendable, Equatable {
     public static let lan = DelayDistribution(minimum: .microseconds(200), jitter: .microseconds(200))
     /// Between continents: 40 ms, and a mean of 10 ms in addition.
     public static let wan = DelayDistribution(minimum: .milliseconds(40), jitter: .milliseconds(10))
-
-    func sample(_ generator: inout SeededGenerator) -> Int64 {
-        minimum.microseconds + Int64(generator.exponential(mean: Double(jitter.microseconds)))
-    }
 }
 
 /// What happens to datagrams in one direction. Probabilities are from 0 to 1.

@@ -6,20 +6,22 @@ import Queues
 import Router
 import SansIO
 
+@testable import Simulation
+
 /// Simulates a centre and two edges on slow lines, which the seed draws.
 ///
 /// Cell 0 is the centre and relays. Each way gets one large event, and small ones while that is under way.
-public final class SlowLinkRun {
+final class SlowLinkRun {
     /// What a run has found.
-    public struct Report: Sendable, Equatable {
+    struct Report: Sendable, Equatable {
         /// The lines of the edges.
-        public var lines: [SimulatedLine.Shape] = []
+        var lines: [SimulatedLine.Shape] = []
         /// For each line, the bytes that it carried in hundredths of the size of its events.
-        public var percentages: [Int] = []
+        var percentages: [Int] = []
         /// For each way, the time in which three of four small events arrived.
-        public var delays: [Duration] = []
+        var delays: [Duration] = []
         /// What is wrong.
-        public var violations: [String] = []
+        var violations: [String] = []
     }
 
     private struct Way {
@@ -55,14 +57,14 @@ public final class SlowLinkRun {
     private static let largestDetail: Int = (1 << 20) - 1_024
 
     /// Prepares the world. With `isHardest`, lines and events are at the limits of their ranges.
-    public init(seed: UInt64, isHardest: Bool = false) {
+    init(seed: UInt64, isHardest: Bool = false) {
         world = World(seed: seed)
         generator = world.generator(for: "slow links")
         self.isHardest = isHardest
     }
 
     /// Runs the simulation.
-    public func run() -> Report {
+    func run() -> Report {
         defer { world.end() }
         let authority = SimulatedAuthority(world: world, trustDomain: ForwardingWorkload.trustDomain)
         for cell in 0...2 { addMachine(cell, authority) }

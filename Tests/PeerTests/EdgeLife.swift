@@ -6,13 +6,15 @@ import Queues
 import Router
 import SansIO
 
+@testable import Simulation
+
 /// Simulates what happens to an edge's machine while events wait at both ends of its link, and checks that all of them arrive.
 ///
 /// Cell 0 is the centre, and cell 1 is the edge. Each forwards its own events to the other's bus, whose rule puts them into a queue.
 /// The centre also sends them directly to a second queue of the edge.
-public final class EdgeLife {
+final class EdgeLife {
     /// What happens while the link is down.
-    public enum Episode: CaseIterable, Sendable {
+    enum Episode: CaseIterable, Sendable {
         /// The edge boots with a clock that is behind, as far as 1970, and reboots with the right time.
         case bootsBehind
         /// The clock is corrected while the edge runs, and the power fails seconds later.
@@ -34,13 +36,13 @@ public final class EdgeLife {
     /// The acknowledged events that each queue still has to get.
     private var expected: [QueueKey: Set<Int>] = [:]
     /// How many events have reached a queue.
-    public private(set) var arrived: Int = 0
+    private(set) var arrived: Int = 0
 
     private static let retentionHours: Int = 336
     private static let day: Int = 86_400
 
     /// Prepares the world. Without `isProtected`, the edge has the settings of a core cell, which proves that losses are found.
-    public init(seed: UInt64, isProtected: Bool = true) {
+    init(seed: UInt64, isProtected: Bool = true) {
         let world = World(seed: seed)
         world.network.conditions = LinkConditions(delay: .wan)
         (self.world, self.isProtected, generator) = (world, isProtected, world.generator(for: "edge life"))
@@ -70,7 +72,7 @@ public final class EdgeLife {
     private func router(_ cell: Int) -> EventRouter? { (machines[cell].node as? ForwardingNode)?.router }
 
     /// Runs the episodes in a random order, and returns the violations.
-    public func run(_ episodes: [Episode] = Episode.allCases) -> [String] {
+    func run(_ episodes: [Episode] = Episode.allCases) -> [String] {
         defer { world.end() }
         for machine in machines { machine.start() }
         wait(2...2)
