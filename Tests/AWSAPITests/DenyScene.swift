@@ -163,7 +163,8 @@ final class DenyScene {
             requestID: "id",
             now: api.shard.now,
             input: Self.object(fields),
-            endpoint: ""
+            endpoint: "",
+            work: WorkBudget()
         )
         operations[name]?.run(call, then)
     }

@@ -66,7 +66,7 @@ import Testing
                 origin: .node(in: scene.region),
                 keys: [(prefix + "env", [first]), (prefix + "ENV", [second])]
             )
-            #expect(scene.router.decider.decide(request).isAllowed == (second == "dev"))
+            #expect(scene.router.decider.decide(request, work: WorkBudget()).isAllowed == (second == "dev"))
         }
     }
 

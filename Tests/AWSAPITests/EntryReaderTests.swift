@@ -56,7 +56,8 @@ import Testing
                 requestID: "",
                 now: .zero,
                 input: try #require(try JSONValue(parsing: body).object),
-                endpoint: ""
+                endpoint: "",
+                work: WorkBudget()
             )
             #expect(try service.readEntries(call) == entries, "\(body)")
         }

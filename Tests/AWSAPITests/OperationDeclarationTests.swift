@@ -108,7 +108,15 @@ import Testing
         let model = ServiceModel(name: "test", protocols: [])
             .serving([operation.returning { _ in nil }], decider: scene.router.decider)
         let caller = Caller.user(scene.alice, name: "alice", of: scene.api.accounts[0])
-        let call = APICall(caller: caller, region: scene.region, requestID: "", now: .zero, input: [:], endpoint: "")
+        let call = APICall(
+            caller: caller,
+            region: scene.region,
+            requestID: "",
+            now: .zero,
+            input: [:],
+            endpoint: "",
+            work: WorkBudget()
+        )
         var errors: [String?] = []
         for statement in ["'Action':'sqs:*'", "'Action':'*','Condition':{'StringEquals':{'test:key':'value'}}"] {
             scene.permit("{'Effect':'Allow','Resource':'*',\(statement)}")

@@ -208,7 +208,7 @@ import Testing
             body[.random(in: body.indices, using: &random)] = symbols[.random(in: symbols.indices, using: &random)]
             let fields: JSONObject = ["MessageId": "m", "ReceiptHandle": "r", "Body": .string(String(body))]
             let message = try #require(PolledMessage(.object(fields), from: queue))
-            let verdict = isText.verdict(on: message)
+            let verdict = isText.verdict(on: message, work: WorkBudget())
             #expect(verdict != .undecided && (verdict == .passes) == (message.parsedRecord["body"]?.string != nil))
         }
     }

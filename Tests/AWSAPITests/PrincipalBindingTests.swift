@@ -3,6 +3,7 @@ import Authorization
 import EventModel
 import MemoryPorts
 import Router
+import SansIO
 import Testing
 
 /// Grants and Denies of resource policies stay with a user, whatever it is called.
@@ -120,7 +121,7 @@ import Testing
                 organization: .unstated,
                 host: scene.router.context
             )
-            return scene.router.decider.decide(request).isAllowed
+            return scene.router.decider.decide(request, work: WorkBudget()).isAllowed
         }
         #expect(verdicts == [true, false])
     }

@@ -61,7 +61,8 @@ import Testing
                 requestID: "id",
                 now: scene.api.shard.now,
                 input: input,
-                endpoint: ""
+                endpoint: "",
+                work: WorkBudget()
             )
             var message = ""
             scene.base.operations[row.operation]?.run(call) {

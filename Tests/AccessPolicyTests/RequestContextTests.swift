@@ -1,3 +1,4 @@
+import SansIO
 import Testing
 
 @testable import AccessPolicy
@@ -49,8 +50,8 @@ import Testing
         let policies = ApplicablePolicies(resource: policy, resourceAccount: Fixture.owner, identity: .none)
         var request = Fixture.request("rootB")
         for number in 0..<50 { request.context.add(.requestTag("\(number)"), "v") }
-        #expect(!policies.exceedWorkLimit(for: request))
+        #expect(policies.spend(on: request, from: WorkBudget()))
         for number in 50..<10_000 { request.context.add(.requestTag("\(number)"), "v") }
-        #expect(policies.exceedWorkLimit(for: request))
+        #expect(!policies.spend(on: request, from: WorkBudget()))
     }
 }

@@ -31,7 +31,7 @@ import Testing
         ] as [(String, String?)]
     )
     func memoryIsLinearAndStepsFollowTheResult(text: String, refusal: String?) {
-        var parser = PatternParser(Array(text.utf8), limits: .init())
+        var parser = PatternParser(Array(text.utf8), limits: .init(), work: .unlimited)
         do {
             let pattern = try parser.parse()
             #expect(refusal == nil && pattern.branches.count == 1_000)
@@ -52,8 +52,8 @@ import Testing
         // Each alternative puts `z` at another place in the order of evaluation, once with an operand of its own.
         let alternatives = (1...60).map { #"{\#(Self.fields($0)),"$or":[{"z":[{"wildcard":"\#($0)"}]},{"zz":[1]}]}"# }
         let text = #"{"z":[\#(long.joined(separator: ","))],"$or":[\#(alternatives.joined(separator: ","))]}"#
-        var parser = PatternParser(Array(text.utf8), limits: .init())
-        let sets = try WildcardComplexity.check(parser.parse(), limit: 100)
+        var parser = PatternParser(Array(text.utf8), limits: .init(), work: .unlimited)
+        let sets = try WildcardComplexity.check(parser.parse(), limit: 100, work: .unlimited)
         #expect((20_000...44_000).contains(sets))
     }
 

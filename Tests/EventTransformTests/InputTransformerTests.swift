@@ -211,6 +211,7 @@ enum Outcome: Equatable, Sendable {
         case .payload(let bytes): self = .payload(String(decoding: bytes, as: UTF8.self))
         case .invalid(let bytes): self = .invalid(String(decoding: bytes, as: UTF8.self))
         case .nothing: self = .nothing
+        case .tooCostly: self = .invalid("too costly")
         }
     }
 

@@ -15,7 +15,8 @@ import Testing
                 Array(input.utf8),
                 document: Array(input.utf8),
                 time: CivilTime(Timestamp.zero),
-                maximumBytes: limit
+                maximumBytes: limit,
+                work: WorkBudget()
             )
             .map { String(decoding: $0, as: UTF8.self) }
     }

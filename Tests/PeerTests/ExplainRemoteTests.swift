@@ -126,8 +126,11 @@ import Testing
             origin: .service(sourceARN: scene.bus(a).ruleARN("out"), account: a),
             keys: [("events:eventBusInvocation", ["true"])]
         )
-        #expect((router.refusalToTarget(scene.bus(b), request: request) == nil) == isAllowed)
-        #expect(router.refusalToTarget(scene.bus(a), request: request) == nil, "a bus of this cell is asked itself")
+        #expect((router.refusalToTarget(scene.bus(b), request: request, work: WorkBudget()) == nil) == isAllowed)
+        #expect(
+            router.refusalToTarget(scene.bus(a), request: request, work: WorkBudget()) == nil,
+            "a bus of this cell is asked itself"
+        )
     }
 
     @Test func noMoreBusesAreRememberedThanThereMayBe() {

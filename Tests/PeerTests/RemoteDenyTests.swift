@@ -132,6 +132,6 @@ import Testing
         let router = scene.cell(1).router
         let resource = router.resources.resource(named: scene.bus(b).arn, caller: a, region: nil)
         let request = sender.request("events:PutEvents", on: resource, organization: organization, host: router.context)
-        #expect(router.decider.decide(request).isAllowed == isAllowed)
+        #expect(router.decider.decide(request, work: WorkBudget()).isAllowed == isAllowed)
     }
 }

@@ -13,7 +13,7 @@ import Testing
 final class TestDecider: AccessDecider {
     var requests: [AccessRequest] = []
 
-    func decide(_ request: AccessRequest) -> AccessVerdict {
+    func decide(_ request: AccessRequest, work: WorkBudget) -> AccessVerdict {
         requests.append(request)
         let policy = request.policy
         guard case .principal(let arn, let account) = request.subject else { return .denied("no service") }
@@ -23,17 +23,19 @@ final class TestDecider: AccessDecider {
         return .denied("\(arn) is not authorized to perform: \(request.action)")
     }
 
-    func assume(role: String, of account: AccountID, by service: String, for sourceARN: String) -> AccessVerdict {
+    func assume(role: String, of account: AccountID, by service: String, for sourceARN: String, work: WorkBudget)
+        -> AccessVerdict
+    {
         .denied("no roles")
     }
 
-    func explain(_ request: AccessRequest) -> AccessExplanation {
-        AccessExplanation(verdict: decide(request), lines: [])
+    func explain(_ request: AccessRequest, work: WorkBudget) -> AccessExplanation {
+        AccessExplanation(verdict: decide(request, work: work), lines: [])
     }
 
     func warnings(aboutPolicy text: String) -> [String] { [] }
 
-    func fault(inPolicy text: String) -> String? { text.contains("broken") ? "It is broken." : nil }
+    func fault(inPolicy text: String, work: WorkBudget) -> String? { text.contains("broken") ? "It is broken." : nil }
 }
 
 /// Tells texts apart, which is all that queues need.
@@ -120,6 +122,7 @@ final class QueueBench {
             now: clock.now,
             input: input,
             endpoint: endpoint,
+            work: WorkBudget(),
             onCancel: { [unowned self] in cancels.append($0) },
             onClientEnd: { [unowned self] in clientEnds.append($0) }
         )

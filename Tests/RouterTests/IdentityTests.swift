@@ -3,6 +3,7 @@ import Authorization
 import EventModel
 import Queues
 import Router
+import SansIO
 import Testing
 
 @testable import RouterTestSupport
@@ -155,12 +156,19 @@ import Testing
             role: "arn:aws:iam::444455556666:role/bus/forward",
             of: RouterScene.a,
             by: "events.amazonaws.com",
-            for: scene.bus().ruleARN("r")
+            for: scene.bus().ruleARN("r"),
+            work: WorkBudget()
         )
         guard case .denied(let text) = verdict else { return #expect(Bool(false), "refused") }
         #expect(text.hasSuffix("It is not a role of account 111122223333."))
         #expect(
-            !decider.assume(role: "nonsense", of: RouterScene.a, by: "events.amazonaws.com", for: "x").isAllowed
+            !decider.assume(
+                role: "nonsense",
+                of: RouterScene.a,
+                by: "events.amazonaws.com",
+                for: "x",
+                work: WorkBudget()
+            ).isAllowed
         )
     }
 

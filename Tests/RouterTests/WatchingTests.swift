@@ -2,6 +2,7 @@ import Assembly
 import Delivery
 import EventModel
 import MemoryPorts
+import SansIO
 import Testing
 
 @testable import Explain
@@ -14,7 +15,7 @@ import Testing
     private let scene = RouterScene()
 
     private func begin(_ pattern: String? = nil) throws -> UInt64 {
-        try scene.router.beginTail(on: scene.bus(), pattern: pattern)
+        try scene.router.beginTail(on: scene.bus(), pattern: pattern, work: WorkBudget())
     }
 
     private func next(_ id: UInt64, wait: Duration = .zero, for time: Duration = .seconds(1)) -> EventTails.Page? {

@@ -68,7 +68,8 @@ final class SourceScene {
             requestID: "",
             now: scene.shard.now,
             input: input,
-            endpoint: ""
+            endpoint: "",
+            work: WorkBudget()
         )
         var result = APIResult.failure(.validation("no response"))
         front.services["sources"]?.model.operations[operation]?.run(call) { result = $0 }

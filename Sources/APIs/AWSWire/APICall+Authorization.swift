@@ -14,5 +14,5 @@ extension APICall {
     }
 
     /// The caller as the user of a KMS key.
-    package var keyUser: KeyUser { KeyUser(caller.subject, from: origin) }
+    package var keyUser: KeyUser { KeyUser(caller.subject, from: origin, work: work) }
 }

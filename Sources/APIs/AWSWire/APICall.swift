@@ -80,7 +80,7 @@ public struct APICall {
     /// For a call that brings CloudEvents: the attributes of each entry that PutEvents has no field for, as JSON.
     package var cloudAttributes: [[UInt8]] = []
     /// Shared by all decisions, compilations and continuations of the call.
-    package var work: WorkBudget = WorkBudget()
+    package let work: WorkBudget
     package internal(set) var output: CallOutput = CallOutput()
     /// Runs an action once if the client disconnects before the call is answered. After that, the operation does not answer.
     public var onCancel: (@escaping () -> Void) -> Void
@@ -96,6 +96,7 @@ public struct APICall {
         now: Timestamp,
         input: JSONObject,
         endpoint: String,
+        work: WorkBudget,
         sourceAddress: String = "",
         isSecure: Bool = false,
         userAgent: String = "",
@@ -110,6 +111,7 @@ public struct APICall {
         self.now = now
         self.input = JSONValue.object(input).withoutRepeatedNames?.object ?? input
         self.endpoint = endpoint
+        self.work = work
         self.sourceAddress = sourceAddress
         self.isSecure = isSecure
         self.userAgent = userAgent

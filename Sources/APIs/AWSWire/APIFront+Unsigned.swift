@@ -30,6 +30,7 @@ extension APIFront {
             now: clock.now,
             input: input,
             endpoint: "",
+            work: WorkBudget(),
             sourceAddress: request.connection.remoteAddress,
             isSecure: request.connection.isSecure,
             userAgent: request.header("user-agent") ?? "",

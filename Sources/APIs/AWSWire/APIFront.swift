@@ -347,6 +347,7 @@ public final class APIFront: HTTPRequestHandler {
             now: clock.now,
             input: input,
             endpoint: "\(scheme)://\(request.header("host") ?? "localhost")",
+            work: usage.work.budget(),
             sourceAddress: request.connection.remoteAddress,
             isSecure: request.connection.isSecure,
             userAgent: request.header("user-agent") ?? "",
@@ -360,7 +361,6 @@ public final class APIFront: HTTPRequestHandler {
             },
             onClientEnd: { reply.onClientEnd = $0 }
         )
-        call.work = usage.work.budget()
         if called.operation.audit.kind == .data, exchange.route.wire.jsonVersion != nil {
             call.output.exchange = exchange
         }

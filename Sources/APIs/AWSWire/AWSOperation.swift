@@ -1,5 +1,6 @@
 import Authorization
 import EventModel
+import SansIO
 
 /// Takes the result of an operation, exactly once.
 package typealias Respond = (APIResult) -> Void
@@ -89,8 +90,7 @@ package struct AWSOperation<Address: Sendable, Fields> {
     /// Supplies keys whose values take real work, only if a policy uses one. So a caller without permissions causes none.
     package func costlyConditions(_ keys: [String], _ values: @escaping Values) -> Self {
         conditions(keys) { request throws(AWSError) in
-            let question = request.access.question(request.policies.actions[0].name, on: request.resource)
-            let isUsed = keys.contains { (request.policies.decider.policyBytes(ifUsing: $0, for: question) ?? 0) > 0 }
+            let isUsed = request.access.dependsOn(keys, for: request.policies.actions[0].name, on: request.resource)
             return isUsed ? try values(request) : []
         }
     }
@@ -214,12 +214,27 @@ package struct AWSOperation<Address: Sendable, Fields> {
         }
     }
 
+    /// A handler that only reads may leave out what the policies refuse. Without steps they refuse everything, so its result would be wrong.
+    private static func failingIfExhausted(_ run: @escaping APIOperation) -> APIOperation {
+        { call, respond in
+            run(call) { [work = call.work] result in
+                respond(result.flatMap { work.isExhausted ? .failure(.workExceeded) : .success($0) })
+            }
+        }
+    }
+
     private func declared(_ pipeline: @escaping (OperationPolicies) -> APIOperation) -> DeclaredOperation {
         DeclaredOperation(name: name, operation: operation) { operation, policies in
-            operation.run = pipeline(policies)
+            let run = pipeline(policies)
+            operation.run = operation.audit.kind == .read ? Self.failingIfExhausted(run) : run
             if foreignWait != nil { operation.foreignAccess = { foreignAccess($0, policies) } }
         }
     }
+}
+
+extension AWSError {
+    /// The budget of a call has run out.
+    package static var workExceeded: AWSError { .validation(WorkBudget.excess("The work of the call") + ".") }
 }
 
 /// A complete declaration, which a service lists in ``ServiceModel/serving(_:decider:)``.

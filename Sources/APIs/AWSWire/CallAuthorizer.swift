@@ -1,4 +1,5 @@
 import Authorization
+import SansIO
 
 /// An action that an operation asks the policies about.
 package struct DeclaredAction: Sendable {
@@ -38,18 +39,25 @@ package struct CallAuthorizer {
     let policies: OperationPolicies
     let subject: AccessRequest.Subject
     let origin: RequestOrigin
+    /// The call's budget. Once it has run out, every action is refused.
+    package private(set) var work: WorkBudget
 
     init(_ call: APICall, _ policies: OperationPolicies) {
         (self.policies, subject, origin) = (policies, call.caller.subject, call.origin)
+        work = call.work
     }
 
-    /// The question about an action, for callers that need more of the decider than its verdict.
-    package func question(
-        _ action: String,
-        on resource: PolicyResource,
-        conditions: ConditionValues = []
-    ) -> AccessRequest {
-        AccessRequest(subject: subject, action: action, resource: resource, origin: origin, keys: conditions)
+    /// The same with a budget of its own, for one step of a task that outlives the call.
+    package var forBackgroundStep: CallAuthorizer {
+        var renewed = self
+        renewed.work = work.successor()
+        return renewed
+    }
+
+    /// Whether the decision about an action may depend on one of these condition keys.
+    package func dependsOn(_ keys: [String], for action: String, on resource: PolicyResource) -> Bool {
+        let request = AccessRequest(subject: subject, action: action, resource: resource, origin: origin)
+        return policies.decider.dependsOn(keys, for: request, work: work)
     }
 
     /// Why the caller may not do an action; nil if it may.
@@ -84,7 +92,7 @@ package struct CallAuthorizer {
         ) {
             if !needsAllow { request.needsAllow = false }
             request.contextAliases += aliases
-            if case .denied(let text) = policies.decider.decide(request) { return text }
+            if case .denied(let text) = policies.decider.decide(request, work: work) { return text }
         }
         return nil
     }

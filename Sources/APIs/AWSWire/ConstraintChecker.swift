@@ -25,6 +25,9 @@ public struct ConstraintChecker {
     @TaskLocal static var observer: (@Sendable (Field) -> Void)?
     #endif
 
+    /// The length of a list for which the service model states none.
+    public static let defaultListLength: ClosedRange<Int> = 0...10_000
+
     /// The violated constraints. All are counted, and those that the answer has room for are kept.
     private struct Violations {
         private static let maximumBytes = 65_536
@@ -239,7 +242,7 @@ public struct ConstraintChecker {
     public mutating func list(
         _ name: String,
         required: Bool = false,
-        length: ClosedRange<Int>? = nil,
+        length: ClosedRange<Int> = defaultListLength,
         print: (JSONValue) -> String = { $0.string ?? $0.text }
     ) -> [JSONValue]? {
         guard let value = member(name, .list, required, length) else { return nil }
@@ -247,21 +250,12 @@ public struct ConstraintChecker {
             mistyped(name, "a list")
             return nil
         }
-        if let length {
-            let bound: String?
-            if elements.count > length.upperBound {
-                bound = "less than or equal to \(length.upperBound)"
-            } else if elements.count < length.lowerBound {
-                bound = "greater than or equal to \(length.lowerBound)"
-            } else {
-                bound = nil
-            }
-            if let bound {
-                violate(quoted: Self.text(of: elements, print), place(of: name), "Member must have length \(bound)")
-                return Array(elements.prefix(length.upperBound))
-            }
-        }
-        return elements
+        guard !length.contains(elements.count) else { return elements }
+        let bound =
+            elements.count > length.upperBound
+            ? "less than or equal to \(length.upperBound)" : "greater than or equal to \(length.lowerBound)"
+        violate(quoted: Self.text(of: elements, print), place(of: name), "Member must have length \(bound)")
+        return Array(elements.prefix(length.upperBound))
     }
 
     /// The elements as a violation prints them, up to the first one that it has no room for.
@@ -278,7 +272,7 @@ public struct ConstraintChecker {
     public mutating func strings(
         _ name: String,
         required: Bool = false,
-        length: ClosedRange<Int>? = nil,
+        length: ClosedRange<Int> = defaultListLength,
         element: ClosedRange<Int>? = nil
     ) -> [String]? {
         guard let elements = list(name, required: required, length: length) else { return nil }

@@ -1,9 +1,10 @@
 import Authorization
 import EventModel
+import SansIO
 
 /// Removes the fields that a caller may not see from the events of one response.
 ///
-/// The policies are asked once for each distinct path. Events choose the number and the length of paths, so both are limited.
+/// The policies are asked once for each distinct path. Events choose the number and the length of paths, so a path has a limit, and the decisions draw on the call's budget.
 package final class FieldFilter {
     /// A path and its decision.
     private struct Node {
@@ -20,19 +21,16 @@ package final class FieldFilter {
     private static let dot: UInt8 = UInt8(ascii: ".")
 
     private let isVisible: (String) -> Bool
-    private let requestBytes: Int
+    private let work: WorkBudget
     /// The first one is the event itself.
     private var nodes: [Node] = [Node(path: [], isVisible: true)]
-    /// How many more bytes may be compared with the policies.
-    private var budget: Int
 
     /// The filter for an action that shows the events of a bus; nil if the caller may see every field.
     package init?(_ access: CallAuthorizer, _ action: String, on bus: PolicyResource) {
-        let (decider, plain) = (access.policies.decider, access.question(action, on: bus))
-        let policyBytes = decider.policyBytes(ifUsing: Self.key, for: plain)
-        if policyBytes == nil, decider.decide(plain).isAllowed { return nil }
-        budget = (1 << 30) / ((policyBytes ?? 0) + 1_024)
-        requestBytes = plain.chosenValues.reduce(64) { $0 + $1.utf8.count }
+        if !access.dependsOn([Self.key], for: action, on: bus), access.refusal(of: action, on: bus) == nil {
+            return nil
+        }
+        work = access.work
         isVisible = { access.refusal(of: action, on: bus, conditions: [(Self.key, [$0])]) == nil }
     }
 
@@ -69,10 +67,10 @@ package final class FieldFilter {
 
     private func add(_ part: ArraySlice<UInt8>, to parent: Int) throws -> Int {
         let path = parent == 0 ? Array(part) : nodes[parent].path + [Self.dot] + part
-        budget -= path.count + requestBytes
-        guard budget >= 0 else { throw LimitExceeded() }
+        let isVisible = isVisible(String(decoding: path, as: UTF8.self))
+        guard !work.isExhausted else { throw LimitExceeded() }
         let node = nodes.count
-        nodes.append(Node(path: path, isVisible: isVisible(String(decoding: path, as: UTF8.self))))
+        nodes.append(Node(path: path, isVisible: isVisible))
         nodes[parent].children[part] = node
         return node
     }

@@ -54,7 +54,8 @@ package struct RoleUser<Address: Sendable> {
             role: arn,
             of: request.resource.account,
             by: principal,
-            for: source
+            for: source,
+            work: access.work
         )
         if case .denied(let reason) = verdict { throw refusal(arn, reason) }
     }
@@ -87,7 +88,7 @@ extension CallAuthorizer {
 
     /// Refuses a caller who is denied the KMS key of a queue.
     package func requireKey(of queue: QueueKey, _ use: KeyAccess, in keys: KeyCatalog) throws(AWSError) {
-        var user = KeyUser(subject, from: origin)
+        var user = KeyUser(subject, from: origin, work: work)
         user.needsAllow = false
         if case .denied(let text)? = keys.fault(of: queue, use, by: user)?.reason {
             throw AWSError(policies.denied, text)

@@ -76,10 +76,10 @@ package struct TagDialect: Sendable {
 
     /// Reads the fields of the operation that removes tags.
     package func removals(_ input: inout ConstraintChecker) throws(AWSError) -> TagEdit {
-        let length = maximumKeys.map { 0...$0 }
+        let length = maximumKeys.map { 0...$0 } ?? ConstraintChecker.defaultListLength
         let keys = input.strings(keysField, required: true, length: length, element: removedKeyLength) ?? []
         try input.finish()
-        if length == nil, keys.count > TagList.maximumTags, let error = refusal(.tooMany) { throw error }
+        if maximumKeys == nil, keys.count > TagList.maximumTags, let error = refusal(.tooMany) { throw error }
         return TagEdit(removed: keys)
     }
 }

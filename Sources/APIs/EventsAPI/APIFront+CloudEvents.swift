@@ -61,6 +61,7 @@ extension APIFront {
                 now: clock.now,
                 input: try brought.input(),
                 endpoint: "",
+                work: usage.work.budget(),
                 sourceAddress: request.connection.remoteAddress,
                 isSecure: request.connection.isSecure,
                 userAgent: request.header("user-agent") ?? "",

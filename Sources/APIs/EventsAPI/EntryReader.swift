@@ -81,7 +81,9 @@ struct EntryReader {
         while true {
             let value = try reader.next()
             if value.kind == .arrayEnd { return resources }
-            guard value.kind == .string, value.range.count <= 2_048 else { return nil }
+            guard value.kind == .string, value.range.count <= 2_048,
+                resources.count < ConstraintChecker.defaultListLength.upperBound
+            else { return nil }
             resources.append(JSONStrings.text(body, value))
         }
     }

@@ -3,6 +3,7 @@ import Authorization
 import EventModel
 import EventPattern
 import Router
+import SansIO
 
 /// PutEvents and TestEventPattern (spec: patterns §1.4-§1.9, §3.5).
 extension EventService {
@@ -108,16 +109,16 @@ extension EventService {
 
     private func testEventPattern(_ request: Request<AccountID, (String, String)>) throws(AWSError) -> JSONObject? {
         let (text, event) = request.fields
-        try checkPattern(text)
+        let pattern = try checkPattern(text, work: request.call.work)
         let bytes = Array(event.utf8)
         if router.isStrict, let fault = EventValidation.check(bytes) { throw .validation(fault.message) }
         // Otherwise, a part of an event is as good as a whole one.
         let matches: Bool?
-        do { matches = try Pattern.parse(text).matchesWithLimitedWork(bytes) } catch {
+        do { matches = try pattern.matches(bytes, work: request.call.work) } catch {
             throw .validation(EventFault.notAnEvent.message)
         }
         guard let matches else {
-            throw .validation("Matching the event against the pattern exceeds the limit of comparisons.")
+            throw .validation(WorkBudget.excess("Matching the event against the pattern") + ".")
         }
         return ["Result": .bool(matches)]
     }
@@ -159,6 +160,7 @@ extension APICall {
     /// Who puts events, for the router.
     fileprivate var putter: EventPutter {
         var putter = EventPutter(account: caller.account, arn: caller.arn, region: region, now: now, from: origin)
+        putter.work = work
         if let session = caller.subject.roleSession {
             (putter.arn, putter.session, putter.subject) = (session.role, session.name, caller.subject)
         }

@@ -3,6 +3,7 @@ import Authorization
 import EventModel
 import EventPattern
 import Router
+import SansIO
 import Schedules
 
 /// Operations on rules (spec: control §4.2).
@@ -20,7 +21,9 @@ extension EventService {
         ]
         return [
             AWSOperation("PutRule", on: rule(), audit: .change(put)) { [self] in RuleFields(&$0, catalog.state.quotas) }
-                .costlyConditions(Self.patternPaths.map { "events:\($0)" }) { Self.conditions(of: $0.fields.pattern) }
+                .costlyConditions(Self.patternPaths.map { "events:\($0)" }) {
+                    Self.conditions(of: $0.fields.pattern, work: $0.call.work)
+                }
                 .tagging(as: "events:TagResource") { $0.fields.tags }
                 .passing(roleUser) { [$0.fields.role] }
                 .checking(Self.delivering) { [self] request throws(AWSError) in
@@ -112,8 +115,9 @@ extension EventService {
         "source", "detail-type", "detail.userIdentity.principalId", "detail.service", "detail.eventTypeCode",
     ]
 
-    private static func conditions(of pattern: String?) -> ConditionValues {
-        guard let pattern, let parsed = try? Pattern.parse(pattern) else { return [] }
+    private static func conditions(of pattern: String?, work: WorkBudget) -> ConditionValues {
+        // If the budget runs out here, the policies refuse the call.
+        guard let pattern, let parsed = try? Pattern.parse(pattern, mode: .stored, work: work) else { return [] }
         return patternPaths.map { ("events:\($0)", parsed.literalStrings(at: $0)) }.filter { !$0.values.isEmpty }
     }
 
@@ -126,7 +130,7 @@ extension EventService {
         if rule.pattern == nil, rule.schedule == nil {
             throw .validation("Parameter(s) EventPattern or ScheduleExpression must be specified.")
         }
-        if let pattern = rule.pattern { try checkPattern(pattern) }
+        if let pattern = rule.pattern { try checkPattern(pattern, work: request.call.work) }
         (rule.state, rule.description, rule.roleARN) = (fields.state, fields.description, fields.role)
         rule.tags = fields.tags.tags
         catalog.putRule(rule, on: address) { answer($0.answer { _ in ["RuleArn": .string(address.ruleARN(name))] }) }
@@ -147,9 +151,9 @@ extension EventService {
         }
     }
 
-    func checkPattern(_ text: String) throws(AWSError) {
+    @discardableResult func checkPattern(_ text: String, work: WorkBudget) throws(AWSError) -> Pattern {
         do throws(PatternError) {
-            _ = try Pattern.parse(text)
+            return try Pattern.parse(text, mode: .new, work: work)
         } catch {
             throw AWSError(.invalidEventPattern, error.message)
         }

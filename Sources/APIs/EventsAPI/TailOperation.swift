@@ -3,6 +3,7 @@ import Authorization
 import EventModel
 import EventPattern
 import Router
+import SansIO
 
 /// `TailEvents`, which AWS does not have: `busbar tail` calls it, with the signature of `events`.
 extension EventService {
@@ -35,10 +36,10 @@ extension EventService {
         let id: UInt64
         if let tail {
             id = try known(tail, on: bus)
-            try requireVisible(router.tails.pattern(of: id), view)
+            try requireVisible(router.tails.pattern(of: id), view, call.work)
         } else {
-            try requireVisible(pattern, view)
-            id = try begin(on: bus, pattern)
+            try requireVisible(pattern, view, call.work)
+            id = try begin(on: bus, pattern, call.work)
         }
         router.tails.next(id, wait: .seconds(wait)) { page in
             // The policies may have changed while the call waited.
@@ -59,17 +60,19 @@ extension EventService {
     }
 
     /// Refuses a pattern that would tell what the members contain that the caller may not see.
-    private func requireVisible(_ pattern: String?, _ view: FieldFilter?) throws(AWSError) {
+    private func requireVisible(_ pattern: String?, _ view: FieldFilter?, _ work: WorkBudget) throws(AWSError) {
         guard let view else { return }
-        let paths = pattern.flatMap { try? Pattern.parse($0) }?.paths ?? []
-        guard let hidden = paths.first(where: { !view.allows(path: $0) }) else { return }
+        let paths = pattern.flatMap { try? Pattern.parse($0, mode: .stored, work: work) }?.paths ?? []
+        let hidden = paths.first { !view.allows(path: $0) }
+        guard !work.isExhausted else { throw .workExceeded }
+        guard let hidden else { return }
         let text = "Your policies hide \(String(decoding: hidden, as: UTF8.self)), so the pattern cannot contain it."
         throw AWSError(.accessDenied, text)
     }
 
-    private func begin(on bus: BusAddress, _ pattern: String?) throws(AWSError) -> UInt64 {
+    private func begin(on bus: BusAddress, _ pattern: String?, _ work: WorkBudget) throws(AWSError) -> UInt64 {
         do throws(EventTails.Fault) {
-            return try router.beginTail(on: bus, pattern: pattern)
+            return try router.beginTail(on: bus, pattern: pattern, work: work)
         } catch {
             switch error {
             case .pattern(let text): throw AWSError(.invalidEventPattern, text)

@@ -2,6 +2,7 @@ import AWSWire
 import Authorization
 import EventModel
 import Router
+import SansIO
 
 /// Operations on targets (spec: control §4.3, patterns §4.7).
 extension EventService {
@@ -68,7 +69,8 @@ extension EventService {
                 target.arn,
                 role: target.definition["RoleArn"]?.string,
                 bus: bus,
-                rule: name
+                rule: name,
+                work: request.call.work
             )
         }
         router.putTargets(targets, rule: name, on: bus) { answer($0.answer { _ in JSONObject.nothingFailed }) }
@@ -94,7 +96,8 @@ extension EventService {
         _ arn: String,
         role: String?,
         bus: BusAddress,
-        rule: String
+        rule: String,
+        work: WorkBudget
     ) throws(AWSError) {
         guard let destination = BusAddress(arn: arn), destination.account != bus.account, !router.isElsewhere(arn)
         else { return }
@@ -109,11 +112,13 @@ extension EventService {
         )
         // Terraform attaches a role's policies while it puts the targets, so only deliveries check those of an IAM role.
         let isIAMRole = router.decider.isManagedByTenant(request.subject)
-        if !isIAMRole, let text = router.refusalToTarget(destination, request: request) {
+        if !isIAMRole, let text = router.refusalToTarget(destination, request: request, work: work) {
             throw AWSError(.accessDenied, text)
         }
         guard catalog.state.bus(destination) != nil else { return }
-        let verdict = isIAMRole ? router.decider.decideResourcePolicy(request) : router.decider.decide(request)
+        let verdict =
+            isIAMRole
+            ? router.decider.decideResourcePolicy(request, work: work) : router.decider.decide(request, work: work)
         if case .denied(let text) = verdict {
             throw AWSError(.accessDenied, text)
         }

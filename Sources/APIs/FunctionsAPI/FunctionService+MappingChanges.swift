@@ -45,7 +45,9 @@ extension FunctionService {
         .consuming()
         .run { [self] request, respond throws(AWSError) in
             let (key, queue, function) = request.address
-            var mapping = try MappingChange(request.call.input).applied(to: Mapping(queue: queue, function: function))
+            var mapping = try MappingChange(request.call.input, work: request.call.work).applied(
+                to: Mapping(queue: queue, function: function)
+            )
             mapping.tags = request.fields.added
             try authority.check(mapping, request.access)
             try verify(mapping, at: key, respond) { [self, mapping] in save(key, respond) { _ in mapping } }
@@ -55,7 +57,7 @@ extension FunctionService {
     var updateMapping: DeclaredOperation { onMapping("UpdateEventSourceMapping", "PUT").consuming().run(update) }
 
     private func update(_ request: Request<ResourceKey, Void>, _ respond: @escaping Respond) throws(AWSError) {
-        let (key, change) = (request.address, try MappingChange(request.call.input))
+        let (key, change) = (request.address, try MappingChange(request.call.input, work: request.call.work))
         let function = try mappedFunction(in: request.call)
         var former = try existing(key)
         if let function {

@@ -3,6 +3,7 @@ import EventModel
 import Mappings
 import Polling
 import Queues
+import SansIO
 
 /// The settings in a request that creates or updates a mapping. What the request omits stays as it is.
 struct MappingChange {
@@ -24,7 +25,7 @@ struct MappingChange {
     private var responseTypes: [String]?
     private var metrics: [String]?
 
-    init(_ input: JSONObject) throws(AWSError) {
+    init(_ input: JSONObject, work: WorkBudget) throws(AWSError) {
         var checker = ConstraintChecker(input)
         isEnabled = checker.bool("Enabled")
         batchSize = checker.integer("BatchSize", range: Mapping.batchSizes)
@@ -52,7 +53,7 @@ struct MappingChange {
             throw AWSError(.functionParameter, "Busbar does not support \(field) for event source mappings.")
         }
         do throws(MessageFilter.Fault) {
-            _ = try MessageFilter(patterns: patterns ?? [])
+            _ = try MessageFilter(newPatterns: patterns ?? [], work: work)
         } catch {
             throw AWSError(.functionParameter, error.message)
         }

@@ -51,7 +51,7 @@ struct PolicySimulation {
             subject = Caller.root(of: account).subject
             standIn = .user(source.name, of: account)
             for (name, text) in request.store.policyTexts(of: source, in: account) {
-                assumed.identity.append((name, try Self.compile(text ?? "")))
+                assumed.identity.append((name, try compile(text ?? "")))
             }
         }
         try readAssumptions()
@@ -64,13 +64,13 @@ struct PolicySimulation {
         }
         let policies = try request.read { $0.strings("PolicyInputList", length: 0...10, element: 1...32_768) } ?? []
         for (index, text) in policies.enumerated() {
-            assumed.identity.append(("PolicyInputList.\(index + 1)", try Self.compile(text)))
+            assumed.identity.append(("PolicyInputList.\(index + 1)", try compile(text)))
         }
         if let text = try request.read({ $0.strings("PermissionsBoundaryPolicyInputList", length: 0...1) })?.first {
-            assumed.boundary = try Self.compile(text)
+            assumed.boundary = try compile(text)
         }
         if request.has("ResourcePolicy") {
-            assumed.resource = try Self.compile(request.text("ResourcePolicy"), as: .resource)
+            assumed.resource = try compile(request.text("ResourcePolicy"), as: .resource)
         }
         if request.has("ResourceOwner") {
             owner = ARN(try request.arn("ResourceOwner")).flatMap { AccountID($0.account) }
@@ -94,9 +94,12 @@ struct PolicySimulation {
         }
     }
 
-    private static func compile(_ text: String, as attachment: PolicyDocument.Attachment = .identity) throws(IAMError)
+    private func compile(_ text: String, as attachment: PolicyDocument.Attachment = .identity) throws(IAMError)
         -> CompiledPolicy
     {
+        if let excess = PolicyDocument.excess(compiling: text, work: request.call.work) {
+            throw IAMError(.invalidInput, excess + ".")
+        }
         do { return CompiledPolicy(try PolicyText.parse(text, as: attachment)) } catch {
             throw IAMError(.invalidInput, error.message)
         }
@@ -114,8 +117,10 @@ struct PolicySimulation {
         let end = min(total, start + page.limit)
         var results: [JSONValue] = []
         request.router.clock.inPieces(ArraySlice(start..<end), of: 1) { index in
+            guard results.isEmpty || !request.call.work.isRunningLow else { return }
             results.append(evaluate(actions[index / resources.count], on: resources[index % resources.count]))
         } then: {
+            let end = start + results.count
             completion(page.output("EvaluationResults", results, continuingAfter: end < total ? String(end) : nil))
         }
     }
@@ -130,7 +135,7 @@ struct PolicySimulation {
             origin: .simulation,
             keys: context
         )
-        let result = request.router.decider.simulate(access, with: assumed, as: standIn)
+        let result = request.router.decider.simulate(access, with: assumed, as: standIn, work: request.call.work)
         let decision: JSONValue =
             switch result.decision {
             case .allow: "allowed"

@@ -4,6 +4,7 @@ import Cluster
 import EventModel
 import PeerProtocol
 import Router
+import SansIO
 
 /// AssumeRole across cells. The caller's cell checks the caller's policies, and the role's cell the trust policy.
 ///
@@ -59,7 +60,7 @@ struct RemoteAssumeRole {
                 origin: call.origin,
                 keys: request.context + roleContext
             )
-            try router.decider.decideOwnPolicies(of: call.caller.subject, question).require()
+            try router.decider.decideOwnPolicies(of: call.caller.subject, question, work: call.work).require()
         }
     }
 
@@ -144,6 +145,7 @@ struct RemoteAssumeRole {
             now: router.now,
             input: input,
             endpoint: "",
+            work: WorkBudget(),
             isSecure: body["secure"]?.bool ?? false
         )
     }

@@ -2,6 +2,7 @@ import AWSWire
 import Authorization
 import EventModel
 import Router
+import SansIO
 import Sessions
 import SigV4
 
@@ -24,15 +25,15 @@ struct SessionGrant {
         let (decider, arn, region) = (router.decider, request.roleARN, call.region)
         for action in [action] + request.furtherActions {
             let question = TrustRequest(action, on: arn, origin: call.origin, keys: request.context + keys)
-            let verdict = decider.decideTrust(caller, question)
+            let verdict = decider.decideTrust(caller, question, work: call.work)
             // A caller may learn what its own policies say, but nothing about the role.
             if !verdict.isAllowed, case .local(let subject) = caller {
-                try decider.decideOwnPolicies(of: subject, question).require()
+                try decider.decideOwnPolicies(of: subject, question, work: call.work).require()
             }
             try verdict.require()
         }
         guard let role = decider.role(arn) else { throw AWSError(.roleDeleted) }
-        try check(request, against: role)
+        try check(request, against: role, work: call.work)
         issuer.issue(request.claims, of: role, in: region, digest: digest) { result in
             respond(result.map { Self.output($0, region: region) }.mapError { AWSError($0) })
         }
@@ -44,7 +45,7 @@ struct SessionGrant {
         }
     }
 
-    private func check(_ request: SessionRequest, against role: RoleFacts) throws(AWSError) {
+    private func check(_ request: SessionRequest, against role: RoleFacts, work: WorkBudget) throws(AWSError) {
         let claims = request.claims
         guard !request.isChained || claims.seconds <= 3_600 else {
             throw .invalid(
@@ -54,7 +55,7 @@ struct SessionGrant {
         guard claims.seconds <= role.maximumSessionSeconds else {
             throw .invalid("The requested DurationSeconds exceeds the MaxSessionDuration set for this role.")
         }
-        if let policy = claims.policy, let fault = router.decider.fault(inSessionPolicy: policy) {
+        if let policy = claims.policy, let fault = router.decider.fault(inSessionPolicy: policy, work: work) {
             throw .malformedPolicy("The session policy is not valid: \(fault)")
         }
         if let arn = claims.policyARNs.first(where: { !router.decider.hasManagedPolicy($0, in: role.account) }) {

@@ -23,8 +23,7 @@ struct CallerAccess {
 
     /// Whether the caller's policies, or that of a bus, hide fields of events from it.
     func hidesFields(on resource: PolicyResource) -> Bool {
-        router.decider.policyBytes(ifUsing: FieldFilter.key, for: policies.question("busbar:TailEvents", on: resource))
-            != nil
+        policies.dependsOn([FieldFilter.key], for: "busbar:TailEvents", on: resource)
     }
 
     /// Only `TailEvents` can leave out fields, so the other views of events refuse such a caller.

@@ -24,25 +24,24 @@ extension InspectionService {
         guard events.count <= 100 else { throw .validation("A call can test at most 100 events.") }
         let pattern: Pattern
         do throws(PatternError) {
-            pattern = try Pattern.parse(text)
+            pattern = try Pattern.parse(text, mode: .new, work: call.work)
         } catch {
             return respond(.success(["problem": .string(error.message)]))
         }
         var results: [JSONValue] = []
         router.clock.inPieces(events[...], of: 1) {
-            results.append(.object(Self.compare(Array($0.utf8), with: pattern)))
+            results.append(.object(Self.compare(Array($0.utf8), with: pattern, call.work)))
         } then: {
             respond(.success(["results": .array(results)]))
         }
     }
 
-    private static func compare(_ event: [UInt8], with pattern: Pattern) -> JSONObject {
+    private static func compare(_ event: [UInt8], with pattern: Pattern, _ work: WorkBudget) -> JSONObject {
         do {
-            guard let matches = try pattern.matchesWithLimitedWork(event) else {
-                return ["matches": false, "reason": "matching exceeds the limit of comparisons"]
-            }
-            var result: JSONObject = ["matches": .bool(matches)]
-            let failure = matches ? nil : try pattern.explain(event).branches.compactMap(\.failure).first
+            // Without steps, the whole call fails.
+            guard let explanation = try pattern.explain(event, branches: 1, work: work) else { return [:] }
+            var result: JSONObject = ["matches": .bool(explanation.matches)]
+            let failure = explanation.branches.first?.failure
             result.put("path", failure?.path)
             result.put("reason", failure?.description)
             return result
@@ -65,11 +64,12 @@ extension InspectionService {
         let context = TransformContext(ruleARN: bus.ruleARN(name), ruleName: name, ingestionTime: call.now)
         var output = JSONObject()
         do throws(TargetInputError) {
-            switch try TargetInput(target).render(event: event, context: context) {
+            switch try TargetInput(target).render(event: event, context: context, work: call.work) {
             case .payload(let bytes): output.put("payload", String(decoding: bytes, as: UTF8.self))
             case .invalid(let bytes):
                 output.put("payload", String(decoding: bytes, as: UTF8.self))
                 output["problem"] = "The result is not valid JSON, or is too large. The delivery would fail."
+            case .tooCostly: return respond(.failure(.workExceeded))
             case .nothing: output["problem"] = "This event produces no input for the target."
             }
         } catch {

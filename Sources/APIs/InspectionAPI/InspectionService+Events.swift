@@ -56,6 +56,7 @@ extension InspectionService {
             } catch {
                 return respond(.failure(error))
             }
+            guard !call.work.isExhausted else { return respond(.failure(.workExceeded)) }
             var output = story.json
             // As text too, because a browser's JSON parser rounds large numbers.
             output["excerpts"] = .array(story.arrivals.map { .string(JSONValue.object($0.event).text) })

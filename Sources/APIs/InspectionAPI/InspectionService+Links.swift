@@ -74,7 +74,7 @@ extension InspectionService {
             question.principal = bus.account.description
         }
         if action == "events:PutEvents" { question.context.append(("events:eventBusInvocation", ["true"])) }
-        guard let explanation = try? explainer.explain(question), !explanation.isOpen else {
+        guard let explanation = try? explainer.explain(question, work: access.call.work), !explanation.isOpen else {
             return plain("unknown", "The policy of the target decides, in another cell.")
         }
         var output: JSONObject = [

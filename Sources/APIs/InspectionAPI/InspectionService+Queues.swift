@@ -52,8 +52,12 @@ extension InspectionService {
             after: after,
             limit: limit + 1
         )
-        var output: JSONObject = ["queues": .array(keys.prefix(limit).map { size(of: $0, access(of: request)) })]
-        if keys.count > limit { output.put("cursor", keys[limit - 1].name) }
+        var sizes: [JSONValue] = []
+        for key in keys.prefix(limit) where sizes.isEmpty || !call.work.isRunningLow {
+            sizes.append(size(of: key, access(of: request)))
+        }
+        var output: JSONObject = ["queues": .array(sizes)]
+        if keys.count > sizes.count { output.put("cursor", keys[sizes.count - 1].name) }
         respond(.success(output))
     }
 

@@ -122,7 +122,7 @@ extension PipeService {
         }
         pipe.role = router.resources.role(request.role, in: key.region)?.address.description ?? request.role
         try request.apply(to: &pipe, parameters: &parameters)
-        do throws(TargetFault) { try pipes.check(pipe, at: key, parameters: parameters) } catch {
+        do throws(TargetFault) { try pipes.check(pipe, at: key, parameters: parameters, work: call.work) } catch {
             throw .pipeDefinition(error)
         }
         let (scope, user) = (KeyScope.pipe(key.pipeARN), call.keyUser)

@@ -60,7 +60,7 @@ extension QueueService {
             request.fields,
             of: queue.attributes,
             isFIFO: isFIFO,
-            fault: access.fault(inPolicy:)
+            fault: { access.fault(inPolicy: $0, work: request.call.work) }
         )
         if try authorizeRedrive(changes, of: queue.key, request.access) {
             // Otherwise the caller could read the messages in a dead-letter queue of its own.

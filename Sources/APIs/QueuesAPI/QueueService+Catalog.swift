@@ -49,7 +49,7 @@ extension QueueService {
             given,
             of: QueueAttributes(),
             isFIFO: isFIFO,
-            fault: access.fault(inPolicy:)
+            fault: { access.fault(inPolicy: $0, work: call.work) }
         )
         try authorizeRedrive(changes, of: key, request.access)
         try Self.checkLengths(of: tags)

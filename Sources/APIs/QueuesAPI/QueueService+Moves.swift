@@ -64,7 +64,10 @@ extension QueueService {
         }
         // The queues that messages return to are known only once the task reads the messages.
         let refusal = { [keys, user = call.keyUser] (home: Queue) -> String? in
-            access.refusal(of: send, on: Resolved(home).resource, needsAllow: false)
+            let access = access.forBackgroundStep
+            var user = user
+            user.work = access.work
+            return access.refusal(of: send, on: Resolved(home).resource, needsAllow: false)
                 ?? keys?.fault(of: home.key, .send, by: user)?.detail
         }
         switch driver.startMove(from: request.address, to: target, rate: request.fields.rate, refusal: refusal) {

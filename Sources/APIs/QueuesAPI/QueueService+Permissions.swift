@@ -2,6 +2,7 @@ import AWSWire
 import Authorization
 import EventModel
 import Queues
+import SansIO
 
 /// The policy of a queue, statement by statement: AddPermission and RemovePermission (spec: control §13.1).
 extension QueueService {
@@ -32,9 +33,12 @@ extension QueueService {
                 throw QueueInput.invalid(permission.label, "Label", "Already exists.")
             }
             // A stored policy may have a value that a new one may not.
-            let former = policy.text.flatMap(access.fault(inPolicy:))
+            let work = request.call.work
+            let former = policy.text.flatMap { access.fault(inPolicy: $0, work: work) }
             policy.statements.append(.object(permission.statement(on: queue.key)))
-            if former == nil, let fault = policy.text.flatMap(access.fault(inPolicy:)) {
+            if former == nil || work.isExhausted,
+                let fault = policy.text.flatMap({ access.fault(inPolicy: $0, work: work) })
+            {
                 throw QueueAttributeRules.invalid("Policy", fault)
             }
         }

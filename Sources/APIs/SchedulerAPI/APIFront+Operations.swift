@@ -104,6 +104,7 @@ extension APIFront: OperationPort {
             now: clock.now,
             input: call.input,
             endpoint: "",
+            work: usage.work.budget(),
             isSecure: true
         )
         operation.run(apiCall) { [self] result in

@@ -41,6 +41,7 @@ package final class InternalQueueClient: QueueAPIPort {
             now: front.clock.now,
             input: input,
             endpoint: "",
+            work: usage.work.budget(),
             isSecure: true
         )
         // The source counts only for the trust policy. Other cells accept none but rules and schedule groups.

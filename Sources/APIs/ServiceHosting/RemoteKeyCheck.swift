@@ -55,7 +55,7 @@ extension RemoteKeyCheck {
             resource: Resolved(queue).resource,
             origin: call.origin
         )
-        if case .denied = router.decider.decide(request) { return nil }
+        if case .denied = router.decider.decide(request, work: call.work) { return nil }
         self.init(key: key, aliases: router.keys.aliasNames(ofARN: key))
     }
 

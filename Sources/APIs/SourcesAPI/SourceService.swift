@@ -172,7 +172,7 @@ package final class SourceService: APIService {
         let (access, caller, action) = (request.access, request.call.caller.arn, Self.putEvents.name)
         let resource = router.resources.bus(bus).resource
         if definition.detailTypes == nil, !PolicyDecider.isRoot(caller),
-            router.decider.policyBytes(ifUsing: "events:detail-type", for: access.question(action, on: resource)) != nil
+            access.dependsOn(["events:detail-type"], for: action, on: resource)
         {
             let text = "The policies for \(caller) depend on events:detail-type, which the sender would choose."
             throw AWSError(.accessDenied, "\(text) Give the source a fixed DetailType, or use the account's root key.")

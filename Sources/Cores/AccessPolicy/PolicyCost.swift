@@ -1,36 +1,33 @@
+import SansIO
+
 /// What a decision costs. Wildcards and variables make it the product of the policy and the values of the request.
 extension ApplicablePolicies {
-    /// The limit for one policy and one request. A step is about the comparison of one byte.
-    fileprivate static let maximumSteps: Int = 50_000_000
+    /// The steps for building a request and for the text of a refusal.
+    private static let decisionSteps: Int = 2_000
 
-    /// Whether deciding a request could take so long that it should be denied without asking the policies.
-    public func exceedWorkLimit(for request: AuthorizationRequest) -> Bool {
-        let bytes =
-            request.context.pool.count + request.principal.storage.context.pool.count + request.resource.utf8.count
-            + (request.contextAliases?.pool.count ?? 0)
-        var exceeds = false
-        visit { policy in
-            // Nearly all requests are too small to reach the limit with any policy of this size.
-            if policy.tables.templates.isEmpty, policy.document.text.utf8.count * bytes <= Self.maximumSteps / 8 {
-                return
-            }
-            if policy.tables.steps(for: request) > Self.maximumSteps { exceeds = true }
-        }
-        return exceeds
+    /// Takes the steps of deciding a request. If there are not enough, the request must be denied without asking the policies.
+    ///
+    /// The steps are taken beforehand, so that no decision stops halfway, after an Allow and before a Deny.
+    package func spend(on request: AuthorizationRequest, passes: Int = 1, from work: WorkBudget) -> Bool {
+        let context = request.context
+        var steps = Self.decisionSteps + 2 * context.pool.count + PolicyTables.conversionSteps * context.entries.count
+        let limit = work.remaining
+        visit { if steps <= limit { steps += passes * $0.tables.steps(for: request, limit: limit - steps) } }
+        return work.spend(steps)
     }
 
-    /// The bytes of all policies, if a condition or a variable in one of them uses a key; nil if decisions do not depend on it.
-    public func size(ifUsing key: ConditionKey) -> Int? {
-        var (bytes, isUsed) = (0, false)
+    /// Whether a condition or a variable in one of the policies uses a key.
+    package func uses(_ key: ConditionKey) -> Bool {
+        var isUsed = false
         visit { policy in
-            // Texts with variables are compiled anew for each decision.
-            bytes += policy.document.text.utf8.count + PolicyTables.segmentSteps * policy.tables.templates.count
-            if policy.tables.templates.contains(where: { $0.variables.contains(key) }) { isUsed = true }
-            if policy.document.statements.flatMap(\.conditions).contains(where: { ConditionKey($0.key) == key }) {
-                isUsed = true
-            }
+            let tables = policy.tables
+            isUsed =
+                isUsed || tables.templates.contains { $0.variables.contains(key) }
+                || tables.conditions.contains {
+                    $0.keyCode == key.code && (key.code != 0 || tables.pool[$0.keyName.range] == key.custom[...])
+                }
         }
-        return isUsed ? bytes : nil
+        return isUsed
     }
 
     private func visit(_ body: (CompiledPolicy) -> Void) {
@@ -43,27 +40,41 @@ extension ApplicablePolicies {
     }
 }
 
+extension PolicyDocument {
+    /// Takes the steps of parsing and compiling a new policy. Returns why there are not enough, or nil.
+    package static func excess(compiling text: String, work: WorkBudget) -> String? {
+        // The parser refuses a longer text unread.
+        let bytes = text.utf8.prefix(maximumBytes)
+        let steps = 128 * bytes.count + PolicyTables.segmentSteps * bytes.count { $0 == UInt8(ascii: "*") }
+        return work.spend(steps) ? nil : WorkBudget.excess("Compiling the policy")
+    }
+}
+
 extension PolicyTables {
     /// How many values a key has, and their bytes.
     private typealias Extent = (count: Int, bytes: Int)
 
     /// The steps for each byte that is lower-cased, or copied into a pattern.
-    private static let conversionSteps: Int = 16
+    fileprivate static let conversionSteps: Int = 16
     /// The steps for compiling the text between two wildcards.
     fileprivate static let segmentSteps: Int = 1_000
 
     /// Estimates the steps of a decision in which every pattern is compared. It stops above the limit, because the estimate
     /// itself scans the request for each condition and variable.
-    fileprivate func steps(for request: AuthorizationRequest) -> Int {
-        var total = 0
+    fileprivate func steps(for request: AuthorizationRequest, limit: Int) -> Int {
+        var total = Self.conversionSteps * (statements.count + principals.count + conditions.count + templates.count)
+        let action: Extent = (1, request.action.lowered.count)
         let names: Extent = (
             1 + request.resourceAliases.count,
             request.resourceAliases.reduce(request.resource.utf8.count) { $0 + $1.utf8.count }
         )
-        for statement in statements where actionMatches(statement, request) {
+        for statement in statements {
+            for index in statement.actions.range { total += steps(patterns[index], action, request, limit) }
+            if total > limit { return total }
+            guard actionMatches(statement, request) else { continue }
             for index in statement.resources.range {
-                total += steps(patterns[index], names, request)
-                if total > ApplicablePolicies.maximumSteps { return total }
+                total += steps(patterns[index], names, request, limit)
+                if total > limit { return total }
             }
             for condition in conditions[statement.conditions.range] {
                 let values = Self.extent(code: condition.keyCode, name: pool[condition.keyName.range], in: request)
@@ -73,22 +84,26 @@ extension PolicyTables {
                     total += Int(condition.values.count) * values.bytes * Self.conversionSteps
                     fallthrough
                 case .stringEquals, .stringLike, .arnEquals, .arnLike, .binaryEquals, .bool:
-                    for index in condition.values.range where total <= ApplicablePolicies.maximumSteps {
-                        total += steps(patterns[index], values, request)
+                    for index in condition.values.range where total <= limit {
+                        total += steps(patterns[index], values, request, limit)
                     }
-                default: total += Int(condition.values.count) * values.count
+                default: total += 4 * Int(condition.values.count) * values.count + Self.conversionSteps * values.bytes
                 }
                 total += values.bytes
-                if total > ApplicablePolicies.maximumSteps { return total }
+                if total > limit { return total }
             }
         }
         return total
     }
 
-    private func steps(_ pattern: PatternReference, _ values: Extent, _ request: AuthorizationRequest) -> Int {
+    private func steps(_ pattern: PatternReference, _ values: Extent, _ request: AuthorizationRequest, _ limit: Int)
+        -> Int
+    {
         switch pattern.kind {
-        case .anything, .exact, .prefix: return values.count + min(values.bytes, values.count * Int(pattern.text.count))
-        case .program: return values.count + values.bytes * (1 + programs[Int(pattern.index)].searchWords)
+        case .anything, .exact, .prefix:
+            return 8 * values.count + min(values.bytes, values.count * Int(pattern.text.count))
+        case .program:
+            return Self.conversionSteps * values.count + values.bytes * (1 + programs[Int(pattern.index)].searchWords)
         case .template:
             var (length, stars, scans) = (0, 0, 0)
             for part in templates[Int(pattern.index)].parts {
@@ -99,7 +114,7 @@ extension PolicyTables {
                     length += Self.extent(code: key.code, name: key.custom[...], in: request).bytes
                     length += request.context.entries.count + (fallback?.count ?? 0)
                     scans += Self.scanSteps(nameBytes: key.custom.count, in: request)
-                    if scans > ApplicablePolicies.maximumSteps { return scans }
+                    if scans > limit { return scans }
                 }
             }
             let compiling = length * Self.conversionSteps + (stars + 1) * Self.segmentSteps + scans

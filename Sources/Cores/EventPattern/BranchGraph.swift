@@ -1,3 +1,5 @@
+import SansIO
+
 /// The branches of a pattern before they are written out. Each way from the last node back to the first is one branch.
 ///
 /// Every condition is stored once, so the graph is linear in the text however `$or` nests and multiplies.
@@ -33,7 +35,7 @@ struct BranchGraph {
     }
 
     /// The conditions of each branch, in no order. `paths` is above the number of every path.
-    mutating func expand(paths: Int, maximumFields: Int) throws(PatternError) -> [[Int32]] {
+    mutating func expand(paths: Int, maximumFields: Int, work: WorkBudget) throws(PatternError) -> [[Int32]] {
         var branches: [[Int32]] = []
         var chosen: [(path: Int32, condition: Int32)] = []
         var isTaken = [Bool](repeating: false, count: paths)
@@ -42,6 +44,9 @@ struct BranchGraph {
             while chosen.count > kept { isTaken[Int(chosen.removeLast().path)] = false }
             let node = nodes[index]
             steps += 1 + node.conditions.count
+            // The conditions of a finished branch are numbered and sorted afterwards.
+            let sorted = node.sources.isEmpty ? chosen.count + node.conditions.count : 0
+            try work.require(PatternCost.lookup * (2 + node.conditions.count + 3 * sorted))
             // The walk goes backward through the text, so the first condition at a path is the one that counts.
             for (path, condition) in node.conditions where !isTaken[Int(path)] {
                 isTaken[Int(path)] = true

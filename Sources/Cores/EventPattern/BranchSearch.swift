@@ -17,6 +17,7 @@ struct BranchSearch {
     }
 
     private let event: FlatEvent
+    private let work: WorkBudget
     private var fields: [Field] = []
     /// The fixed element of each array, or 0.
     private var fixed: [Int32]
@@ -35,7 +36,15 @@ struct BranchSearch {
         64 * (event.entries.count + event.scopes.count) + 250_000
     }
 
-    init(_ pattern: Pattern, _ branch: Pattern.Branch, _ event: FlatEvent, numbers: [Int32], budget: Int) {
+    init(
+        _ pattern: Pattern,
+        _ branch: Pattern.Branch,
+        _ event: FlatEvent,
+        numbers: [Int32],
+        budget: Int,
+        work: WorkBudget
+    ) {
+        self.work = work
         self.event = event
         self.budget = budget
         fixed = [Int32](repeating: 0, count: event.arrayEnds.count)
@@ -92,6 +101,7 @@ struct BranchSearch {
         furthest = max(furthest, index)
         guard budget > 0 else { return false }
         guard index < fields.count else { return true }
+        guard work.spend(2 * PatternCost.allocation + PatternCost.lookup * fixedArrays.count) else { return false }
         let key = state(at: index)
         guard !failed.contains(key) else { return false }
         var position = 0
@@ -137,7 +147,9 @@ struct BranchSearch {
     /// no step is left.
     private mutating func consistent(in scopes: [Int32], from start: Int) -> Int? {
         var position = start
-        while position < scopes.count, budget > 0 {
+        let (before, affordable) = (budget, work.remaining / PatternCost.comparison)
+        defer { work.spend((before - budget) * PatternCost.comparison) }
+        while position < scopes.count, budget > 0, before - budget <= affordable {
             // The outermost contradiction determines how far to skip.
             var conflict: Int32 = 0
             var scope = scopes[position]

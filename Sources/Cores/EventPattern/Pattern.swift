@@ -1,3 +1,5 @@
+import SansIO
+
 /// An event pattern, expanded to branches (spec: patterns §2).
 ///
 /// The pattern matches an event if one of its branches matches. A branch matches if the event satisfies all of its
@@ -55,12 +57,31 @@ public struct Pattern: Hashable, Sendable {
     /// - Returns: the pattern.
     /// - Throws: ``PatternError`` with the text of the service.
     public static func parse(_ text: [UInt8], limits: Limits = Limits()) throws(PatternError) -> Pattern {
+        try parse(text, limits: limits, mode: .new, work: .unlimited)
+    }
+
+    /// Where the text of a pattern comes from.
+    package enum Mode {
+        case new
+        /// It was accepted before, so the limit on wildcards, which takes most of the work, is not checked again.
+        case stored
+    }
+
+    /// Parses within a budget. Running out is an error too.
+    package static func parse(_ text: String, mode: Mode, work: WorkBudget) throws(PatternError) -> Pattern {
+        try parse(Array(text.utf8), limits: Limits(), mode: mode, work: work)
+    }
+
+    private static func parse(_ text: [UInt8], limits: Limits, mode: Mode, work: WorkBudget) throws(PatternError)
+        -> Pattern
+    {
+        try work.require(PatternCost.textByte * text.count)
         guard String(validating: text, as: UTF8.self) != nil else {
             throw PatternError("The event pattern is not valid UTF-8")
         }
-        var parser = PatternParser(text, limits: limits)
+        var parser = PatternParser(text, limits: limits, work: work)
         let pattern = try parser.parse()
-        try WildcardComplexity.check(pattern, limit: limits.wildcardComplexity)
+        if mode == .new { try WildcardComplexity.check(pattern, limit: limits.wildcardComplexity, work: work) }
         return pattern
     }
 

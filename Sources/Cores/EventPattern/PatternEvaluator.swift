@@ -1,3 +1,5 @@
+import SansIO
+
 /// Decides whether an event matches a pattern, directly by the definition (spec: patterns §2.4).
 enum PatternEvaluator {
     private enum Verdict: UInt8 {
@@ -16,24 +18,23 @@ enum PatternEvaluator {
     ///   - numbers: for each path of the pattern, its number in the event.
     /// - Returns: whether the pattern matches.
     static func matches(_ pattern: Pattern, _ event: FlatEvent, numbers: [Int32]) -> Bool {
-        var work = MatchBudget.unlimited
-        return matches(pattern, event, numbers: numbers, work: &work)
+        matches(pattern, event, numbers: numbers, work: .unlimited)
     }
 
     /// The same within a budget. The result has no meaning if that is exhausted afterwards.
-    static func matches(_ pattern: Pattern, _ event: FlatEvent, numbers: [Int32], work: inout MatchBudget) -> Bool {
+    static func matches(_ pattern: Pattern, _ event: FlatEvent, numbers: [Int32], work: WorkBudget) -> Bool {
         var budget = -1
         guard pattern.branches.count > 1 else {
-            return matches(pattern, pattern.branches[0], event, numbers, &budget, &work) { index, work in
-                judge(pattern.conditions[index], event, numbers, &work)
+            return matches(pattern, pattern.branches[0], event, numbers, &budget, work) { index in
+                judge(pattern.conditions[index], event, numbers, work)
             }
         }
         // Branches share conditions.
         var verdicts = [Verdict](repeating: .unknown, count: pattern.conditions.count)
-        for branch in pattern.branches where work.spend(branch.conditions.count) {
-            let found = matches(pattern, branch, event, numbers, &budget, &work) { index, work in
+        for branch in pattern.branches where work.spend(PatternCost.comparison * branch.conditions.count) {
+            let found = matches(pattern, branch, event, numbers, &budget, work) { index in
                 if verdicts[index] == .unknown {
-                    verdicts[index] = judge(pattern.conditions[index], event, numbers, &work)
+                    verdicts[index] = judge(pattern.conditions[index], event, numbers, work)
                 }
                 return verdicts[index]
             }
@@ -48,12 +49,12 @@ enum PatternEvaluator {
         _ event: FlatEvent,
         _ numbers: [Int32],
         _ budget: inout Int,
-        _ work: inout MatchBudget,
-        _ verdict: (Int, inout MatchBudget) -> Verdict
+        _ work: WorkBudget,
+        _ verdict: (Int) -> Verdict
     ) -> Bool {
         var isOpen = false
         for index in branch.conditions {
-            switch verdict(Int(index), &work) {
+            switch verdict(Int(index)) {
             case .failed: return false
             case .open: isOpen = true
             case .satisfied, .unknown: continue
@@ -62,9 +63,8 @@ enum PatternEvaluator {
         guard isOpen else { return true }
         if budget < 0 { budget = BranchSearch.budget(for: event) }
         guard budget > 0, work.spend(onSearchOf: branch, in: pattern, event, numbers) else { return false }
-        var search = BranchSearch(pattern, branch, event, numbers: numbers, budget: budget)
+        var search = BranchSearch(pattern, branch, event, numbers: numbers, budget: budget, work: work)
         let found = search.run()
-        work.spend((budget - search.budget) * MatchBudget.lookup)
         budget = max(0, search.budget)
         return found
     }
@@ -75,7 +75,7 @@ enum PatternEvaluator {
         _ condition: Pattern.Condition,
         _ event: FlatEvent,
         _ numbers: [Int32],
-        _ work: inout MatchBudget
+        _ work: WorkBudget
     ) -> Verdict {
         guard work.spend(on: condition, event, numbers) else { return .failed }
         let text = event.storage.span

@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 
 /// Explains why a pattern matches an event or not: for each branch, the first field that is not satisfied.
 public struct PatternExplanation: Hashable, Sendable {
@@ -24,6 +25,9 @@ public struct PatternExplanation: Hashable, Sendable {
         public var furtherValues: Int
         /// Whether some value is acceptable, but not in the array element that satisfies the earlier fields.
         public var isInOtherElement: Bool
+
+        /// The size of its texts.
+        package var bytes: Int { [alternatives, values].joined().reduce(path.utf8.count) { $0 + $1.utf8.count + 4 } }
     }
 
     /// The maximum number of values for one failure.
@@ -57,25 +61,49 @@ extension Pattern {
         let numbers = numbers(in: event.filter)
         let matches = PatternEvaluator.matches(self, event, numbers: numbers)
         var explanation = PatternExplanation(matches: matches, branches: [])
-        var work = MatchBudget(eventBytes: event.storage.count, rules: 1)
-        for branch in branches.prefix(PatternExplanation.maximumBranches) {
-            guard work.spend(onSearchOf: branch, in: self, event, numbers) || explanation.branches.isEmpty else {
-                break
-            }
-            var search = BranchSearch(
-                self,
-                branch,
-                event,
-                numbers: numbers,
-                budget: BranchSearch.budget(for: event)
-            )
-            let matches = search.run()
-            work.spend((BranchSearch.budget(for: event) - search.budget) * MatchBudget.lookup)
-            let index = Int(branch.conditions[matches ? 0 : search.furthest])
-            let failure = matches ? nil : self.failure(of: conditions[index], event, numbers)
-            explanation.branches.append(PatternExplanation.BranchOutcome(failure: failure))
-        }
+        let limit = PatternCost.libraryLimit(eventBytes: event.storage.count, rules: 1)
+        let work = WorkBudget(limit: limit)
+        explanation.branches = outcomes(branches.count, event, numbers, work)
+        if explanation.branches.isEmpty { explanation.branches = outcomes(1, event, numbers, .unlimited) }
         return explanation
+    }
+
+    /// Explains as many of the first `count` branches as the budget allows; nil if it does not even decide whether the pattern matches.
+    package func explain(_ event: FlatEvent, branches count: Int, work: WorkBudget) -> PatternExplanation? {
+        let numbers = numbers(in: event.filter)
+        let matches = PatternEvaluator.matches(self, event, numbers: numbers, work: work)
+        guard !work.isExhausted else { return nil }
+        return PatternExplanation(matches: matches, branches: matches ? [] : outcomes(count, event, numbers, work))
+    }
+
+    /// The same for an event's JSON text.
+    package func explain(_ event: [UInt8], branches count: Int, work: WorkBudget) throws(JSONError)
+        -> PatternExplanation?
+    {
+        guard !work.isExhausted else { return nil }
+        return explain(try PatternSet([self]).flatten(event, work: work), branches: count, work: work)
+    }
+
+    private func outcomes(_ count: Int, _ event: FlatEvent, _ numbers: [Int32], _ work: WorkBudget)
+        -> [PatternExplanation.BranchOutcome]
+    {
+        var outcomes: [PatternExplanation.BranchOutcome] = []
+        // Branches share conditions, and therefore the texts of their failures.
+        var failures: [Int: PatternExplanation.Failure] = [:]
+        for branch in branches.prefix(min(count, PatternExplanation.maximumBranches)) {
+            guard work.spend(onSearchOf: branch, in: self, event, numbers) else { break }
+            let budget = BranchSearch.budget(for: event)
+            var search = BranchSearch(self, branch, event, numbers: numbers, budget: budget, work: work)
+            let index = search.run() ? nil : Int(branch.conditions[search.furthest])
+            if let index, failures[index] == nil, work.spend(on: conditions[index], event, numbers) {
+                let failure = failure(of: conditions[index], event, numbers)
+                work.spend(PatternCost.textByte * failure.bytes)
+                failures[index] = failure
+            }
+            guard !work.isExhausted else { break }
+            outcomes.append(PatternExplanation.BranchOutcome(failure: index.flatMap { failures[$0] }))
+        }
+        return outcomes
     }
 
     /// Explains the outcome for an event.

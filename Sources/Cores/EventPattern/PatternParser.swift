@@ -1,3 +1,5 @@
+import SansIO
+
 /// Parses the objects of a pattern, and expands `$or` (spec: patterns §2.16). Uses its own stack, not recursion.
 ///
 /// While it reads, its memory is linear in the text. Branches and paths are written out only when the text is known to be valid.
@@ -20,12 +22,14 @@ struct PatternParser {
 
     private var tokens: PatternTokenizer
     private let limits: Pattern.Limits
+    private let work: WorkBudget
     private var frames: [Frame] = []
     private(set) var paths: PatternPaths = PatternPaths()
     private var conditions: [(path: Int32, alternatives: [ValueMatcher])] = []
     private(set) var graph: BranchGraph = BranchGraph()
 
-    init(_ text: [UInt8], limits: Pattern.Limits) {
+    init(_ text: [UInt8], limits: Pattern.Limits, work: WorkBudget) {
+        self.work = work
         tokens = PatternTokenizer(text)
         self.limits = limits
     }
@@ -108,9 +112,10 @@ struct PatternParser {
 
     /// Numbers the paths in their order, and drops conditions that were replaced.
     private mutating func finish() throws(PatternError) -> Pattern {
-        let branches = try graph.expand(paths: paths.count, maximumFields: limits.fieldsPerBranch)
-        let fields = Set(conditions.map(\.path)).sorted().map { path in
+        let branches = try graph.expand(paths: paths.count, maximumFields: limits.fieldsPerBranch, work: work)
+        let fields = try Set(conditions.map(\.path)).sorted().map { path throws(PatternError) in
             let text = paths.text(of: path)
+            try work.require(PatternCost.lookup * text.count)
             return (path: path, text: text, units: WTF8.utf16(text))
         }.sorted { $0.units.lexicographicallyPrecedes($1.units) }
         var rank = [Int](repeating: 0, count: paths.count)

@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 
 /// Patterns that are matched together. An event is flattened once for all of them.
 public struct PatternSet: Sendable {
@@ -28,14 +29,14 @@ public struct PatternSet: Sendable {
 
     /// Whether a pattern, given by its index, matches an event that ``flatten(_:)`` of this set returned.
     public func matches(_ index: Int, _ event: FlatEvent) -> Bool {
-        var work = MatchBudget.unlimited
-        return matches(index, event, work: &work)
+        matches(index, event, work: .unlimited) == true
     }
 
-    /// The same within a budget. The result has no meaning if that is exhausted afterwards.
-    func matches(_ index: Int, _ event: FlatEvent, work: inout MatchBudget) -> Bool {
+    /// The same within a budget; nil if that runs out.
+    package func matches(_ index: Int, _ event: FlatEvent, work: WorkBudget) -> Bool? {
         precondition(event.heads.count == filter.paths.count, "the event was flattened for another set")
-        return PatternEvaluator.matches(patterns[index], event, numbers: numbers[index], work: &work)
+        let matches = PatternEvaluator.matches(patterns[index], event, numbers: numbers[index], work: work)
+        return work.isExhausted ? nil : matches
     }
 
     /// The indexes of the patterns that match an event, in ascending order.

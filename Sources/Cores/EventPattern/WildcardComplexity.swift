@@ -1,3 +1,5 @@
+import SansIO
+
 /// The service's limit on wildcards (spec: patterns §2.15): how many states of the automaton of one field's operands can be
 /// active at once.
 enum WildcardComplexity {
@@ -11,11 +13,12 @@ enum WildcardComplexity {
     /// `$or` can put the same long operands into hundreds of fields, so the fields share a budget. One that the budget leaves
     /// undecided passes, because stored patterns must load. Matching has its own limit of steps.
     @discardableResult
-    static func check(_ pattern: Pattern, limit: Int) throws(PatternError) -> Int {
+    static func check(_ pattern: Pattern, limit: Int, work: WorkBudget) throws(PatternError) -> Int {
         var examined = 0
         for field in fields(of: pattern) {
             let allowed = examined < maximumSets ? maximumSets : minimumSets
-            let (most, sets) = automaton(field, of: pattern).mostActive(limit: limit, maximumSets: allowed)
+            let (most, sets) = automaton(field, of: pattern).mostActive(limit: limit, maximumSets: allowed, work: work)
+            try work.require(0)
             guard most <= limit, sets <= maximumSets || limit == .max else {
                 throw PatternError(
                     "Rule is too complex - try using fewer wildcard characters or fewer repeating character sequences after "
@@ -29,8 +32,9 @@ enum WildcardComplexity {
 
     /// The complexity of the most complex field.
     static func complexity(of pattern: Pattern) -> Int {
-        fields(of: pattern).map { automaton($0, of: pattern).mostActive(limit: .max, maximumSets: maximumSets).most }
-            .max() ?? 0
+        fields(of: pattern).map {
+            automaton($0, of: pattern).mostActive(limit: .max, maximumSets: maximumSets, work: .unlimited).most
+        }.max() ?? 0
     }
 
     /// For each path and place in the order of evaluation, the conditions with wildcards of all branches. Equal lists occur once.
@@ -158,12 +162,13 @@ private struct WildcardAutomaton {
         return tokens
     }
 
-    /// The largest number of states that are active at once after any first byte. Stops above either limit.
-    func mostActive(limit: Int, maximumSets: Int) -> (most: Int, sets: Int) {
+    /// The largest number of states that are active at once after any first byte. Stops above any limit.
+    func mostActive(limit: Int, maximumSets: Int, work: WorkBudget) -> (most: Int, sets: Int) {
+        guard work.spend(2 * PatternCost.allocation * states.count) else { return (0, 0) }
         var most = 0
         var known: Set<[Int]> = []
         var open = successors(of: starts)
-        while let set = open.popLast() {
+        while let set = open.popLast(), work.spend(PatternCost.allocation * (4 + set.count)) {
             guard known.insert(set).inserted else { continue }
             most = max(most, set.count)
             guard most <= limit, known.count <= maximumSets else { break }

@@ -10,6 +10,9 @@ struct BoundedOutput {
         self.limit = limit
     }
 
+    /// The steps for writing the output and for checking its syntax. The limit bounds them, so they are taken afterwards.
+    var steps: Int { 4 * (bytes.count + droppedSpaces) }
+
     mutating func reserve(_ count: Int) {
         bytes.reserveCapacity(min(count, limit))
     }

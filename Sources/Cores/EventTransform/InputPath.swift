@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 
 /// A path into an event: `InputPath`, a value of `InputPathsMap`, `PartitionKeyPath` (spec: patterns §4.3).
 ///
@@ -101,7 +102,8 @@ public struct InputPath: Hashable, Sendable, CustomStringConvertible {
     /// - Returns: the JSON text; nil when `event` is not JSON.
     public func evaluate(_ event: [UInt8]) -> [UInt8]? {
         var collector = PathCollector(tree: tree, maximumResults: .max)
-        guard collector.collect(event) else { return nil }
+        // One path is linear in the event.
+        guard collector.collect(event, work: .unlimited) else { return nil }
         var output = BoundedOutput(limit: .max)
         output.append(collector.selection(slot: tree.slots[0], of: event), of: event)
         return output.bytes

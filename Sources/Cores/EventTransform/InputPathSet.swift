@@ -1,3 +1,5 @@
+import SansIO
+
 /// Several paths that are evaluated in one pass over an event.
 public struct InputPathSet: Sendable {
     private let tree: PathTree
@@ -10,11 +12,12 @@ public struct InputPathSet: Sendable {
     /// - Parameters:
     ///   - event: the JSON text of the event.
     ///   - maximumBytes: the limit for all results together.
-    /// - Returns: the results in the order of the paths; nil if they exceed the limit.
-    public func evaluate(_ event: [UInt8], maximumBytes: Int) -> [[UInt8]]? {
+    ///   - work: the budget of the step.
+    /// - Returns: the results in the order of the paths; nil if they exceed the limit, or if the budget runs out.
+    public func evaluate(_ event: [UInt8], maximumBytes: Int, work: WorkBudget) -> [[UInt8]]? {
         var collector = PathCollector(tree: tree, maximumResults: maximumBytes)
-        let isJSON = collector.collect(event)
-        guard !collector.overflowed else { return nil }
+        let isJSON = collector.collect(event, work: work)
+        guard !collector.overflowed, !work.isExhausted else { return nil }
         var output = BoundedOutput(limit: maximumBytes)
         var results: [[UInt8]] = []
         for slot in tree.slots {

@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 
 /// The result of a path.
 enum Selection {
@@ -31,6 +32,11 @@ struct PathCollector {
     private var results = 0
     /// The nodes for the value that is being visited: a stack that all levels share.
     private var active: [Int] = []
+    /// The steps so far, and the most that the budget has left.
+    private var steps: Int = 0
+    private var affordable: Int = 0
+    /// The steps for one member or element and one node that may lead to it.
+    private static let nodeSteps: Int = 24
     /// Whether results of `[*]` were left out because there were more than `maximumResults`.
     private(set) var overflowed = false
 
@@ -41,8 +47,14 @@ struct PathCollector {
         lists = tree.takesList.contains(true) ? Array(repeating: [], count: tree.takesList.count) : []
     }
 
-    /// Returns false if the text is not one JSON value.
-    mutating func collect(_ event: [UInt8]) -> Bool {
+    /// Returns false if the text is not one JSON value, or if the budget runs out.
+    mutating func collect(_ event: [UInt8], work: WorkBudget) -> Bool {
+        (steps, affordable) = (2 * event.count, work.remaining)
+        let isJSON = collect(event)
+        return work.spend(steps) && isJSON
+    }
+
+    private mutating func collect(_ event: [UInt8]) -> Bool {
         active.append(0)
         let start = EventScanner.skipWhiteSpace(event, 0)
         guard let end = visit(event, start, 0..<1) else { return false }
@@ -95,6 +107,7 @@ struct PathCollector {
 
     /// Removes the results of an earlier member with the same name in the object that starts at `start`.
     private mutating func forget(_ node: Int, since start: Int) {
+        steps += 4 * tree.nodes[node].slotsBelow.count
         for slot in tree.nodes[node].slotsBelow {
             guard tree.takesList[slot] else {
                 found[slot] = 0..<0
@@ -113,6 +126,8 @@ struct PathCollector {
         if event[position] == UInt8(ascii: "}") { return position + 1 }
         while true {
             guard let key = EventScanner.string(event, position) else { return nil }
+            steps += nodes.count * (Self.nodeSteps + key.end - key.start)
+            guard steps <= affordable else { return nil }
             position = EventScanner.skipWhiteSpace(event, key.end)
             guard position < event.count, event[position] == UInt8(ascii: ":") else { return nil }
             position = EventScanner.skipWhiteSpace(event, position + 1)
@@ -150,6 +165,8 @@ struct PathCollector {
         if event[position] == UInt8(ascii: "]") { return position + 1 }
         var index = 0
         while true {
+            steps += nodes.count * Self.nodeSteps
+            guard steps <= affordable else { return nil }
             let mark = active.count
             for place in nodes {
                 if let child = tree.child(of: active[place], at: index) { active.append(child) }

@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 
 /// The `InputTemplate` of a pipe: a text with paths and variables in angle brackets (spec: pipes §5).
 ///
@@ -94,11 +95,14 @@ package struct PipeTemplate: Sendable {
     ///   - document: the same with its body parsed, in which the paths select.
     ///   - time: the ingestion time.
     ///   - maximumBytes: the limit for the result.
-    /// - Returns: the result; nil if it exceeds the limit.
-    package func render(_ input: [UInt8], document: [UInt8], time: CivilTime, maximumBytes: Int) -> [UInt8]? {
+    ///   - work: the budget of the step.
+    /// - Returns: the result; nil if it exceeds the limit, or if the budget runs out.
+    package func render(_ input: [UInt8], document: [UInt8], time: CivilTime, maximumBytes: Int, work: WorkBudget)
+        -> [UInt8]?
+    {
         var collector = PathCollector(tree: tree, maximumResults: maximumBytes)
-        let isReadable = collector.collect(document)
-        guard !collector.overflowed else { return nil }
+        let isReadable = collector.collect(document, work: work)
+        guard !collector.overflowed, !work.isExhausted else { return nil }
         var output = BoundedOutput(limit: maximumBytes)
         for (content, isQuoted) in parts {
             let place: Place = !isJSON ? .text : isQuoted ? .jsonString : .jsonValue
@@ -115,7 +119,7 @@ package struct PipeTemplate: Sendable {
             }
             guard !output.exceeded else { return nil }
         }
-        return output.bytes
+        return work.spend(output.steps) ? output.bytes : nil
     }
 
     private static func write(_ text: [UInt8], in place: Place, to output: inout BoundedOutput) {

@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 
 /// How an event becomes the payload of a target (spec: patterns §4.1).
 public enum TargetInput: Sendable, Equatable {
@@ -76,11 +77,13 @@ public enum TargetInput: Sendable, Equatable {
     ///   - event: the envelope as JSON text; one that is not JSON gives ``TransformOutcome/invalid(text:)``.
     ///   - context: the values of the reserved placeholders.
     ///   - maximumBytes: bytes that a filled template may have. The other forms cannot grow an event.
+    ///   - work: the budget of the call or step.
     /// - Returns: what to send, or why there is nothing to send.
     public func render(
         event: [UInt8],
         context: TransformContext,
-        maximumBytes: Int = Quotas.maximumEventBytes
+        maximumBytes: Int = Quotas.maximumEventBytes,
+        work: WorkBudget
     ) -> TransformOutcome {
         switch self {
         case .event:
@@ -88,6 +91,7 @@ public enum TargetInput: Sendable, Equatable {
         case .constant(let text):
             return text.isEmpty ? .nothing : .payload(text)
         case .path(let path):
+            guard work.spend(4 * event.count) else { return .tooCostly }
             guard let payload = path.evaluate(event) else { return .invalid(text: event) }
             return .payload(payload)
         case .transformer(let transformer):
@@ -96,10 +100,11 @@ public enum TargetInput: Sendable, Equatable {
                     transformer,
                     event: event,
                     context: context,
-                    maximumBytes: maximumBytes
+                    maximumBytes: maximumBytes,
+                    work: work
                 )
-            else { return .invalid(text: event) }
-            return renderer.render()
+            else { return work.isExhausted ? .tooCostly : .invalid(text: event) }
+            return renderer.render(work: work)
         }
     }
 }

@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 
 /// Fills a template with values from the event (spec: patterns §4.5).
 struct TemplateRenderer {
@@ -10,25 +11,32 @@ struct TemplateRenderer {
     /// Whether a written value may have made the surrounding JSON invalid.
     private var needsCheck: Bool
 
-    /// Nil when `event` is not JSON.
-    init?(_ transformer: InputTransformer, event: [UInt8], context: TransformContext, maximumBytes: Int) {
+    /// Nil when `event` is not JSON, or the budget runs out.
+    init?(
+        _ transformer: InputTransformer,
+        event: [UInt8],
+        context: TransformContext,
+        maximumBytes: Int,
+        work: WorkBudget
+    ) {
         self.transformer = transformer
         self.event = event
         self.context = context
         // Each result of `[*]` adds at least one byte to the output, so more results than bytes exceed the limit anyway.
         var collector = PathCollector(tree: transformer.tree, maximumResults: maximumBytes)
-        guard collector.collect(event) else { return nil }
+        guard collector.collect(event, work: work) else { return nil }
         self.collector = collector
         output = BoundedOutput(limit: maximumBytes)
         output.reserve(transformer.text.bytes.count + 128)
         needsCheck = transformer.text.kind != .object
     }
 
-    mutating func render() -> TransformOutcome {
+    mutating func render(work: WorkBudget) -> TransformOutcome {
         for part in transformer.parts {
             if output.exceeded { break }
             write(part)
         }
+        guard work.spend(output.steps) else { return .tooCostly }
         if output.exceeded || collector.overflowed { return .invalid(text: output.wholeCharacters) }
         let bytes = output.bytes
         if bytes.isEmpty { return .nothing }

@@ -26,4 +26,6 @@ public enum TransformOutcome: Sendable, Equatable {
     case invalid(text: [UInt8])
     /// The text is empty. The event is neither delivered nor dead-lettered (spec: patterns §4.2, §4.5).
     case nothing
+    /// The budget has run out. The delivery fails without a retry.
+    case tooCostly
 }

@@ -2,9 +2,11 @@
 ///
 /// A step is about the comparison of one byte. Steps are counted and never measured, so the same input always has the same result.
 /// Everything that a call does draws on its one budget, on one thread at a time.
-package final class WorkBudget {
+public final class WorkBudget {
     /// The steps of a call or of a background step.
     package static let standardLimit: Int = 50_000_000
+    /// See ``isRunningLow``.
+    package static let lowMark: Int = standardLimit / 4
 
     package let limit: Int
     package private(set) var spent: Int = 0
@@ -21,6 +23,8 @@ package final class WorkBudget {
     /// The steps that are left; negative once the budget is exhausted.
     package var remaining: Int { limit - spent }
     package var isExhausted: Bool { spent > limit }
+    /// Whether work that can end between two items, such as a page or a batch, should begin no further one.
+    package var isRunningLow: Bool { spent > Self.lowMark }
 
     /// Takes steps, and returns whether there were enough. If not, the work must not be done, and the budget stays exhausted.
     @discardableResult package func spend(_ steps: Int) -> Bool {
@@ -31,8 +35,13 @@ package final class WorkBudget {
         return !isExhausted
     }
 
-    /// The sentence for whoever is refused, about an activity such as "Matching the event".
-    package func excess(_ activity: String) -> String { "\(activity) exceeds the work limit of \(limit) steps." }
+    /// A new budget of the same account, for work that goes on after this call or step.
+    package func successor() -> WorkBudget { WorkBudget(meter: meter) }
+
+    /// The reason for a refusal, about an activity such as "Matching the event".
+    package static func excess(_ activity: String) -> String {
+        "\(activity) exceeds the limit of comparisons (\(standardLimit) steps)"
+    }
 }
 
 /// Adds up the budgets of one account.

@@ -3,6 +3,7 @@ import Authorization
 import EventModel
 import PeerProtocol
 import RuleCatalog
+import SansIO
 import StorePorts
 
 /// The path of events to a bus: their sender, the bus that they leave and the bus that they come to.
@@ -53,6 +54,9 @@ package final class IntakePath {
     package var allowed: EventKind?
     /// The destination as policies see it, once they were asked.
     package var resource: PolicyResource?
+    /// The budget of the call that brings the events, which they share. Without one, each event is a step of its own.
+    package var callWork: WorkBudget?
+    private var eventWork: WorkBudget?
     private var head: (hops: [String], bytes: [UInt8])?
 
     package init(
@@ -70,6 +74,17 @@ package final class IntakePath {
         self.deliverer = deliverer
         self.bus = bus ?? destination.arn
     }
+
+    /// The budget for deciding about the current event and for matching it.
+    package var work: WorkBudget {
+        if let work = callWork ?? eventWork { return work }
+        let work = usage?.work.budget() ?? WorkBudget()
+        eventWork = work
+        return work
+    }
+
+    /// Ends the step of an event that no call brings, and returns what it has spent.
+    package func endStep() -> Int { eventWork.take()?.spent ?? 0 }
 
     /// Counts an event with so many targets for the account, until ``endArrival()``. Returns why the account may not store it.
     ///

@@ -1,10 +1,11 @@
 import EventModel
+import SansIO
 
 extension IntakeRefusal {
     /// The reason for ``tooComplex``.
     package static let complexityReason: String =
-        "Matching the event against the rules of the bus exceeds the limit of comparisons. Use shorter arrays, or fewer "
-        + "ranges, wildcards and $or in the patterns."
+        WorkBudget.excess("Matching the event against the rules of the bus")
+        + ". Use shorter arrays, or fewer ranges, wildcards and $or in the patterns."
 
     /// Why the matcher has no result for an event: it fails on a JSON object only when it runs out of steps.
     package init(unmatchable event: ArrivingEvent) {

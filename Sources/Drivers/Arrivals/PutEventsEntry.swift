@@ -95,6 +95,8 @@ public struct EventPutter {
     public var session = ""
     /// The caller as policies see it, if ``arn`` and ``session`` do not say everything.
     package var subject: AccessRequest.Subject?
+    /// The budget of the call.
+    package var work: WorkBudget?
     /// The region of the call.
     public let region: String
     /// The time of the call.

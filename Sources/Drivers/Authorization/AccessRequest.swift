@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 
 /// A question to the policy engine: may this principal do this action on that resource?
 public struct AccessRequest: Sendable {
@@ -78,13 +79,6 @@ public struct AccessRequest: Sendable {
         resourceKeys = resource.attributes
     }
 
-    /// The condition values that a client or a tenant chooses, to estimate the cost of a decision.
-    package var chosenValues: [String] {
-        var values = (keys + resourceKeys).flatMap(\.values) + resourceTags.map(\.value)
-        if case .client(let connection) = origin { values += [connection.userAgent, connection.referer] }
-        return values
-    }
-
     /// The resource on whose behalf the subject acts. A service that serves a client, as for a webhook, has one too.
     var source: (arn: String, account: AccountID)? {
         if case .service(_, let arn, let account) = subject { return (arn, account) }
@@ -106,8 +100,8 @@ public enum AccessVerdict: Sendable, Equatable {
 
 /// Decides access for the router and the queues.
 public protocol AccessDecider: AnyObject {
-    /// Decides a request.
-    func decide(_ request: AccessRequest) -> AccessVerdict
+    /// Decides a request. It is denied if the budget runs out.
+    func decide(_ request: AccessRequest, work: WorkBudget) -> AccessVerdict
 
     /// Whether a service may assume a role for a resource, e.g. `events.amazonaws.com` for a rule (spec: control §10.1).
     ///
@@ -116,28 +110,30 @@ public protocol AccessDecider: AnyObject {
     ///   - account: the account that owns the resource; roles of other accounts are refused.
     ///   - service: the service's principal.
     ///   - sourceARN: the ARN of the resource.
+    ///   - work: the budget of the call or step.
     /// - Returns: the answer; a refusal has AWS's text for roles that cannot be assumed (spec: control §4.2).
-    func assume(role: String, of account: AccountID, by service: String, for sourceARN: String) -> AccessVerdict
+    func assume(role: String, of account: AccountID, by service: String, for sourceARN: String, work: WorkBudget)
+        -> AccessVerdict
 
-    /// Decides like ``decide(_:)`` and explains why, in lines for a person.
-    func explain(_ request: AccessRequest) -> AccessExplanation
+    /// Decides like ``decide(_:work:)`` and explains why, in lines for a person.
+    func explain(_ request: AccessRequest, work: WorkBudget) -> AccessExplanation
 
     /// The organization of an account, as this cell's configuration states it; nil for none.
     func organization(of account: AccountID) -> OrganizationPlace?
 
     /// What is wrong with a text as the policy of a resource; nil when it is valid.
-    func fault(inPolicy text: String) -> String?
+    func fault(inPolicy text: String, work: WorkBudget) -> String?
 
     /// What is doubtful about a valid policy, one line each.
     func warnings(aboutPolicy text: String) -> [String]
 
-    /// The bytes of the policies that apply to a request, if the decision may depend on a condition key; otherwise nil.
-    func policyBytes(ifUsing key: String, for request: AccessRequest) -> Int?
+    /// Whether the decision of a request may depend on one of these condition keys. True if the policies cannot be asked.
+    func dependsOn(_ keys: [String], for request: AccessRequest, work: WorkBudget) -> Bool
 }
 
 extension AccessDecider {
     /// Every key may matter.
-    public func policyBytes(ifUsing key: String, for request: AccessRequest) -> Int? { request.policy?.utf8.count ?? 0 }
+    public func dependsOn(_ keys: [String], for request: AccessRequest, work: WorkBudget) -> Bool { true }
 
     /// No organization.
     public func organization(of account: AccountID) -> OrganizationPlace? { nil }

@@ -84,7 +84,8 @@ extension PolicyDecider {
     }
 
     /// What is wrong with a text as a session policy; nil if it is valid.
-    package func fault(inSessionPolicy text: String) -> String? {
+    package func fault(inSessionPolicy text: String, work: WorkBudget) -> String? {
+        if let excess = PolicyDocument.excess(compiling: text, work: work) { return excess }
         do throws(PolicyError) {
             _ = try PolicyDocument(parsing: text, attachment: .identity)
             return nil
@@ -107,8 +108,8 @@ extension PolicyDecider {
     }
 
     /// Decides as if the caller's own policies and boundary allowed everything. Never authorize an action with it.
-    package func decideResourcePolicy(_ request: AccessRequest) -> AccessVerdict {
-        switch question(request) {
+    package func decideResourcePolicy(_ request: AccessRequest, work: WorkBudget) -> AccessVerdict {
+        switch question(request, work: work) {
         case .refused(let text): return .denied(text)
         case .ask(let question, var policies):
             policies.identity = .allowAll
@@ -119,19 +120,22 @@ extension PolicyDecider {
     }
 
     /// Decides only by the caller's own policies, for a role of another cell.
-    package func decideOwnPolicies(of subject: AccessRequest.Subject, _ asked: TrustRequest) -> AccessVerdict {
-        decide(asked.request(by: subject, on: resource(asked.role, of: subject.account, for: subject)))
+    package func decideOwnPolicies(of subject: AccessRequest.Subject, _ asked: TrustRequest, work: WorkBudget)
+        -> AccessVerdict
+    {
+        decide(asked.request(by: subject, on: resource(asked.role, of: subject.account, for: subject)), work: work)
     }
 
     /// Decides an action of STS by the role's trust policy and the caller's policies. A refusal does not reveal whether the role
     /// exists.
-    package func decideTrust(_ caller: TrustCaller, _ asked: TrustRequest) -> AccessVerdict {
+    package func decideTrust(_ caller: TrustCaller, _ asked: TrustRequest, work: WorkBudget) -> AccessVerdict {
         let (action, role) = (asked.action, asked.role)
-        if case .ask(let question, let policies) = trustQuestion(caller, asked),
+        if case .ask(let question, let policies) = trustQuestion(caller, asked, work),
             PolicyEvaluator.decide(question, under: policies).isAllowed
         {
             return .allowed
         }
+        if work.isExhausted { return .denied(WorkBudget.excess("Checking the policies for \(action)") + ".") }
         switch caller {
         case .federated: return .denied("Not authorized to perform \(action)")
         case .local(let subject), .remote(let subject, _):
@@ -141,8 +145,8 @@ extension PolicyDecider {
     }
 
     /// Explains the same decision to an operator.
-    package func explainTrust(_ caller: TrustCaller, _ asked: TrustRequest) -> AccessExplanation {
-        switch trustQuestion(caller, asked) {
+    package func explainTrust(_ caller: TrustCaller, _ asked: TrustRequest, work: WorkBudget) -> AccessExplanation {
+        switch trustQuestion(caller, asked, work) {
         case .refused(let text): AccessExplanation(verdict: .denied(text), lines: ["refused: \(text)"])
         case .ask(let question, let policies):
             AccessExplanation(PolicyEvaluator.explain(question, under: policies), of: question)
@@ -164,7 +168,7 @@ extension PolicyDecider {
         )
     }
 
-    private func trustQuestion(_ caller: TrustCaller, _ trusted: TrustRequest) -> Question {
+    private func trustQuestion(_ caller: TrustCaller, _ trusted: TrustRequest, _ work: WorkBudget) -> Question {
         let arn = trusted.role
         guard let role = identities.role(arn) else { return .refused("There is no role \(arn).") }
         guard let trust = trustPolicy(of: role, for: caller) else {
@@ -182,13 +186,13 @@ extension PolicyDecider {
             policies = trustAlone
         case .local(let subject), .remote(let subject, _):
             let resource = self.resource(arn, of: role.account, for: subject).tagged(as: role)
-            let own = self.question(trusted.request(by: subject, on: resource))
+            let own = self.question(trusted.request(by: subject, on: resource), work: work)
             guard case .ask(let asked, let applicable) = own else { return own }
             (question, policies) = (asked, applicable)
             policies.resource = trust
         }
-        guard !trustAlone.exceedWorkLimit(for: question) else {
-            return .refused("The request exceeds the limit of comparisons.")
+        guard trustAlone.spend(on: question, passes: 2, from: work) else {
+            return .refused(WorkBudget.excess("Checking the trust policy") + ".")
         }
         return .ask(question, PolicyEvaluator.decide(question, under: trustAlone).isAllowed ? policies : trustAlone)
     }

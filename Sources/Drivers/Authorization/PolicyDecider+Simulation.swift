@@ -1,4 +1,5 @@
 import AccessPolicy
+import SansIO
 
 /// What a simulation assumes in addition to, or instead of, a principal's policies.
 package struct SimulatedPolicies {
@@ -29,14 +30,20 @@ extension PolicyDecider {
     ///   - request: the request.
     ///   - assumed: the assumed policies.
     ///   - standIn: a principal without policies, which takes the place of the request's subject.
-    /// - Returns: the decision.
-    package func simulate(_ request: AccessRequest, with assumed: SimulatedPolicies, as standIn: Principal?)
+    ///   - work: the budget of the call.
+    /// - Returns: the decision, which has no meaning if the budget has run out.
+    package func simulate(
+        _ request: AccessRequest,
+        with assumed: SimulatedPolicies,
+        as standIn: Principal?,
+        work: WorkBudget
+    )
         -> SimulatedDecision
     {
         var result = SimulatedDecision()
         var request = request
         request.assumedKeys = request.keys
-        guard case .ask(var question, var policies) = question(request) else { return result }
+        guard case .ask(var question, var policies) = question(request, passes: 0, work: work) else { return result }
         if let standIn { question.principal = standIn }
         var all: [(name: String, policy: CompiledPolicy)] = []
         if case .policies(let own) = policies.identity {
@@ -47,7 +54,7 @@ extension PolicyDecider {
         policies.identity = .policies(all.map(\.policy))
         policies.permissionsBoundary = assumed.boundary ?? policies.permissionsBoundary
         policies.resource = assumed.resource
-        guard !policies.exceedWorkLimit(for: question) else { return result }
+        guard policies.spend(on: question, passes: Self.explanationPasses + 1, from: work) else { return result }
         let explanation = PolicyEvaluator.explain(question, under: policies)
         result.decision = explanation.decision
         result.policyName = explanation.deciding.map { statement in

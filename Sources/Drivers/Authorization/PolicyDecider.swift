@@ -43,6 +43,9 @@ public final class PolicyDecider: AccessDecider {
     /// Bytes of policy texts whose compiled form is kept, twice. 10,000 buses with ordinary policies need 3 MB.
     private static let cachedPolicyBytes = 8 << 20
 
+    /// An explanation decides the request, and then describes what each statement lacks.
+    static let explanationPasses: Int = 3
+
     /// The longest policy that is checked for likely mistakes, which takes more than linear time.
     private static let maximumAdvisedBytes: Int = 20 << 10
 
@@ -56,7 +59,7 @@ public final class PolicyDecider: AccessDecider {
     package func invalidate(_ account: AccountID) { identities.invalidate(account) }
 
     /// Decides a request.
-    public func decide(_ request: AccessRequest) -> AccessVerdict {
+    public func decide(_ request: AccessRequest, work: WorkBudget) -> AccessVerdict {
         // Without a policy nothing can refuse the owner's root (spec: control §8.8). This is the case for every local event.
         if request.policy == nil, case .principal(let arn, let account) = request.subject,
             account == request.resourceAccount,
@@ -64,7 +67,7 @@ public final class PolicyDecider: AccessDecider {
         {
             return .allowed
         }
-        switch question(request) {
+        switch question(request, work: work) {
         case .refused(let text): return .denied(text)
         case .ask(let question, let policies):
             let decision = PolicyEvaluator.decide(question, under: policies)
@@ -78,8 +81,8 @@ public final class PolicyDecider: AccessDecider {
     }
 
     /// Decides a request and explains why.
-    public func explain(_ request: AccessRequest) -> AccessExplanation {
-        switch question(request) {
+    public func explain(_ request: AccessRequest, work: WorkBudget) -> AccessExplanation {
+        switch question(request, passes: Self.explanationPasses, work: work) {
         case .refused(let text):
             return AccessExplanation(verdict: .denied(text), lines: ["refused: \(text)"])
         case .ask(let question, let policies):
@@ -125,7 +128,9 @@ public final class PolicyDecider: AccessDecider {
         return arn.utf8.count == 30 || ARN(arn)?.resource == "root"
     }
 
-    func question(_ request: AccessRequest) -> Question {
+    /// Takes the steps for as many passes through the policies as the caller makes.
+    func question(_ request: AccessRequest, passes: Int = 1, work: WorkBudget) -> Question {
+        guard !work.isExhausted else { return .refused(Self.excess(request)) }
         guard let identity = identities.identity(request.subject) else {
             return .refused("The caller's identity \(request.subject.name) is not one that policies know.")
         }
@@ -157,13 +162,11 @@ public final class PolicyDecider: AccessDecider {
         case .unreadable?:
             return .refused(Self.refusal(question, missing: .resource) + " (the policy cannot be read)")
         }
-        guard !policies.exceedWorkLimit(for: question) else {
-            return .refused(
-                "User: \(request.subject.name) is not authorized to perform: \(request.action) because comparing the "
-                    + "values of the request with the policies exceeds the limit of comparisons"
-            )
-        }
-        if request.policy != nil, !isAbove, request.action.hasBytePrefix("kms:") {
+        let asksKeyPolicy = request.policy != nil && !isAbove && request.action.hasBytePrefix("kms:")
+        // The remark on unknown keys takes two further decisions.
+        let passes = passes + (asksKeyPolicy ? 1 : 0) + (question.unknownKeys.isEmpty ? 0 : 2)
+        guard policies.spend(on: question, passes: passes, from: work) else { return .refused(Self.excess(request)) }
+        if asksKeyPolicy {
             // Identity policies and the root count only where the key policy allows them (spec: kms §3).
             var alone = ApplicablePolicies(
                 resource: policies.resource,
@@ -174,6 +177,11 @@ public final class PolicyDecider: AccessDecider {
             if !PolicyEvaluator.decide(question, under: alone).isAllowed { policies.demandsResourceGrant = true }
         }
         return .ask(question, policies)
+    }
+
+    private static func excess(_ request: AccessRequest) -> String {
+        "User: \(request.subject.name) is not authorized to perform: \(request.action) because "
+            + WorkBudget.excess("comparing the values of the request with the policies")
     }
 
     /// A placeholder role has the rights of its account. So it cannot manage identities, and those that tenants make cannot
@@ -192,10 +200,10 @@ public final class PolicyDecider: AccessDecider {
         return "the role is a placeholder. Create the role and give it a policy first."
     }
 
-    /// The bytes of the policies that apply to a request, if one of them uses a condition key; otherwise nil.
-    public func policyBytes(ifUsing key: String, for request: AccessRequest) -> Int? {
-        guard case .ask(_, let policies) = question(request) else { return 0 }
-        return policies.size(ifUsing: ConditionKey(key))
+    /// Whether one of the policies that apply to a request uses one of these condition keys, or the request is refused without them.
+    public func dependsOn(_ keys: [String], for request: AccessRequest, work: WorkBudget) -> Bool {
+        guard case .ask(_, let policies) = question(request, work: work) else { return true }
+        return keys.contains { policies.uses(conditionKey($0)) }
     }
 
     /// What the root of an account may do to the account's queues whatever their policies deny, so that no policy locks a queue
@@ -269,7 +277,8 @@ extension PolicyDecider {
         role text: String,
         of account: AccountID,
         by service: String,
-        for sourceARN: String
+        for sourceARN: String,
+        work: WorkBudget
     ) -> AccessVerdict {
         func refusal(_ reason: String) -> AccessVerdict {
             .denied("Provided role '\(text)' cannot be assumed by principal '\(service)'. \(reason)")
@@ -291,6 +300,9 @@ extension PolicyDecider {
         )
         let question = authorizationRequest(request, by: .service(service))
         let policies = ApplicablePolicies(resource: trust, resourceAccount: account, identity: .none)
+        guard policies.spend(on: question, from: work) else {
+            return refusal(WorkBudget.excess("Checking its trust policy") + ".")
+        }
         if PolicyEvaluator.decide(question, under: policies).isAllowed { return .allowed }
         return refusal("Its trust policy does not let it for \(sourceARN).")
     }
@@ -302,7 +314,8 @@ extension PolicyDecider {
     }
 
     /// What is wrong with a text as the new policy of a resource; nil when it is valid.
-    public func fault(inPolicy text: String) -> String? {
+    public func fault(inPolicy text: String, work: WorkBudget) -> String? {
+        if let excess = PolicyDocument.excess(compiling: text, work: work) { return excess }
         do throws(PolicyError) {
             _ = try PolicyDocument(parsingQueuePolicy: text)
             return nil

@@ -5,7 +5,7 @@ import SansIO
 
 /// An accepted event that somebody watches.
 package struct WatchedEvent {
-    var bus: BusAddress
+    package var bus: BusAddress
     var bytes: [UInt8]
     /// The offset of the envelope in the bytes.
     var start: Int
@@ -86,10 +86,12 @@ public final class EventTails {
     package func isWatching(_ bus: BusAddress) -> Bool { !byBus.isEmpty && byBus[bus] != nil }
 
     /// Begins a tail of a bus, which a random number names. A pattern chooses events.
-    package func begin(_ id: UInt64, on bus: BusAddress, pattern: String?) throws(Fault) {
+    package func begin(_ id: UInt64, on bus: BusAddress, pattern: String?, work: WorkBudget) throws(Fault) {
         if let pattern {
             let parsed: Pattern
-            do throws(PatternError) { parsed = try Pattern.parse(pattern) } catch { throw .pattern(error.message) }
+            do throws(PatternError) { parsed = try Pattern.parse(pattern, mode: .new, work: work) } catch {
+                throw .pattern(error.message)
+            }
             if let refusal = PatternExpansion(parsed).refusal { throw .pattern(refusal) }
         }
         guard tails.count < Self.most else { throw .tooMany(Self.most) }
@@ -128,10 +130,10 @@ public final class EventTails {
         if byBus[tail.bus]?.isEmpty == true { byBus[tail.bus] = nil }
     }
 
-    package func show(_ event: WatchedEvent) {
+    package func show(_ event: WatchedEvent, work: WorkBudget) {
         for id in byBus[event.bus] ?? [] {
             guard let tail = tails[id] else { continue }
-            let outcome = tail.matcher?.match(event.bytes, from: event.start)
+            let outcome = tail.matcher?.match(event.bytes, from: event.start, work: work)
             let isUndecided = outcome?.isReadable == false
             if outcome?.matchedRules == 0, !isUndecided { continue }
             let envelope = CloudEventField.removed(from: event.bytes[event.start...])

@@ -52,6 +52,7 @@ extension KeyCatalog {
         default: conditions.append(("kms:ViaService", ["\(names.service).\(region).amazonaws.com"]))
         }
         let context = EncryptionContext([(names.key, names.arn)]).conditionKeys
+        let work = user.work ?? WorkBudget()
         for action in access.actions {
             let all = action == "kms:DescribeKey" ? conditions : conditions + context
             var request = AccessRequest(
@@ -63,7 +64,9 @@ extension KeyCatalog {
             )
             request.needsAllow = user.needsAllow
             request.sourceOrganization = user.sourceOrganization
-            if case .denied(let text) = decider.decide(request) { return KeyFault(resource.arn, .denied(text)) }
+            if case .denied(let text) = decider.decide(request, work: work) {
+                return KeyFault(resource.arn, .denied(text))
+            }
         }
         return nil
     }

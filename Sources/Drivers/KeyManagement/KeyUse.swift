@@ -2,12 +2,15 @@ import Authorization
 import Encryption
 import EventModel
 import Queues
+import SansIO
 import ServiceKit
 
 /// A principal that uses a key, and where its request comes from.
 package struct KeyUser {
     let subject: AccessRequest.Subject
     let origin: RequestOrigin
+    /// The budget of the user's call. Without one, each use of a key is a step of its own.
+    package var work: WorkBudget?
     /// See ``AccessRequest/sourceOrganization``.
     package var sourceOrganization: RemoteOrganization = .unstated
     /// False if only a Deny can refuse this user.
@@ -15,7 +18,8 @@ package struct KeyUser {
     /// Whether a service uses the key through another one, as EventBridge does for secrets. Other principals always do.
     var isViaService: Bool = false
 
-    package init(_ subject: AccessRequest.Subject, from origin: RequestOrigin) {
+    package init(_ subject: AccessRequest.Subject, from origin: RequestOrigin, work: WorkBudget? = nil) {
+        self.work = work
         self.subject = subject
         self.origin = origin
     }

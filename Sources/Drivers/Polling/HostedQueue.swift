@@ -3,6 +3,7 @@ import Delivery
 import EventModel
 import Queues
 import Router
+import SansIO
 
 /// A queue of this cell or another one, read with a role. Trust, policies and placement are looked up for each call.
 package final class HostedQueue: QueueSource {
@@ -45,6 +46,7 @@ package final class HostedQueue: QueueSource {
             return visibilityTimeout(completion: completion)
         }
         let resource = Resolved(key, in: router.queues).resource
+        let work = router.context.work(of: reader.account)
         for action in Self.actions {
             let request = AccessRequest(
                 subject: reader.subject,
@@ -52,7 +54,7 @@ package final class HostedQueue: QueueSource {
                 resource: router.context.isRemote(key.account) ? resource.inRemoteCell : resource,
                 origin: .node(in: key.region)
             )
-            guard case .denied(let reason) = router.decider.decide(request) else { continue }
+            guard case .denied(let reason) = router.decider.decide(request, work: work) else { continue }
             let text = "The provided execution role does not have permissions to call \(action) on SQS. \(reason)"
             return completion(.failure(.permanent("NO_PERMISSIONS", text)))
         }
@@ -62,7 +64,8 @@ package final class HostedQueue: QueueSource {
     private func assumeRole(in router: EventRouter) -> Result<QueueReader, DeliveryFailure> {
         let code = "FAILED_TO_ASSUME_ROLE"
         guard let one = reader() else { return .failure(.permanent(code, "There is no role to read the queue with.")) }
-        switch router.decider.assume(role: one.role, of: one.account, by: one.service, for: one.sourceARN) {
+        let work = router.context.work(of: one.account)
+        switch router.decider.assume(role: one.role, of: one.account, by: one.service, for: one.sourceARN, work: work) {
         case .allowed: return .success(one)
         case .denied(let text): return .failure(.permanent(code, text))
         }

@@ -1,5 +1,6 @@
 import EventModel
 import EventPattern
+import SansIO
 
 /// The filter criteria of a mapping or a pipe (spec: pipes §4). A message passes if any pattern matches, or if there is none.
 package struct MessageFilter {
@@ -21,9 +22,18 @@ package struct MessageFilter {
 
     /// Whether the patterns are under a tenant's key, so that no reason may quote them.
     package var isEncrypted: Bool = false
-    private var patterns: [Pattern] = []
+    private let set: PatternSet
 
-    package init(patterns texts: [String]) throws(Fault) {
+    /// Compiles patterns that were accepted before.
+    package init(patterns texts: [String]) throws(Fault) { try self.init(texts, mode: .stored, work: .unlimited) }
+
+    /// Checks and compiles the patterns of a call.
+    package init(newPatterns texts: [String], work: WorkBudget) throws(Fault) {
+        try self.init(texts, mode: .new, work: work)
+    }
+
+    private init(_ texts: [String], mode: Pattern.Mode, work: WorkBudget) throws(Fault) {
+        var patterns: [Pattern] = []
         guard texts.count <= Self.maximumPatterns else {
             throw Fault(message: "There can be at most \(Self.maximumPatterns) filters.")
         }
@@ -32,27 +42,25 @@ package struct MessageFilter {
                 throw Fault(message: "Filter \(number) has more than \(Self.maximumCharacters) characters.")
             }
             do throws(PatternError) {
-                patterns.append(try Pattern.parse(text))
+                patterns.append(try Pattern.parse(text, mode: mode, work: work))
             } catch {
                 throw Fault(message: "Invalid filter pattern definition. Filter \(number): \(error.reason)")
             }
         }
+        set = PatternSet(patterns)
     }
 
-    func verdict(on message: PolledMessage) -> Verdict {
-        guard !patterns.isEmpty else { return .passes }
+    func verdict(on message: PolledMessage, work: WorkBudget) -> Verdict {
+        guard !set.patterns.isEmpty else { return .passes }
         let spliced = Self.recordWithJSONBody(of: message)
-        let record = spliced ?? message.encoded
-        var isUndecided = false
-        for pattern in patterns {
-            let matches = try? pattern.matchesWithLimitedWork(record)
-            if matches == true { return .passes }
-            if matches == nil { isUndecided = true }
-        }
-        guard !isUndecided else { return .undecided }
+        guard let record = try? set.flatten(spliced ?? message.encoded, work: work) else { return .undecided }
+        if set.patterns.indices.contains(where: { set.matches($0, record, work: work) == true }) { return .passes }
+        guard !work.isExhausted else { return .undecided }
         guard !isEncrypted else { return .removed(reason: "it matches none of the encrypted patterns") }
-        let demands = patterns.map { pattern -> String in
-            guard let failure = (try? pattern.explain(record))?.branches.first?.failure else { return "no match" }
+        let demands = set.patterns.map { pattern -> String in
+            guard let failure = pattern.explain(record, branches: 1, work: work)?.branches.first?.failure else {
+                return "no match"
+            }
             let demand = "\(failure.path) must be \(failure.alternatives.joined(separator: " or "))"
             let isText = spliced == nil && failure.path.hasPrefix("body.")
             let absence = isText ? ", but the body is not JSON" : ", but is absent"

@@ -53,7 +53,9 @@ struct OutcomeReport {
             organization: call.organization,
             host: router.context
         )
-        guard router.decider.decide(request).isAllowed else { return refusal }
+        guard router.decider.decide(request, work: router.context.work(of: queue.address.account)).isAllowed else {
+            return refusal
+        }
         OutcomeReport(queue: queue.address, outcome: outcome, receipts: receipts).record(in: router, api: api)
         return .success([])
     }

@@ -1,3 +1,4 @@
+import Accounting
 import EventModel
 import PeerProtocol
 import Queues
@@ -44,7 +45,9 @@ package final class PollerRegistry {
             return review(poller)
         }
         remove(definition.arn)
-        var tenant = tenants.removeValue(forKey: definition.account) ?? Tenant(share: PollerShare(environment))
+        let work = context.ledger[definition.account].work
+        var tenant =
+            tenants.removeValue(forKey: definition.account) ?? Tenant(share: PollerShare(environment, work: work))
         tenant.arns.insert(definition.arn, at: tenant.arns.orderedIndex { $0 < definition.arn })
         tenants[definition.account] = tenant
         let poller = QueuePoller(definition, source: source, handler: handler, share: tenant.share)

@@ -1,4 +1,5 @@
 import DequeModule
+import SansIO
 
 /// Bounds what all pollers of one account hold in memory and ask of the store. Pollers take turns at the limit.
 final class PollerShare {
@@ -7,6 +8,8 @@ final class PollerShare {
     private static let maximumReceives: Int = 8
 
     let environment: PollerEnvironment
+    /// Gives each message a budget for its filters.
+    let work: WorkMeter
     /// Receives in progress from queues of this cell.
     var receives: Int = 0
     var batches: Int = 0
@@ -16,7 +19,7 @@ final class PollerShare {
     private var waiting: Deque<() -> Void> = Deque()
     private var isResuming: Bool = false
 
-    init(_ environment: PollerEnvironment) { self.environment = environment }
+    init(_ environment: PollerEnvironment, work: WorkMeter) { (self.environment, self.work) = (environment, work) }
 
     /// An account may hold as much as it leaves to the others, and may always receive if it holds nothing.
     private var byteLimit: Int { max(1, min(Self.accountBytes, Self.nodeBytes - environment.heldBytes)) }

@@ -132,7 +132,7 @@ extension QueuePoller {
         var judged: [(PolledMessage, MessageFilter.Verdict)] = []
         clock.inPieces(values[...], of: bytes > Self.bytesPerTurn ? 1 : Self.messagesPerCall) { [self] value in
             guard let message = PolledMessage(value, from: definition.queue) else { return }
-            judged.append((message, definition.filter?.verdict(on: message) ?? .passes))
+            judged.append((message, definition.filter?.verdict(on: message, work: share.work.budget()) ?? .passes))
         } then: { [self] in
             guard judged.count == values.count else {
                 receiveFailed(.malformedResponse)
@@ -164,7 +164,7 @@ extension QueuePoller {
         recordReceived(judged.count)
         for (reason, messages) in removed.sorted(by: { $0.key < $1.key }) { recordFiltered(messages, reason: reason) }
         guard !undecided.isEmpty else { return }
-        let text = "A filter needs too many comparisons for a message. Simplify its pattern."
+        let text = WorkBudget.excess("Filtering a message") + ". Simplify the patterns."
         recordFailed(undecided, .permanent("FILTER_TOO_COMPLEX", text))
         backOff(afterFailures: 1)
     }

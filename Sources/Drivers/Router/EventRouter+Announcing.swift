@@ -42,7 +42,7 @@ extension EventRouter {
             resources: []
         )
         guard let bytes = try? envelope.bytes(detail: JSONValue.object(event.detail).bytes, after: head),
-            matcher.match(bytes, from: head.count).matchedRules > 0
+            matcher.match(bytes, from: head.count, work: context.work(of: account)).matchedRules > 0
         else { return }
         let root = "arn:aws:iam::\(account):root"
         let sender = EventSender(

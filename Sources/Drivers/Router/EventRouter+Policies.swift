@@ -134,12 +134,12 @@ extension EventRouter {
 extension EventRouter {
     /// Why this cell's policies do not let a rule have a bus of a remote cell as its target; nil when they do, or for a bus of
     /// this cell. The remote cell asks the policy of the bus for each event.
-    public func refusalToTarget(_ bus: BusAddress, request: AccessRequest) -> String? {
+    public func refusalToTarget(_ bus: BusAddress, request: AccessRequest, work: WorkBudget) -> String? {
         guard context.isRemote(bus.account) else { return nil }
         var request = request
         request.policy = DeliveryAuthorizer.openPolicy
         request.isInRemoteCell = true
-        let explanation = decider.explain(request)
+        let explanation = decider.explain(request, work: work)
         guard case .denied(let text) = explanation.verdict else { return nil }
         // A statement with conditions about the event may still allow an actual event.
         let misses = explanation.lines.filter { $0.hasPrefix("  ") }.map { $0.drop { $0 == " " } }

@@ -62,6 +62,7 @@ extension EventRouter {
             } else if let address = BusAddress(reference: reference, region: putter.region, account: putter.account) {
                 let former = known.last { $0.destination == address }
                 let path = former ?? IntakePath(to: address, by: putter.sender)
+                path.callWork = putter.work
                 known.append(path)
                 paths.append(path)
             } else {
@@ -167,6 +168,9 @@ extension EventRouter {
             return .refused(code: "ThrottlingException", message: "The queue for \(target) is full.")
         case .refused(.overQuota(let excess)):
             return .refused(code: "ThrottlingException", message: excess.description)
+        case .refused(.later) where path.callWork?.isExhausted == true:
+            let text = WorkBudget.excess("Matching the events of the call") + ". Put this event again."
+            return .refused(code: "ThrottlingException", message: text)
         case .refused(.later), .refused(.underWay), .refused(.pending):
             return .refused(code: "ThrottlingException", message: "Rate exceeded")
         case .refused(.denied(let failure)), .refused(.loop(let failure)):

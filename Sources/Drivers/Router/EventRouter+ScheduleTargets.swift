@@ -34,7 +34,13 @@ extension EventRouter {
         }
         guard let role = definition["RoleArn"]?.string else { return }
         let service = ServicePrincipal.scheduler
-        let verdict = decider.assume(role: role, of: address.account, by: service, for: address.groupARN)
+        let verdict = decider.assume(
+            role: role,
+            of: address.account,
+            by: service,
+            for: address.groupARN,
+            work: context.work(of: address.account)
+        )
         guard verdict.isAllowed else {
             throw .invalid("The execution role you provide must allow AWS EventBridge Scheduler to assume the role.")
         }

@@ -82,9 +82,9 @@ public final class EventRouter {
     public var tails: EventTails { context.tails }
 
     /// Begins a tail of a bus, and returns its number, which nobody can guess.
-    public func beginTail(on bus: BusAddress, pattern: String?) throws(EventTails.Fault) -> UInt64 {
+    public func beginTail(on bus: BusAddress, pattern: String?, work: WorkBudget) throws(EventTails.Fault) -> UInt64 {
         let id = context.generator.next()
-        try tails.begin(id, on: bus, pattern: pattern)
+        try tails.begin(id, on: bus, pattern: pattern, work: work)
         return id
     }
 

@@ -1,5 +1,6 @@
 import EventModel
 import EventPattern
+import SansIO
 
 /// The compiled rules of a bus; an immutable snapshot that a rule change replaces.
 ///
@@ -51,7 +52,6 @@ public struct BusMatcher: Sendable {
 
     private init() {
         scratch = SharedMatchScratch()
-        matcher.limitsWork = true
     }
 
     /// Adds a rule or replaces the one of the same name. A rule without a pattern matches no events.
@@ -64,7 +64,9 @@ public struct BusMatcher: Sendable {
             return
         }
         remove(rule.name)
-        guard let text = rule.pattern, let pattern = try? Pattern.parse(text) else { return }
+        guard let text = rule.pattern, let pattern = try? Pattern.parse(text, mode: .stored, work: .unlimited) else {
+            return
+        }
         let compiled = CompiledRule(rule, pattern: text, marks: [RuleMark(rule.name)])
         let number = free.popLast() ?? UInt32(rules.count)
         if Int(number) == rules.count { rules.append(compiled) } else { rules[Int(number)] = compiled }
@@ -101,11 +103,9 @@ public struct BusMatcher: Sendable {
         }
     }
 
-    /// A matcher with one rule of an account, which has this pattern and no targets. Only patterns of operators may do
-    /// without the limit of comparisons.
-    package init(pattern: String, of account: AccountID, limitsWork: Bool = true) {
+    /// A matcher with one rule of an account, which has this pattern and no targets.
+    package init(pattern: String, of account: AccountID) {
         self.init()
-        matcher.limitsWork = limitsWork
         var rule = Rule(name: "", createdBy: account)
         rule.pattern = pattern
         put(rule)
@@ -117,10 +117,13 @@ public struct BusMatcher: Sendable {
     ///   - bytes: contain the event.
     ///   - start: where it begins.
     ///   - names: the rules that may match; nil for all.
+    ///   - work: the budget of the call or step.
     /// - Returns: the rules that match, and their targets.
-    package func match(_ bytes: [UInt8], from start: Int = 0, only names: Set<String>? = nil) -> Outcome {
+    package func match(_ bytes: [UInt8], from start: Int = 0, only names: Set<String>? = nil, work: WorkBudget)
+        -> Outcome
+    {
         guard matcher.count > 0 else { return Outcome() }
-        return outcome(of: scratch.matching(bytes, from: start, matcher), only: names)
+        return outcome(of: scratch.matching(bytes, from: start, matcher, work: work), only: names)
     }
 
     /// The same, and writes an excerpt of the event with what the rules read.
@@ -128,13 +131,14 @@ public struct BusMatcher: Sendable {
         _ bytes: [UInt8],
         from start: Int,
         only names: Set<String>?,
-        excerpt: inout EventExcerpt
+        excerpt: inout EventExcerpt,
+        work: WorkBudget
     ) -> Outcome {
         guard matcher.count > 0 else {
             excerpt.write(beginningOf: bytes[start...])
             return Outcome()
         }
-        return outcome(of: scratch.matching(bytes, from: start, matcher, excerpt: &excerpt), only: names)
+        return outcome(of: scratch.matching(bytes, from: start, matcher, excerpt: &excerpt, work: work), only: names)
     }
 
     private func outcome(of matching: [UInt32]?, only names: Set<String>?) -> Outcome {
@@ -161,10 +165,11 @@ public struct BusMatcher: Sendable {
     package func rules(
         matching bytes: [UInt8],
         from start: Int,
-        only names: Set<String>?
+        only names: Set<String>?,
+        work: WorkBudget
     ) -> [(name: String, targets: [UInt64])]? {
         guard matcher.count > 0 else { return [] }
-        return scratch.matching(bytes, from: start, matcher)?.compactMap { number in
+        return scratch.matching(bytes, from: start, matcher, work: work)?.compactMap { number in
             guard let rule = rules[Int(number)], rule.isEnabled, names?.contains(rule.name) ?? true else { return nil }
             return (rule.name, rule.targets)
         }

@@ -1,5 +1,6 @@
 import EventModel
 import EventPattern
+import SansIO
 
 /// Estimates of the memory that entities take once they are parsed and compiled.
 extension CatalogDelta {
@@ -40,7 +41,9 @@ extension CatalogDelta {
     /// The branches, and the tree of paths and operands that they share.
     private static func footprint(ofPattern text: String) -> Int {
         // A short pattern cannot expand much, and is not worth parsing twice.
-        guard text.utf8.count > 128, let pattern = try? Pattern.parse(text) else { return 8 * text.utf8.count }
+        guard text.utf8.count > 128, let pattern = try? Pattern.parse(text, mode: .stored, work: .unlimited) else {
+            return 8 * text.utf8.count
+        }
         let steps = text.utf8.count { $0 == UInt8(ascii: ".") || $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: "{") }
         return PatternExpansion(pattern).bytes + steps * stepBytes + pattern.paths.reduce(0) { $0 + 2 * $1.count }
     }

@@ -1,6 +1,7 @@
 import Accounting
 import EventModel
 import EventPattern
+import SansIO
 import ServiceKit
 import StorePorts
 
@@ -40,7 +41,9 @@ struct CatalogWrite {
 
     private static func checkPattern(of rule: Rule) throws(CatalogError) {
         // Callers validate the syntax.
-        guard let text = rule.pattern, let pattern = try? Pattern.parse(text) else { return }
+        guard let text = rule.pattern, let pattern = try? Pattern.parse(text, mode: .stored, work: .unlimited) else {
+            return
+        }
         if let refusal = PatternExpansion(pattern).refusal { throw .tooLarge(refusal) }
     }
 

@@ -1,4 +1,5 @@
 import Router
+import SansIO
 
 extension Explainer {
     /// Lets remote cells ask about policies, and what happened to the events that they sent here.
@@ -14,7 +15,7 @@ extension Explainer {
     /// Tells what became of an event in this cell, and in other cells as far as their policies allow. It completes within
     /// ten seconds, and usually within one.
     public func story(of id: String, completion: @escaping (EventStory) -> Void) {
-        LocalStory.collect(id.lowercased(), in: router) { [self] local in
+        LocalStory.collect(id.lowercased(), in: router, work: WorkBudget()) { [self] local in
             HopFollower(explainer: self, budget: .whole, audience: []).complete(local) { story, _ in completion(story) }
         }
     }

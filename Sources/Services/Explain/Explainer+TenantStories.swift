@@ -33,7 +33,9 @@ extension Explainer {
         scope.followsSender = reader.owns
         let root = "arn:\(ARN(reader.principal)?.partition ?? "aws"):iam::\(reader.account):root"
         let audience = [Asker(principal: reader.principal) ?? Asker(principal: root)].compactMap(\.self)
-        LocalStory.collect(id.lowercased(), within: scope, in: router) { [self] local in
+        // Apart from the call's budget, so that costly rules shorten the story but cannot make the policies refuse it.
+        let work = router.context.work(of: reader.account)
+        LocalStory.collect(id.lowercased(), within: scope, in: router, work: work) { [self] local in
             var follower = HopFollower(explainer: self, budget: .whole, audience: audience, shows: reader.sees)
             follower.suggests = { $0.account == reader.account && reader.sees($0.arn) }
             follower.complete(local) { story, _ in

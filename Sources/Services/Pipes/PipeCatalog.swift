@@ -56,7 +56,8 @@ package final class PipeCatalog {
     }
 
     /// Validates a pipe with its unencrypted parameters.
-    package func check(_ pipe: Pipe, at key: ResourceKey, parameters: JSONObject) throws(TargetFault) {
+    package func check(_ pipe: Pipe, at key: ResourceKey, parameters: JSONObject, work: WorkBudget) throws(TargetFault)
+    {
         guard let queue = QueueKey(pipe.source), !queue.region.isEmpty, !queue.name.isEmpty,
             queue.name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) })
         else { throw .unsupported("The source of a pipe must be the ARN of an SQS queue: \(pipe.source).") }
@@ -67,7 +68,7 @@ package final class PipeCatalog {
             try PipeStage(pipe, at: key, enrichment: arn, parameters: parameters, router: router).check()
         }
         try PipeStage(pipe, at: key, parameters: parameters, router: router).check()
-        _ = try SourceSettings(pipe, parameters: parameters)
+        _ = try SourceSettings(pipe, parameters: parameters, checking: work)
     }
 
     private func review(_ key: ResourceKey) {

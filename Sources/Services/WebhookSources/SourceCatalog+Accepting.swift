@@ -43,7 +43,7 @@ extension SourceCatalog {
 
     private func write(_ webhook: VerifiedWebhook, completion: @escaping (WebhookResult) -> Void) {
         let source = webhook.source
-        let path = IntakePath(authorizedTo: webhook.bus, arn: webhook.busARN, by: webhook.sender)
+        let path = IntakePath(authorizedTo: webhook.bus, arn: webhook.busARN, by: webhook.sender, work: webhook.work)
         var batch = IntakeBatch(now: context.clock.now, isWhole: true, capacity: webhook.events.count)
         context.lastLiveEvent = batch.now
         let block = ReceiptBlock(source.key, time: batch.now)
@@ -81,7 +81,7 @@ extension WebhookRefusal {
         case .overQuota(let excess): self.init(.throttled, excess.description)
         case .key(let fault): self.init(.unavailable, fault.message)
         case .unreadable: self.init(.malformed, "The event cannot be read.")
-        case .tooComplex: self.init(.malformed, "Matching the event exceeds the limit of comparisons.")
+        case .tooComplex: self.init(.malformed, WorkBudget.excess("Matching the event") + ".")
         }
     }
 }

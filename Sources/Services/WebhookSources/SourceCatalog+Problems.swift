@@ -51,9 +51,9 @@ extension SourceCatalog: OutsideSourceProvider {
             context.resources
         )
         request.needsAllow = false
-        guard request.policy != nil,
-            Self.requestKeys.allSatisfy({ decider.policyBytes(ifUsing: $0, for: request) == nil }),
-            case .denied = decider.decide(request)
+        let work = context.work(of: source.key.account)
+        guard request.policy != nil, !decider.dependsOn(Self.requestKeys, for: request, work: work),
+            case .denied = decider.decide(request, work: work)
         else { return nil }
         return "The policy of the bus denies its events of \(name)"
     }

@@ -19,6 +19,8 @@ package struct VerifiedWebhook {
     /// The bus whose policy was checked. The source may be updated while the request waits for its turn.
     let bus: BusAddress
     let busARN: String
+    /// For the policy of the bus and for its rules, which all events of the request share.
+    let work: WorkBudget
     var events: [Event] = []
     /// What the sender expects back from a request that only tests the URL.
     package var challenge: String?
@@ -46,7 +48,8 @@ extension SourceCatalog {
             source: source,
             sender: source.sender(over: request.connection),
             bus: source.bus,
-            busARN: source.busARN
+            busARN: source.busARN,
+            work: context.work(of: source.key.account)
         )
         webhook.challenge = definition.challenge(in: request)
         guard webhook.challenge == nil else { return webhook }
@@ -67,7 +70,8 @@ extension SourceCatalog {
             of: webhook.sender,
             on: source.bus,
             source: event.source,
-            detailType: event.detailType
+            detailType: event.detailType,
+            work: webhook.work
         ) {
             throw WebhookRefusal(.denied, text)
         }

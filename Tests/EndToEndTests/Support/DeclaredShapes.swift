@@ -42,7 +42,8 @@ final class DeclaredShapes {
             requestID: "id",
             now: shard.now,
             input: input,
-            endpoint: ""
+            endpoint: "",
+            work: WorkBudget()
         )
         var hasSucceeded = false
         parts.front.services.all.first { $0.model.name == service }?.model.operations[name]?.run(call) {

@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 
 /// Decides about the branches that became candidates during an event. All atoms of the event have fired by then.
 enum CandidateCheck {
@@ -8,7 +9,7 @@ enum CandidateCheck {
         }
         var undecided: [UInt32] = []
         for index in 0..<scratch.candidates.count {
-            if scratch.work.isExhausted { return }
+            if scratch.isExhausted { return }
             let branch = scratch.candidates.base[index]
             let flags = Blocks.head(branch).pointee.flags
             let needsSearch = scratch.hasSharedArray && flags & BranchBlock.sharesNodes != 0
@@ -37,7 +38,7 @@ enum CandidateCheck {
             let atoms = Int(words[1] & 0xFFFF_FFFF)
             let exclusions = Int(words[1] &>> 32)
             words += 2
-            scratch.work.spend(1 &+ atoms &+ exclusions)
+            scratch.spend(1 &+ atoms &+ exclusions)
             var isMet = acceptsAbsence && (ignoringAbsence || scratch.fired.count(of: path) == 0)
             for index in 0..<atoms where !isMet { isMet = scratch.fired.count(of: words[index]) > 0 }
             for index in atoms..<(atoms + exclusions) where !isMet {
@@ -64,8 +65,10 @@ enum CandidateCheck {
             numbers.append(rule)
         }
         let set = PatternSet(patterns)
-        guard let flat = try? set.flatten(Array(event)) else { return }
-        for (index, rule) in numbers.enumerated() where set.matches(index, flat, work: &scratch.work) {
+        let work = WorkBudget(limit: scratch.stepsLeft)
+        defer { scratch.spend(work.spent) }
+        guard let flat = try? set.flatten(Array(event), work: work) else { return }
+        for (index, rule) in numbers.enumerated() where set.matches(index, flat, work: work) == true {
             scratch.matched.append(rule)
         }
     }

@@ -1,3 +1,5 @@
+import SansIO
+
 extension RuleMatcher {
     /// Finds the rules that match an event, and stores them in `scratch.matches`.
     ///
@@ -12,11 +14,24 @@ extension RuleMatcher {
     ///   In these cases, there are no matches.
     @discardableResult
     public func match(_ event: UnsafeBufferPointer<UInt8>, scratch: inout MatchScratch) -> Bool {
+        let limit = limitsWork ? PatternCost.libraryLimit(eventBytes: event.count, rules: storage.count) : .max / 2
+        return match(event, scratch: &scratch, steps: limit)
+    }
+
+    /// The same within a budget, or without one as ``limitsWork`` says.
+    func match(_ event: UnsafeBufferPointer<UInt8>, scratch: inout MatchScratch, work: WorkBudget?) -> Bool {
+        guard let work else { return match(event, scratch: &scratch) }
+        let steps = work.remaining
+        let isRead = match(event, scratch: &scratch, steps: steps)
+        return work.spend(steps - scratch.stepsLeft) && isRead
+    }
+
+    private func match(_ event: UnsafeBufferPointer<UInt8>, scratch: inout MatchScratch, steps: Int) -> Bool {
         scratch.matched.count = 0
         scratch.candidates.count = 0
         scratch.hasSharedArray = false
         scratch.token = 0
-        scratch.work = limitsWork ? MatchBudget(eventBytes: event.count, rules: storage.count) : .unlimited
+        scratch.stepsLeft = steps - event.count
         scratch.fired.begin()
         guard let base = event.baseAddress, let root = storage.root else { return false }
         return withExtendedLifetime(storage) {
@@ -25,8 +40,8 @@ extension RuleMatcher {
                 return false
             }
             CandidateCheck.run(storage, event, &scratch)
-            if scratch.work.isExhausted { scratch.matched.count = 0 }
-            return !scratch.work.isExhausted
+            if scratch.isExhausted { scratch.matched.count = 0 }
+            return !scratch.isExhausted
         }
     }
 

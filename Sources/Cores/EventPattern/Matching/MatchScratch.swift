@@ -29,12 +29,20 @@ public struct MatchScratch: ~Copyable {
     var hasSharedArray = false
     /// The number of the current token.
     var token: UInt32 = 0
-    /// What is left for the current event.
-    var work: MatchBudget = .unlimited
+    /// The steps that are left for the current event. The scan counts here, because that costs less than a ``WorkBudget``.
+    var stepsLeft: Int = 0
     /// Whether ``cuts`` are noted.
     var wantsExcerpt = false
     /// The parts of the event that no rule reads, in its order.
     var cuts = ScratchBuffer<EventCut>()
+
+    var isExhausted: Bool { stepsLeft < 0 }
+
+    /// Takes steps, and returns whether there were enough.
+    @discardableResult @inline(__always) mutating func spend(_ steps: Int) -> Bool {
+        stepsLeft &-= steps
+        return stepsLeft >= 0
+    }
 
     /// Creates working memory.
     public init() {

@@ -1,3 +1,4 @@
+import SansIO
 import Synchronization
 
 /// Shared working memory for callers that cannot keep their own.
@@ -17,9 +18,7 @@ public final class SharedMatchScratch: Sendable {
     ///   - matcher: the rules.
     /// - Returns: the numbers of the rules; nil if the scan detects that the text is not a JSON object.
     public func matching(_ bytes: [UInt8], from start: Int = 0, _ matcher: RuleMatcher) -> [UInt32]? {
-        if let rules = scratch.withLockIfAvailable({ Self.matching(bytes, start, matcher, &$0) }) { return rules }
-        var own = MatchScratch()
-        return Self.matching(bytes, start, matcher, &own)
+        matching(bytes, from: start, matcher, work: nil)
     }
 
     /// The same, and writes an excerpt of the event with what the rules read.
@@ -29,11 +28,28 @@ public final class SharedMatchScratch: Sendable {
         _ matcher: RuleMatcher,
         excerpt: inout EventExcerpt
     ) -> [UInt32]? {
-        if let rules = scratch.withLockIfAvailable({ Self.matching(bytes, start, matcher, &$0, &excerpt) }) {
-            return rules
-        }
+        matching(bytes, from: start, matcher, excerpt: &excerpt, work: nil)
+    }
+
+    /// Matches within a budget, which replaces ``RuleMatcher/limitsWork``. The result is also nil if it runs out.
+    package func matching(_ bytes: [UInt8], from start: Int, _ matcher: RuleMatcher, work: WorkBudget?) -> [UInt32]? {
+        withScratch { Self.matching(bytes, start, matcher, &$0, work) }
+    }
+
+    package func matching(
+        _ bytes: [UInt8],
+        from start: Int,
+        _ matcher: RuleMatcher,
+        excerpt: inout EventExcerpt,
+        work: WorkBudget?
+    ) -> [UInt32]? {
+        withScratch { Self.matching(bytes, start, matcher, &$0, &excerpt, work) }
+    }
+
+    private func withScratch(_ body: (inout MatchScratch) -> [UInt32]?) -> [UInt32]? {
+        if let rules = scratch.withLockIfAvailable({ body(&$0) }) { return rules }
         var own = MatchScratch()
-        return Self.matching(bytes, start, matcher, &own, &excerpt)
+        return body(&own)
     }
 
     private static func matching(
@@ -41,14 +57,15 @@ public final class SharedMatchScratch: Sendable {
         _ start: Int,
         _ matcher: RuleMatcher,
         _ scratch: inout MatchScratch,
-        _ excerpt: inout EventExcerpt
+        _ excerpt: inout EventExcerpt,
+        _ work: WorkBudget?
     ) -> [UInt32]? {
         let isReadable = bytes.withUnsafeBufferPointer { text in
             let event = UnsafeBufferPointer(rebasing: text[start...])
             scratch.wantsExcerpt = true
             scratch.cuts.count = 0
             defer { scratch.wantsExcerpt = false }
-            guard matcher.match(event, scratch: &scratch) else { return false }
+            guard matcher.match(event, scratch: &scratch, work: work) else { return false }
             excerpt.write(event, without: UnsafeBufferPointer(start: scratch.cuts.base, count: scratch.cuts.count))
             return true
         }
@@ -59,10 +76,11 @@ public final class SharedMatchScratch: Sendable {
         _ bytes: [UInt8],
         _ start: Int,
         _ matcher: RuleMatcher,
-        _ scratch: inout MatchScratch
+        _ scratch: inout MatchScratch,
+        _ work: WorkBudget?
     ) -> [UInt32]? {
         let isReadable = bytes.withUnsafeBufferPointer { text in
-            matcher.match(UnsafeBufferPointer(rebasing: text[start...]), scratch: &scratch)
+            matcher.match(UnsafeBufferPointer(rebasing: text[start...]), scratch: &scratch, work: work)
         }
         return isReadable ? Array(scratch.matches) : nil
     }

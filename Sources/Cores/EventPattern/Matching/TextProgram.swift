@@ -174,6 +174,7 @@ enum GramScan {
         _ path: UnsafeMutablePointer<PathNode>,
         _ scratch: inout MatchScratch
     ) {
+        guard scratch.spend(PatternCost.lookup) else { return }
         guard let entry = MatcherMap.find(path.pointee.values, MapKey(.gram, bytes + position, length)) else { return }
         // If a run occurs several times in a token, its wildcards are checked only once.
         guard scratch.fired.isNew(MapEntry.at(entry).pointee.id, token: scratch.token) else { return }

@@ -14,6 +14,7 @@ enum TokenMatcher {
 
     /// Handles a token `true`, `false` or `null`.
     static func literal(_ kind: AtomKind, _ node: Block, _ scratch: inout MatchScratch) {
+        if scratch.isExhausted { return }
         anyToken(node, &scratch)
         let path = PathNode.at(node)
         if path.pointee.holds(kind) { literal(kind, path, &scratch) }
@@ -64,7 +65,7 @@ enum TokenMatcher {
         _ scratch: inout MatchScratch
     ) {
         MapEntry.at(entry).pointee.items.visit { item in
-            scratch.work.spend(MatchBudget.comparison)
+            scratch.spend(PatternCost.comparison)
             if item.tag == MatcherItem.Kind.exclusion.rawValue {
                 scratch.fired.count(item.value, token: scratch.token)
             }
@@ -79,7 +80,7 @@ enum TokenMatcher {
         _ node: Block,
         _ scratch: inout MatchScratch
     ) {
-        if scratch.work.isExhausted { return }
+        if scratch.isExhausted { return }
         anyToken(node, &scratch)
         let path = PathNode.at(node)
         if value.isNaN {
@@ -94,7 +95,7 @@ enum TokenMatcher {
             }
         }
         path.pointee.ranges.visit { item in
-            scratch.work.spend(MatchBudget.comparison)
+            scratch.spend(PatternCost.comparison)
             guard let program = item.block else { return }
             let bytes = Program.bytes(program)
             let bounds = UnsafeRawPointer(bytes)
@@ -105,14 +106,14 @@ enum TokenMatcher {
             guard value >= lower, value <= upper else { return }
             if value == lower, bytes[16] & 1 == 0 { return }
             if value == upper, bytes[16] & 2 == 0 { return }
-            scratch.work.spend(MatchBudget.lookup)
+            scratch.spend(PatternCost.lookup)
             fire(.range, bytes, 17, path, &scratch)
         }
     }
 
     /// Handles a decoded string.
     static func string(_ bytes: BytePointer, _ count: Int, _ node: Block, _ scratch: inout MatchScratch) {
-        if scratch.work.isExhausted { return }
+        if scratch.isExhausted { return }
         anyToken(node, &scratch)
         let path = PathNode.at(node)
         let kinds = path.pointee.kinds
@@ -131,10 +132,10 @@ enum TokenMatcher {
         if kinds & addressKinds != 0 { address(bytes, count, path, &scratch) }
         if kinds & AtomKind.units.bit != 0 {
             path.pointee.scans.visit { item in
-                scratch.work.spend(MatchBudget.lookup)
+                scratch.spend(PatternCost.lookup)
                 guard let program = item.block, Program.at(program).pointee.head.kind == .units else { return }
                 let length = Int(Program.at(program).pointee.length)
-                scratch.work.spend(length)
+                scratch.spend(length)
                 if TextProgram.units(Program.bytes(program), length, bytes, count) {
                     fire(.units, Program.bytes(program), length, path, &scratch)
                 }
@@ -161,7 +162,7 @@ enum TokenMatcher {
         _ path: UnsafeMutablePointer<PathNode>,
         _ scratch: inout MatchScratch
     ) {
-        scratch.work.spend(MatchBudget.lookup &+ length / 8)
+        scratch.spend(PatternCost.lookup &+ length / 8)
         guard let entry = MatcherMap.find(path.pointee.values, MapKey(kind, start, length)) else { return }
         fire(entry, &scratch)
         guard MapEntry.at(entry).pointee.head.flags & MapEntry.actsOnEveryToken != 0 else { return }
@@ -180,10 +181,10 @@ enum TokenMatcher {
         MapEntry.at(entry).pointee.items.visit { item in
             guard item.tag == MatcherItem.Kind.program.rawValue, let program = item.block else { return }
             if count >= WildcardScan.leastBytes {
-                scratch.work.spend(8 * MatchBudget.lookup)
+                scratch.spend(8 * PatternCost.lookup)
                 return scratch.wildcards.append(program)
             }
-            guard scratch.work.spend(MatchBudget.lookup &+ count) else { return }
+            guard scratch.spend(PatternCost.lookup &+ count) else { return }
             let length = Int(Program.at(program).pointee.length)
             if TextProgram.wildcard(Program.bytes(program), length, bytes, count) {
                 fire(.wildcard, Program.bytes(program), length, path, &scratch)
@@ -201,7 +202,9 @@ enum TokenMatcher {
     ) {
         let programs = Array(UnsafeBufferPointer(start: scratch.wildcards.base, count: scratch.wildcards.count))
         scratch.wildcards.count = 0
-        for program in WildcardScan(programs, bytes, count).matching {
+        let scan = WildcardScan(programs, bytes, count)
+        scratch.spend(2 * count + PatternCost.lookup * scan.comparisons)
+        for program in scan.matching {
             fire(.wildcard, Program.bytes(program), Int(Program.at(program).pointee.length), path, &scratch)
         }
     }
@@ -220,10 +223,15 @@ enum TokenMatcher {
         }
         if path.pointee.holds(.foldedExact) { fire(.foldedExact, folded, count, path, &scratch) }
         if let table = path.pointee.lengths.2 {
-            forEachLength(table, count) { fire(.foldedPrefix, folded, $0, path, &scratch) }
+            forEachLength(table, count) {
+                if scratch.spend(PatternCost.lookup &+ $0 / 4) { fire(.foldedPrefix, folded, $0, path, &scratch) }
+            }
         }
         if let table = path.pointee.lengths.3 {
-            forEachLength(table, count) { fire(.foldedSuffix, folded + (count &- $0), $0, path, &scratch) }
+            forEachLength(table, count) {
+                guard scratch.spend(PatternCost.lookup &+ $0 / 4) else { return }
+                fire(.foldedSuffix, folded + (count &- $0), $0, path, &scratch)
+            }
         }
     }
 
@@ -248,7 +256,7 @@ enum TokenMatcher {
             }
         }
         path.pointee.scans.visit { item in
-            scratch.work.spend(MatchBudget.lookup)
+            scratch.spend(PatternCost.lookup)
             guard let program = item.block, Program.at(program).pointee.head.kind == .block else { return }
             let length = Int(Program.at(program).pointee.length)
             if TextProgram.block(Program.bytes(program), length, address) {

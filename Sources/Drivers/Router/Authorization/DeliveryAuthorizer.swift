@@ -1,6 +1,7 @@
 import Authorization
 import Delivery
 import EventModel
+import SansIO
 
 /// Decides whether a rule or a schedule may deliver, for deliveries and for explanations.
 package struct DeliveryAuthorizer {
@@ -37,10 +38,11 @@ package struct DeliveryAuthorizer {
         if let given = isDeadLetter ? target.deadLetterQueue : target.revision.target.arn, given != resource.arn {
             resource.aliases.append(given)
         }
-        if let role, let failure = refusalToAssume(role) { return failure }
+        let work = context.work(of: target.account)
+        if let role, let failure = refusalToAssume(role, work: work) { return failure }
         let subject = target.subject(forDeadLetter: isDeadLetter)
         let request = AccessRequest(subject: subject, action: action, resource: resource, origin: target.origin)
-        guard case .denied(let text) = decider.decide(request) else { return nil }
+        guard case .denied(let text) = decider.decide(request, work: work) else { return nil }
         return .permanent("NO_PERMISSIONS", text)
     }
 
@@ -57,8 +59,8 @@ package struct DeliveryAuthorizer {
     }
 
     /// Why the service may not assume a role for a rule or a group of schedules; nil when it may.
-    func refusalToAssume(_ role: EventSender.AssumedRole) -> DeliveryFailure? {
-        let verdict = decider.assume(role: role.arn, of: role.account, by: role.service, for: role.rule)
+    func refusalToAssume(_ role: EventSender.AssumedRole, work: WorkBudget) -> DeliveryFailure? {
+        let verdict = decider.assume(role: role.arn, of: role.account, by: role.service, for: role.rule, work: work)
         guard case .denied(let text) = verdict else { return nil }
         return .permanent("FAILED_TO_ASSUME_ROLE", text)
     }

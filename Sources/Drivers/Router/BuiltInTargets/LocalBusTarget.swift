@@ -183,7 +183,7 @@ package final class LocalBusTarget: TargetKind {
         let lines = { [context] in
             let kind = EnvelopeRewriting.kind(event.envelope)
             let request = path.request(sources: [kind.source], detailTypes: [kind.detailType], context.resources)
-            return context.decider.explain(request).lines
+            return context.decider.explain(request, work: path.work).lines
         }
         switch admission {
         case .success:

@@ -39,7 +39,9 @@ final class OperationTarget: TargetKind {
         else {
             return .failure(.permanent("INVALID_PARAMETER", "\(arn) is no universal target with a role."))
         }
-        if let failure = DeliveryAuthorizer(context).refusalToAssume(role) { return .failure(failure) }
+        if let failure = DeliveryAuthorizer(context).refusalToAssume(role, work: context.work(of: target.account)) {
+            return .failure(failure)
+        }
         return .success(
             OperationCall(
                 name: name,

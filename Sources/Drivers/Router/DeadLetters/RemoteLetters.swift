@@ -107,8 +107,10 @@ extension RemoteLetters {
     private func allows(_ actions: [String], on queue: QueueKey, to account: AccountID) -> Bool {
         let root = RemotePrincipal(account: account, name: "arn:aws:iam::\(account):root", session: "", sourceARN: "")
         let resource = Resolved(queue, in: context.queues).resource
+        let work = context.work(of: queue.account)
         return actions.allSatisfy {
-            context.decider.decide(root.request($0, on: resource, organization: .unstated, host: context)).isAllowed
+            context.decider.decide(root.request($0, on: resource, organization: .unstated, host: context), work: work)
+                .isAllowed
         }
     }
 }

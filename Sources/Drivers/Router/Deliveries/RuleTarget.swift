@@ -103,9 +103,9 @@ package final class RuleTarget {
     }
 
     /// The payload that the target's input form makes of an envelope.
-    func render(_ envelope: ArraySlice<UInt8>, acceptedAt: Timestamp) -> TransformOutcome {
+    func render(_ envelope: ArraySlice<UInt8>, acceptedAt: Timestamp, work: WorkBudget) -> TransformOutcome {
         let context = TransformContext(ruleARN: rule, ruleName: revision.rule, ingestionTime: acceptedAt)
-        return input.render(event: Array(CloudEventField.removed(from: envelope)), context: context)
+        return input.render(event: Array(CloudEventField.removed(from: envelope)), context: context, work: work)
     }
 }
 
@@ -140,6 +140,11 @@ extension DeliveryFailure {
     /// The target's input form makes text that is not JSON.
     static func invalidInput(_ text: [UInt8]) -> DeliveryFailure {
         DeliveryFailure(code: "INVALID_JSON", message: "Invalid input for target.", isRetryable: false, body: text)
+    }
+
+    /// The paths of an input transformer take too many steps for an event.
+    package static var costlyInput: DeliveryFailure {
+        .permanent("INVALID_PARAMETER", WorkBudget.excess("Transforming the input") + ". Use fewer paths with [*].")
     }
 
     /// The account that owns the target has reached a quota. The delivery waits as for any target that fails for a while; the

@@ -157,10 +157,14 @@ extension TargetDispatcher {
     /// The payload that the target would have got (spec: patterns §5.5).
     private func body(_ attempt: DeliveryAttempt, _ kept: KeptDelivery?, of target: RuleTarget) -> [UInt8] {
         guard let kept else { return attempt.event }
-        switch target.render(kept.event.envelope[...], acceptedAt: kept.acceptedAt) {
+        switch target.render(
+            kept.event.envelope[...],
+            acceptedAt: kept.acceptedAt,
+            work: context.work(of: target.account)
+        ) {
         case .payload(let bytes): return bytes
         case .invalid(let text): return text
-        case .nothing: return Array(CloudEventField.removed(from: kept.event.envelope[...]))
+        case .nothing, .tooCostly: return Array(CloudEventField.removed(from: kept.event.envelope[...]))
         }
     }
 

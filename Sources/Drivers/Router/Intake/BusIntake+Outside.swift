@@ -1,4 +1,5 @@
 import Authorization
+import SansIO
 import StorePorts
 
 /// For a service that authenticates and deduplicates outside senders itself.
@@ -19,14 +20,20 @@ extension BusIntake {
     }
 
     /// The text of the Deny in a bus's policy that applies to an event; nil if none does.
-    package func explicitDenial(of sender: EventSender, on bus: BusAddress, source: String, detailType: String)
+    package func explicitDenial(
+        of sender: EventSender,
+        on bus: BusAddress,
+        source: String,
+        detailType: String,
+        work: WorkBudget
+    )
         -> String?
     {
         guard context.catalog.place(bus)?.policy != nil else { return nil }
         let path = IntakePath(to: bus, by: sender)
         var request = path.request(sources: [source], detailTypes: [detailType], context.resources)
         request.needsAllow = false
-        guard case .denied(let text) = context.decider.decide(request) else { return nil }
+        guard case .denied(let text) = context.decider.decide(request, work: work) else { return nil }
         context.books[bus, default: BusBook()].denied += 1
         context.notice(.denied(bus: path.bus, reason: text))
         return text
@@ -35,8 +42,9 @@ extension BusIntake {
 
 extension IntakePath {
     /// A path for events about which the policies have already been asked.
-    package convenience init(authorizedTo bus: BusAddress, arn: String, by sender: EventSender) {
+    package convenience init(authorizedTo bus: BusAddress, arn: String, by sender: EventSender, work: WorkBudget) {
         self.init(to: bus, by: sender, bus: arn)
         asksPolicies = false
+        callWork = work
     }
 }

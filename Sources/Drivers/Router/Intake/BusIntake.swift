@@ -48,6 +48,11 @@ package struct IntakeBatch {
     /// What the history gets of the events in `entered`, if there is one.
     fileprivate var noted = NotedEvents()
     fileprivate var renamed: [Renamed] = []
+    /// What the events have spent that have budgets of their own.
+    fileprivate var steps: Int = 0
+
+    /// Whether further events must wait for another turn of the shard, because those so far were costly.
+    package var isRunningLow: Bool { steps > WorkBudget.lowMark }
 
     package init(now: Timestamp, isWhole: Bool = false, capacity: Int) {
         self.now = now
@@ -99,6 +104,7 @@ package final class BusIntake {
     let context: RouterContext
     package let rules: IntakeRules
     private let targets: TargetDispatcher
+    private static let pauseAfterCostlyEvents: Duration = .milliseconds(10)
     /// Is told of each write. What is written then as well shares its synchronisation of the disk.
     package var onWrite: () -> Void = {}
 
@@ -115,6 +121,8 @@ package final class BusIntake {
 
     /// Takes an event into a batch, which ``append(_:settling:completion:)`` makes durable.
     package func take(_ event: ArrivingEvent, by path: IntakePath, into batch: inout IntakeBatch) -> IntakeVerdict {
+        guard !batch.isRunningLow else { return .refused(.later(Self.pauseAfterCostlyEvents)) }
+        defer { batch.steps += path.endStep() }
         if let tracer = context.tracer, let trace = StoredEvent.sampledTrace(of: event.bytes) {
             let (verdict, span) = tracer.follow(event, of: trace, by: path) { enter($0, by: path, into: &batch) }
             if let span { batch.spans.append(span) }
@@ -124,6 +132,9 @@ package final class BusIntake {
     }
 
     private func enter(_ event: ArrivingEvent, by path: IntakePath, into batch: inout IntakeBatch) -> IntakeVerdict {
+        // Otherwise it is not the event's fault if the steps run out.
+        let hasItsShare = path.callWork?.isRunningLow != true
+        guard path.callWork?.isExhausted != true else { return .refused(.later(Self.pauseAfterCostlyEvents)) }
         let place: IntakePlace
         switch rules.admit(event, by: path) {
         case .failure(let refusal): return refuse(refusal, event, path)
@@ -141,7 +152,9 @@ package final class BusIntake {
         var outcome = match(event, by: path, place)
         if let scheduled = path.scheduledTargets { outcome.trigger(scheduled) }
         context.tracer?.endMatch(outcome)
-        guard outcome.isReadable else { return .refused(IntakeRefusal(unmatchable: event)) }
+        guard outcome.isReadable else {
+            return .refused(hasItsShare ? IntakeRefusal(unmatchable: event) : .later(Self.pauseAfterCostlyEvents))
+        }
         let watched = context.tails.isWatching(path.destination) ? WatchedEvent(event, on: path.destination) : nil
         guard !outcome.targets.isEmpty else {
             if awaitsRule { return refuse(.pending, event, path) }
@@ -153,7 +166,7 @@ package final class BusIntake {
                 context.metrics.enter(outcome, times: 1, on: path.destination)
                 context.history?.note(event, by: path, at: batch.now)
                 if let renamed { note(renamed, at: batch.now) }
-                if let watched { context.tails.show(watched) }
+                if let watched { batch.steps += show([watched]) }
                 remember(event, path)
             }
             return .unmatched
@@ -200,14 +213,20 @@ package final class BusIntake {
 
     private func match(_ event: ArrivingEvent, by path: IntakePath, _ place: IntakePlace) -> BusMatcher.Outcome {
         guard let history = context.history else {
-            return place.matcher.match(event.bytes, from: event.start, only: path.rules)
+            return place.matcher.match(event.bytes, from: event.start, only: path.rules, work: path.work)
         }
         if context.hasCustomerKey(path.destination) {
             // The history outlives the deletion of a key, so it gets only the metadata.
             history.latest.write(beginningOf: event.bytes[event.start...])
-            return place.matcher.match(event.bytes, from: event.start, only: path.rules)
+            return place.matcher.match(event.bytes, from: event.start, only: path.rules, work: path.work)
         }
-        return place.matcher.match(event.bytes, from: event.start, only: path.rules, excerpt: &history.latest)
+        return place.matcher.match(
+            event.bytes,
+            from: event.start,
+            only: path.rules,
+            excerpt: &history.latest,
+            work: path.work
+        )
     }
 
     private func enter(
@@ -297,7 +316,7 @@ package final class BusIntake {
             for run in runs { context.metrics.enter(run.outcome, times: run.count, on: path.destination) }
             rest = rest[runs.endIndex...]
         }
-        for event in batch.watched { context.tails.show(event) }
+        if !batch.watched.isEmpty { _ = show(batch.watched) }
         guard !batch.remembered.isEmpty else { return }
         let now = context.clock.now
         for one in batch.remembered {
@@ -305,6 +324,17 @@ package final class BusIntake {
                 context.duplicates.note(one.id, from: deliverer, on: one.path.bus, now: now)
             }
         }
+    }
+
+    /// The tails of an account share one budget for these events. Returns the steps that they have spent.
+    private func show(_ events: [WatchedEvent]) -> Int {
+        var budgets: [AccountID: WorkBudget] = [:]
+        for event in events {
+            let work = budgets[event.bus.account] ?? context.work(of: event.bus.account)
+            budgets[event.bus.account] = work
+            context.tails.show(event, work: work)
+        }
+        return budgets.values.reduce(0) { $0 + $1.spent }
     }
 
     private static func count(_ runs: ArraySlice<IntakeBatch.Run>, in book: inout BusBook) {

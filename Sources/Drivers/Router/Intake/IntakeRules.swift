@@ -135,11 +135,13 @@ package struct IntakeRules {
     ) -> DeliveryFailure? {
         if policy == nil, path.sender.isRoot(of: path.destination.account) { return nil }
         let authorizer = DeliveryAuthorizer(context)
-        if let role = path.sender.role, let failure = authorizer.refusalToAssume(role) { return failure }
+        if let role = path.sender.role, let failure = authorizer.refusalToAssume(role, work: path.work) {
+            return failure
+        }
         var request = path.request(sources: sources, detailTypes: detailTypes, context.resources)
         request.policy = policy
         request.isInRemoteCell = context.isRemote(path.destination.account)
-        guard case .denied(var text) = context.decider.decide(request) else { return nil }
+        guard case .denied(var text) = context.decider.decide(request, work: path.work) else { return nil }
         if case .remote(_, _, let account, _) = path.sender.subject, state.accounts.contains(account) {
             let hint = "A node of another cell acts in its name only where the bus's policy allows it."
             text += " (Account \(account) is hosted here. \(hint))"

@@ -107,7 +107,7 @@ final class TargetReceiver {
             destination.setup = context.edgeSetup(of: owner)
         case .success(let resource):
             let request = principal.request(inbox.action, on: resource, organization: organization, host: context)
-            if case .denied(let text) = context.decider.decide(request) {
+            if case .denied(let text) = context.decider.decide(request, work: context.work(of: resource.account)) {
                 destination.refusal = .denied(text)
                 destination.setup = context.edgeSetup(of: owner)
             } else if let queue = QueueKey(arn) {

@@ -1,3 +1,4 @@
+import Accounting
 import Delivery
 import EventModel
 import KeyManagement
@@ -18,12 +19,17 @@ package protocol TargetHost: AnyObject {
     /// Whether this cell hosts an account.
     func hosts(_ account: AccountID) -> Bool
 
+    /// A new budget for one background step of an account.
+    func work(of account: AccountID) -> WorkBudget
+
     /// The trace header that the target of an attempt gets.
     func traceHeader(_ head: StoredEvent.Head, for attempt: DeliveryAttempt) -> String
 }
 
 extension RouterContext: TargetHost {
     package var authorizer: DeliveryAuthorizer { DeliveryAuthorizer(self) }
+
+    package func work(of account: AccountID) -> WorkBudget { ledger[account].work.budget() }
 
     package func hosts(_ account: AccountID) -> Bool { catalog.state.accounts.contains(account) }
 }

@@ -73,10 +73,11 @@ extension RuleTarget {
             return .success(TargetPayload(attempt: attempt, head: head, body: body, piped: piped[attempt.ref.event]))
         } else if input != .event {
             let time = KeptDelivery.firstAcceptance(head.hops) ?? host.clock.wallTime(of: attempt.acceptedAt)
-            switch render(body, acceptedAt: time) {
+            switch render(body, acceptedAt: time, work: host.work(of: account)) {
             case .payload(let bytes): body = bytes[...]
             case .invalid(let text): return .failure(.invalidInput(text))
             case .nothing: return .success(nil)
+            case .tooCostly: return .failure(.costlyInput)
             }
         } else {
             body = CloudEventField.removed(from: body)
@@ -93,9 +94,10 @@ extension RuleTarget {
         withoutText consequence: String = "nothing is sent",
         step: ([UInt8]) -> TargetForecast
     ) -> TargetForecast {
-        switch render(event.envelope[...], acceptedAt: time) {
+        switch render(event.envelope[...], acceptedAt: time, work: WorkBudget()) {
         case .payload(let bytes): return step(bytes)
         case .invalid(let text): return .failed(.invalidInput(text))
+        case .tooCostly: return .failed(.costlyInput)
         case .nothing:
             let reason = "the input form gives no text, so \(consequence)"
             return .lost(reason)

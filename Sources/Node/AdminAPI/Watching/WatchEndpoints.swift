@@ -58,7 +58,7 @@ struct WatchEndpoints {
             return reply.refuse(text, status: 404)
         }
         do throws(EventTails.Fault) {
-            let id = try router.beginTail(on: address, pattern: body.pattern)
+            let id = try router.beginTail(on: address, pattern: body.pattern, work: WorkBudget())
             reply.send(TailView(tail: String(id), bus: address.arn))
         } catch {
             reply.refuse(error.text)

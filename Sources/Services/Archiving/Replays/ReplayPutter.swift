@@ -63,7 +63,7 @@ final class ReplayPutter {
         }
         ruleNames = request.ruleNames
         matcher = request.pattern.map { [request] in
-            BusMatcher(pattern: $0, of: request.archive.account, limitsWork: false)
+            BusMatcher(pattern: $0, of: request.archive.account)
         }
         let now = router.context.clock.now
         // A tenth of a second's worth at a time, because a whole one would come in one piece.
@@ -83,7 +83,9 @@ final class ReplayPutter {
         var batch = IntakeBatch(now: context.clock.now, capacity: 128)
         let path = path
         var left = isBusy ? settings.smallPartBytes : settings.partBytes
-        while part.end < events.count, left > 0 {
+        // Those of a dry run, whose events do not enter the batch.
+        var steps = 0
+        while part.end < events.count, left > 0, !batch.isRunningLow, steps <= WorkBudget.lowMark {
             let event = events[part.end]
             // Beside live events, the work for many small events counts more than their bytes.
             left -= max(event.envelope.count + 64, isBusy ? 1_024 : 0)
@@ -93,6 +95,7 @@ final class ReplayPutter {
                     break
                 }
                 put(event, by: path, into: &batch, &part)
+                steps += path.endStep()
                 if part.obstacle != nil || part.failure != nil { break }
                 _ = pacer?.take(now: batch.now)
             }
@@ -164,7 +167,8 @@ final class ReplayPutter {
 
     private func isWanted(_ event: ArchivedEvent) -> Bool {
         guard request.from <= event.time, event.time < request.before else { return false }
-        return matcher.map { $0.match(event.envelope).matchedRules > 0 } ?? true
+        // Only operators can give a replay a pattern.
+        return matcher.map { $0.match(event.envelope, work: .unlimited).matchedRules > 0 } ?? true
     }
 
     private func put(
@@ -218,7 +222,14 @@ final class ReplayPutter {
         switch router.intake.rules.admit(event, by: path) {
         case .failure(let refusal): return .refused(refusal)
         case .success(let place):
-            guard let rules = place.matcher.rules(matching: event.bytes, from: event.start, only: ruleNames) else {
+            guard
+                let rules = place.matcher.rules(
+                    matching: event.bytes,
+                    from: event.start,
+                    only: ruleNames,
+                    work: path.work
+                )
+            else {
                 return .refused(IntakeRefusal(unmatchable: event))
             }
             for rule in rules {

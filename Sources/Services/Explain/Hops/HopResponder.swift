@@ -49,7 +49,7 @@ final class HopResponder {
             shows($0.arn, question)
         }
         searches += 1
-        LocalStory.collect(question.id, within: scope, in: router) { [self] local in
+        LocalStory.collect(question.id, within: scope, in: router, work: WorkBudget()) { [self] local in
             searches -= 1
             var budget = question.budget
             budget.time -= router.clock.now - began
@@ -70,7 +70,10 @@ final class HopResponder {
         let resource = router.resources.resource(named: place, caller: question.sender.account, region: nil)
         // An event may return to an account that it has passed, which needs no permission for its own resources.
         let askers = [question.sender] + question.audience.filter { $0.account != resource.account }
-        return askers.allSatisfy { router.decider.decide($0.request(Self.action(for: place), on: resource)).isAllowed }
+        let work = WorkBudget()
+        return askers.allSatisfy {
+            router.decider.decide($0.request(Self.action(for: place), on: resource), work: work).isAllowed
+        }
     }
 
     /// Serves earlier releases, which ask for the verdict on a copy of the event and wait three seconds.

@@ -4,6 +4,7 @@ import EventModel
 import EventPattern
 import PeerProtocol
 import Router
+import SansIO
 import StorePorts
 
 /// Walks a hypothetical event through policies, rules and targets, across accounts, without delivering it.
@@ -15,6 +16,8 @@ struct EventWalk {
     private let state: CatalogState
     /// Steps that are left. Rules that feed each other could otherwise make an endless tree.
     private var budget: Int
+    /// For comparing the event with all rules.
+    private let work: WorkBudget = WorkBudget()
 
     /// - Parameters:
     ///   - explainer: has the buses, rules and policies.
@@ -54,7 +57,7 @@ struct EventWalk {
             return WalkStep(.bus, address.arn, .refused, reasons: [fault.detail])
         }
         let request = path.request(sources: [event.source], detailTypes: [event.detailType], router.resources)
-        let explanation = router.decider.explain(request)
+        let explanation = router.decider.explain(request, work: path.work)
         guard case .success = admission else {
             return WalkStep(.bus, address.arn, .refused, reasons: explanation.reasons)
         }
@@ -97,7 +100,7 @@ struct EventWalk {
         var step = WalkStep(.bus, address.arn, .accepted, reasons: reasons)
         for name in state.ruleNames(on: address) {
             guard let rule = try? state.existingRule(name, on: address) else { continue }
-            guard budget > 0 else {
+            guard budget > 0, !work.isExhausted else {
                 step.next.append(WalkStep(.rule, address.ruleARN(name), .cutOff))
                 break
             }
@@ -119,9 +122,9 @@ struct EventWalk {
             step.outcome = .disabled
             return step
         }
-        guard let text = rule.pattern, let pattern = try? Pattern.parse(text),
-            let explanation = try? pattern.explain(envelope)
+        guard let text = rule.pattern, let explanation = RuleComparison(text, envelope, work: work)
         else {
+            guard !work.isExhausted else { return WalkStep(.rule, address.ruleARN(rule.name), .cutOff) }
             step.outcome = .unmatched
             let isScheduled = rule.pattern == nil && rule.schedule != nil
             step.reasons = [isScheduled ? "only its schedule triggers it" : "the rule has no pattern that can be read"]
@@ -129,7 +132,7 @@ struct EventWalk {
         }
         guard explanation.matches else {
             step.outcome = .unmatched
-            step.reasons = explanation.branches.compactMap { $0.failure?.description }
+            step.reasons = explanation.failures.map(\.description) + explanation.remarks
             return step
         }
         if rule.targets.isEmpty { step.reasons = ["the rule has no targets"] }

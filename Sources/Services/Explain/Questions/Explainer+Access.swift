@@ -1,6 +1,7 @@
 import Authorization
 import EventModel
 import Router
+import SansIO
 
 /// A question to the current policies: may this principal do this action on that resource?
 public struct AccessQuestion: Sendable, Equatable {
@@ -104,18 +105,20 @@ public struct AccessQuestion: Sendable, Equatable {
 
 extension Explainer {
     /// Explains a decision by the current policies, as far as this cell knows them.
-    public func explain(_ question: AccessQuestion) throws(AccessQuestion.Fault) -> AccessExplanation {
+    package func explain(_ question: AccessQuestion, work: WorkBudget = WorkBudget()) throws(AccessQuestion.Fault)
+        -> AccessExplanation
+    {
         if let fault = AccessQuestion.fault(inResource: question.resource) { throw fault }
         let (subject, account) = try question.subject()
-        if let explanation = explainTrust(question, by: subject) { return explanation }
-        guard var request = request(for: question, by: subjectAsSeenHere(subject)) else {
+        if let explanation = explainTrust(question, by: subject, work) { return explanation }
+        guard var request = request(for: question, by: subjectAsSeenHere(subject), work) else {
             let line = "allowed: the resource has no policy, and belongs to the account of the rule"
             return AccessExplanation(verdict: .allowed, lines: [line])
         }
         let (arn, bus) = (question.resource, BusAddress(arn: question.resource))
         let owner = bus?.account ?? (router.isElsewhere(arn) ? nil : RuleTarget.owner(ofQueueOrFunction: arn))
         guard let owner, context.isRemote(owner) else {
-            return decider.explain(request)
+            return decider.explain(request, work: work)
         }
         request.policy = DeliveryAuthorizer.openPolicy
         request.isInRemoteCell = true
@@ -128,7 +131,7 @@ extension Explainer {
             explanation.isOpen = true
             return explanation
         }
-        var explanation = decider.explain(request)
+        var explanation = decider.explain(request, work: work)
         if explanation.verdict.isAllowed {
             let kind = bus == nil ? "resource" : "bus"
             explanation.lines = ["the caller's side allows it; the policy of the \(kind) is not known here"]
@@ -154,7 +157,9 @@ extension Explainer {
     }
 
     /// The request that decides a question; nil if a rule would deliver without any policy being checked.
-    private func request(for question: AccessQuestion, by subject: AccessRequest.Subject) -> AccessRequest? {
+    private func request(for question: AccessQuestion, by subject: AccessRequest.Subject, _ work: WorkBudget)
+        -> AccessRequest?
+    {
         let region = question.first("aws:RequestedRegion")
         var resource = router.resources.resource(named: question.resource, caller: subject.account, region: region)
         if case .service(ServicePrincipal.events, _, let account) = subject,
@@ -187,7 +192,7 @@ extension Explainer {
                 checks[index].sourceOrganization = context.statedOrganizations[subject.account]
             }
         }
-        return checks.first { !decider.decide($0).isAllowed } ?? checks[0]
+        return checks.first { !decider.decide($0, work: work).isAllowed } ?? checks[0]
     }
 
     /// Tells what would happen to a hypothetical event from a bus on, without asking remote cells.

@@ -3,6 +3,7 @@ import Cluster
 import EventModel
 import PeerProtocol
 import Router
+import SansIO
 
 /// Policy questions about queues and functions of other cells. A cell answers only about the asker's own principals, and tells no
 /// more than a real request would.
@@ -56,7 +57,9 @@ extension Explainer {
             let resource = router.resources.resource(named: arn, caller: source, region: nil)
             var request = principal.request(action, on: resource, organization: call.organization, host: router.context)
             request.assumedKeys = Self.carriedKeys.compactMap { key in fields[key]?.string.map { (key, [$0]) } }
-            guard case .denied(let text) = router.decider.decide(request) else { return respond(.success([])) }
+            guard case .denied(let text) = router.decider.decide(request, work: WorkBudget()) else {
+                return respond(.success([]))
+            }
             respond(.success(Array(text.utf8)))
         }
     }

@@ -1,4 +1,5 @@
 import Router
+import SansIO
 
 /// The part of a story that another cell or a tenant may see.
 struct StoryScope {
@@ -29,16 +30,18 @@ struct LocalStory {
         _ id: String,
         within scope: StoryScope? = nil,
         in router: EventRouter,
+        work: WorkBudget,
         completion: @escaping (LocalStory) -> Void
     ) {
         LocalStory(story: EventStory(id: id, cause: .init(kind: .unknown, text: "")))
-            .adding([(id, scope)], from: 0, in: router, completion: completion)
+            .adding([(id, scope)], from: 0, in: router, work: work, completion: completion)
     }
 
     private func adding(
         _ searches: [Search],
         from index: Int,
         in router: EventRouter,
+        work: WorkBudget,
         completion: @escaping (LocalStory) -> Void
     ) {
         guard let history = router.history, index < min(searches.count, Self.maximumIDs) else {
@@ -53,11 +56,11 @@ struct LocalStory {
             let following = facts.renamings.map { one -> Search in
                 (one.id, scope.map { StoryScope(place: one.bus, sender: one.sender, shows: $0.shows) })
             }
-            let writer = StoryWriter(router: router, id: id, facts: facts) { part in
+            let writer = StoryWriter(router: router, id: id, facts: facts, work: work) { part in
                 var next = LocalStory(story: story, limits: limits)
                 next.story.arrivals += part.arrivals
                 next.story.notes += part.notes
-                next.adding(searches + following, from: index + 1, in: router, completion: completion)
+                next.adding(searches + following, from: index + 1, in: router, work: work, completion: completion)
             }
             writer.run()
         }

@@ -2,6 +2,7 @@ import Cluster
 import EventModel
 import EventPattern
 import Router
+import SansIO
 import StorePorts
 
 /// Finds the most probable answer to "I published it, and nothing arrived".
@@ -176,13 +177,14 @@ extension StoryCause {
         else { return nil }
         let state = router.catalog.state
         var looks = 200
+        let work = WorkBudget(limit: WorkBudget.lowMark)
         for bus in state.storedBuses(of: address.account) where bus != address && state.ruleCount(on: bus) > 0 {
             guard suggests(bus) else { continue }
             for name in state.ruleNames(on: bus) {
                 looks -= 1
                 guard looks > 0 else { return nil }
                 guard let rule = try? state.existingRule(name, on: bus), rule.state != .disabled, rule.managedBy == nil,
-                    let pattern = rule.pattern.flatMap({ try? Pattern.parse($0) })
+                    let pattern = rule.pattern.flatMap({ try? Pattern.parse($0, mode: .stored, work: work) })
                 else { continue }
                 let (sources, types) = (pattern.literalStrings(at: "source"), pattern.literalStrings(at: "detail-type"))
                 guard !sources.isEmpty || !types.isEmpty, sources.isEmpty || sources.contains(source),

@@ -9,16 +9,26 @@ import StorePorts
 final class StoryWriter {
     private let router: EventRouter
     private let facts: StoryFacts
+    /// For comparing the event with rules. It bounds the size of their reasons too.
+    private let work: WorkBudget
     /// Receives the story without its cause.
     private let completion: (EventStory) -> Void
     private var story: EventStory
     /// The places of arrivals whose event the history has no more.
     private var forgotten: Set<Int> = []
     private var state: CatalogState { router.catalog.state }
+    private static let notCompared: String = WorkBudget.excess("comparing the event with all rules")
 
-    init(router: EventRouter, id: String, facts: StoryFacts, completion: @escaping (EventStory) -> Void) {
+    init(
+        router: EventRouter,
+        id: String,
+        facts: StoryFacts,
+        work: WorkBudget,
+        completion: @escaping (EventStory) -> Void
+    ) {
         self.router = router
         self.facts = facts
+        self.work = work
         self.completion = completion
         story = EventStory(id: id, cause: .init(kind: .unknown, text: ""))
     }
@@ -79,8 +89,11 @@ final class StoryWriter {
             part.reasons = ["it has no pattern; only its schedule triggers it"]
             return part
         }
-        guard let explanation = try? Pattern.parse(text).explain(event) else {
-            part.reasons = ["the history has too little of the event to compare it with the pattern"]
+        guard let explanation = RuleComparison(text, event, work: work) else {
+            part.reasons = [
+                work.isExhausted
+                    ? Self.notCompared : "the history has too little of the event to compare it with the pattern"
+            ]
             return part
         }
         if explanation.matches {
@@ -95,8 +108,8 @@ final class StoryWriter {
             }
         } else {
             // A field that a truncated excerpt lacks may have been in the event.
-            part.failures = explanation.branches.compactMap(\.failure).filter { !isCut || !$0.values.isEmpty }
-            part.reasons = part.failures.map(\.description)
+            part.failures = explanation.failures.filter { !isCut || !$0.values.isEmpty }
+            part.reasons = part.failures.map(\.description) + explanation.remarks
             if isCut { part.reasons.append("the history has only the beginning of what the rules read of the event") }
         }
         return part

@@ -2,6 +2,7 @@ import Delivery
 import EventModel
 import EventTransform
 import Router
+import SansIO
 
 /// `HttpParameters` of a target: values for the path, the query and the headers of its requests (spec: control §4.3,
 /// patterns §4.8).
@@ -84,7 +85,10 @@ struct HTTPParameters {
         var texts: [String?] = []
         if let paths {
             // An escape of JSON takes up to six bytes for one.
-            guard let results = paths.evaluate(event, maximumBytes: 6 * Self.maximumBytes) else { throw excess }
+            let work = WorkBudget()
+            guard let results = paths.evaluate(event, maximumBytes: 6 * Self.maximumBytes, work: work) else {
+                throw work.isExhausted ? .costlyInput : excess
+            }
             texts = results.map(TargetParameter.text(ofSelection:))
         }
         var resolved = Resolved()

@@ -65,6 +65,7 @@ extension IAMStore {
             $0.kind == .role
                 ? .role(arn: $0.arn, session: "any", account: account) : .principal(arn: $0.arn, account: account)
         }
+        let work = router.context.work(of: account)
         return !(subjects + [.principal(arn: "arn:aws:iam::\(account):root", account: account)]).contains {
             let request = AccessRequest(
                 subject: $0,
@@ -72,7 +73,7 @@ extension IAMStore {
                 resource: key,
                 origin: .node(in: parsed.region)
             )
-            return router.decider.decideResourcePolicy(request).isAllowed
+            return router.decider.decideResourcePolicy(request, work: work).isAllowed
         }
     }
 }

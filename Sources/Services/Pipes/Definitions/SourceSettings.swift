@@ -1,6 +1,7 @@
 import EventModel
 import Polling
 import Router
+import SansIO
 
 /// The source of a pipe with its `SourceParameters`, validated and with their defaults (spec: pipes §4, §6).
 struct SourceSettings {
@@ -8,7 +9,8 @@ struct SourceSettings {
     let window: Duration
     let filter: MessageFilter?
 
-    init(_ pipe: Pipe, parameters: JSONObject) throws(TargetFault) {
+    /// With the budget of a call, the filters are checked as new ones.
+    init(_ pipe: Pipe, parameters: JSONObject, checking work: WorkBudget? = nil) throws(TargetFault) {
         let given = parameters["SourceParameters"]?.object
         let batching = given?["SqsQueueParameters"]?.object
         let size = batching?["BatchSize"]?.integer ?? pipe.defaultBatchSize
@@ -23,7 +25,11 @@ struct SourceSettings {
             $0.object?["Pattern"]?.string ?? ""
         }
         do throws(MessageFilter.Fault) {
-            filter = patterns.isEmpty ? nil : try MessageFilter(patterns: patterns)
+            let compiled =
+                if let work { try MessageFilter(newPatterns: patterns, work: work) } else {
+                    try MessageFilter(patterns: patterns)
+                }
+            filter = patterns.isEmpty ? nil : compiled
         } catch {
             throw .invalid(error.message)
         }

@@ -69,7 +69,8 @@ final class PipeRun {
         let keepsOrder = destination.takesArray || type(of: stage.sender.kind).isLocal
         let countsPipe = (destination == .queue || destination == .bus) && !stage.sender.isExternal
         var (items, records, bytes) = ([PipeItem](), [PipedRecord](), 1)
-        while let item = pending.first, items.count < destination.maximumBatchSize {
+        var steps = 0
+        while let item = pending.first, items.count < destination.maximumBatchSize, steps < WorkBudget.standardLimit {
             if let group = item.group {
                 guard keepsOrder || !items.contains(where: { $0.group == group }) else { break }
                 guard !blockedGroups.contains(group) else {
@@ -78,7 +79,9 @@ final class PipeRun {
                 }
             }
             do throws(DeliveryFailure) {
-                let record = try stage.record(for: item, at: now, countsPipe: countsPipe)
+                let work = router.context.work(of: stage.account)
+                defer { steps += work.spent }
+                let record = try stage.record(for: item, at: now, countsPipe: countsPipe, work: work)
                 bytes += record.payload.count + 1
                 guard items.isEmpty || bytes <= stage.maximumCallBytes else { break }
                 items.append(pending.removeFirst())

@@ -11,6 +11,7 @@ final class PipeStage {
     static let maximumPipes: UInt8 = 16
     private static let defaultDetailType: String = "Event from aws:sqs"
 
+    let account: AccountID
     let arn: ARN
     let destination: Destination
     let sender: PipeSender
@@ -29,6 +30,7 @@ final class PipeStage {
 
     /// Prepares the target, or the enrichment if its ARN is given.
     init(_ pipe: Pipe, at key: ResourceKey, enrichment: ARN? = nil, parameters all: JSONObject, router: EventRouter) {
+        account = key.account
         let arn = enrichment ?? pipe.target
         let destination = Destination(arn)
         let given = all[enrichment == nil ? "TargetParameters" : "EnrichmentParameters"]?.object
@@ -96,7 +98,9 @@ final class PipeStage {
     }
 
     /// Applies the template and the parameters. With `countsPipe`, a message without a trace gets one, so that a loop ends.
-    func record(for item: PipeItem, at time: Timestamp, countsPipe: Bool) throws(DeliveryFailure) -> PipedRecord {
+    func record(for item: PipeItem, at time: Timestamp, countsPipe: Bool, work: WorkBudget) throws(DeliveryFailure)
+        -> PipedRecord
+    {
         guard item.pipes < Self.maximumPipes else {
             throw .permanent("LOOP_DETECTED", "The message has passed \(item.pipes) pipes, the most that are allowed.")
         }
@@ -105,8 +109,18 @@ final class PipeStage {
         var payload = body.map { Array($0.utf8) } ?? item.input
         if let template, body == nil {
             let limit = max(maximumCallBytes, Quotas.maximumEventBytes)
-            guard let text = template.render(payload, document: document, time: CivilTime(time), maximumBytes: limit)
-            else { throw .permanent("INVALID_PARAMETER", "The result of the InputTemplate exceeds \(limit) bytes.") }
+            guard
+                let text = template.render(
+                    payload,
+                    document: document,
+                    time: CivilTime(time),
+                    maximumBytes: limit,
+                    work: work
+                )
+            else {
+                if work.isExhausted { throw .costlyInput }
+                throw .permanent("INVALID_PARAMETER", "The result of the InputTemplate exceeds \(limit) bytes.")
+            }
             payload = text
         }
         // Every target takes a record, and a queue takes what another one has taken.
