@@ -107,22 +107,29 @@ import Testing
         #expect(Set(header("x-vault-namespace")) == ["n"])
     }
 
-    @Test func aRefusedSecretIDIsNotTriedAgainSoon() throws {
-        let server = Server([(503, ""), Self.invalidSecret, Self.invalidSecret, (403, ""), Self.invalidSecret])
-        let refusals = RefusedLogins()
-        var time = ContinuousClock.now
-        refusals.now = { time }
-        let ring = RootKeyRing(
-            try settings("\(Self.appRole), previousRootKeys: [\(Self.appRole)]"),
-            client: HolderClient { request, _ in server.respond(request) },
-            refusals: refusals
+    @Test(arguments: [false, true]) func aRefusedSecretIDIsNotTriedAgainSoon(inCrashLoop: Bool) throws {
+        let server = Server(
+            [(503, ""), Self.invalidSecret, Self.invalidSecret, (403, "")] + repeatElement(Self.invalidSecret, count: 2)
         )
+        let settings = try settings("\(Self.appRole), previousRootKeys: [\(Self.appRole)]")
+        var time = Timestamp(milliseconds: 1_768_480_496_000)
+        func start() -> RootKeyRing {
+            let refusals = RefusedLogins(in: inCrashLoop ? folder : nil)
+            refusals.now = { time }
+            return RootKeyRing(
+                settings,
+                client: HolderClient { request, _ in server.respond(request) },
+                refusals: refusals
+            )
+        }
+        var ring = start()
         let wrapped = WrappedStoreKey(keyID: key.id, holder: "vault", rootKey: "k", ciphertext: "c", time: "")
         func logins(during seconds: Int) -> Int {
             let before = server.requests.count
             for _ in 0..<seconds / 20 {
+                if inCrashLoop { ring = start() }
                 #expect(throws: RootKeyFailure.self) { try ring.unwrap(wrapped) }
-                time += .seconds(20)
+                time = time + .seconds(20)
             }
             return server.requests.count - before
         }
@@ -131,6 +138,8 @@ import Testing
         try DurableFile.write("another-secret\n", to: folder + "/secret")
         #expect(logins(during: 60) == 1, "a new secret is tried at once")
         #expect(logins(during: 600) == 1, "a locked role is tried after a minute")
+        time = time + .seconds(-86_400)
+        #expect(logins(during: 600) == 1, "a clock that is set back ends the pause")
     }
 
     @Test func aDeletedPreviousKeyFailsTheCheck() async throws {

@@ -9,8 +9,9 @@ package final class RootKeyRing {
     /// The current key comes first.
     private let holders: [(kind: String, holder: any RootKeyHolder)]
 
-    package convenience init(_ settings: EncryptionSettings?, proxy: ProxySettings) {
-        self.init(settings, client: .system(proxy: proxy))
+    /// `dataDirectory` is where a node remembers refused logins.
+    package convenience init(_ settings: EncryptionSettings?, proxy: ProxySettings, dataDirectory: String? = nil) {
+        self.init(settings, client: .system(proxy: proxy), refusals: RefusedLogins(in: dataDirectory))
     }
 
     init(_ settings: EncryptionSettings?, client: HolderClient, refusals: RefusedLogins = RefusedLogins()) {

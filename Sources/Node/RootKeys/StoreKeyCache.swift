@@ -27,6 +27,7 @@ package final class StoreKeyCache: Sendable {
     private let queue: DispatchQueue = DispatchQueue(label: "busbar-root-key")
     private let file: String?
     private let proxy: ProxySettings
+    private let dataDirectory: String
     private let log: Logger
 
     private static let checkInterval: Duration = .seconds(60)
@@ -34,8 +35,9 @@ package final class StoreKeyCache: Sendable {
 
     /// `file` is the configuration file. `inherited` is the key that the former image of this process had.
     package init(_ configuration: NodeConfiguration, file: String?, inherited: StoreKey? = nil, log: Logger) {
+        dataDirectory = configuration.dataDirectory
         state = Mutex(Status(cached: inherited))
-        ring = Mutex(RootKeyRing(configuration.encryption, proxy: configuration.proxy))
+        ring = Mutex(RootKeyRing(configuration.encryption, proxy: configuration.proxy, dataDirectory: dataDirectory))
         // A pipe can be read only once.
         var facts = stat()
         self.file = file.flatMap { stat($0, &facts) == 0 && facts.st_mode & S_IFMT == S_IFREG ? $0 : nil }
@@ -129,7 +131,9 @@ package final class StoreKeyCache: Sendable {
         guard let file else { return nil }
         let settings: EncryptionSettings?
         do { settings = try EncryptionSettings.load(from: file) } catch { return RootKeyFailure("\(error)") }
-        ring.withLock { if $0.settings != settings { $0 = RootKeyRing(settings, proxy: proxy) } }
+        ring.withLock {
+            if $0.settings != settings { $0 = RootKeyRing(settings, proxy: proxy, dataDirectory: dataDirectory) }
+        }
         return nil
     }
 }

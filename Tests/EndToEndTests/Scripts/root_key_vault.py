@@ -13,6 +13,7 @@ from pathlib import Path
 from root_key_scene import (
     ACCOUNT,
     WORK,
+    busbar,
     command,
     expect_message,
     expect_refusal,
@@ -74,6 +75,14 @@ for _ in range(7):
     command(node, 1, "invalid role or secret ID", "encryption", "status")
 shell("vault write -f -field=secret_id auth/approle/role/west-1/secret-id > vault.secret")
 command(node, 0, "transit/busbar (v1)", "encryption", "status")
+
+part("neither does a crash loop")
+node.kill()
+shell("vault write auth/approle/role/west-1/secret-id/destroy secret_id=@vault.secret")
+for _ in range(7):
+    busbar(1, "invalid role or secret ID", "serve", "--config", node._write_configuration())
+shell("vault write -f -field=secret_id auth/approle/role/west-1/secret-id > vault.secret")
+expect_message(node.start())
 
 part("a rotation lets Vault retire the earlier version")
 shell("vault write -f transit/keys/busbar/rotate")
