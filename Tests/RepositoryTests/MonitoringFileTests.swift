@@ -34,7 +34,11 @@ import Testing
 
     /// The value of a counter alone says nothing, and the rate of a gauge neither.
     @Test func countersAreComparedOverTime() {
-        for (place, expression) in Self.expressions {
+        for (place, whole) in Self.expressions {
+            let expression = whole.matches(of: /increase\((.+?)\[(\w+)\]/).reduce(whole) { rest, part in
+                let rise = AlertDeclaration.rise(of: String(part.output.1), in: String(part.output.2))
+                return rest.replacing(rise, with: part.output.0)
+            }
             for series in SeriesDeclaration.declared {
                 for part in expression.matches(of: /(\w*)\(?\b(busbar_\w+)/) where part.output.2 == series.name {
                     let isOverTime = ["rate", "increase"].contains(part.output.1)

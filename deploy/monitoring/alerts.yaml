@@ -59,7 +59,7 @@ groups:
           description: 'Restart the node.'
           page: docs/reference/configuration.md#reload
       - alert: BusbarAuditLost
-        expr: 'increase(busbar_audit_lost_total[10m]) > 0'
+        expr: 'increase(busbar_audit_lost_total[10m]) > 0 or (busbar_audit_lost_total > 0 unless busbar_audit_lost_total == last_over_time(busbar_audit_lost_total[1h] offset 10m))'
         for: 0m
         labels: {severity: critical}
         annotations:
@@ -75,7 +75,7 @@ groups:
           description: 'Find the client, or raise the limit.'
           page: docs/reference/security-limits.md
       - alert: BusbarEventsLost
-        expr: 'increase(busbar_deliveries_lost_total[10m]) > 0'
+        expr: 'increase(busbar_deliveries_lost_total[10m]) > 0 or (busbar_deliveries_lost_total > 0 unless busbar_deliveries_lost_total == last_over_time(busbar_deliveries_lost_total[1h] offset 10m))'
         for: 0m
         labels: {severity: critical}
         annotations:
@@ -83,7 +83,7 @@ groups:
           description: 'The log has the target and the reason. Add or fix its dead-letter queue.'
           page: docs/guides/dead-letters.md
       - alert: BusbarDeadLetters
-        expr: 'increase(busbar_deliveries_dead_lettered_total[10m]) > 0'
+        expr: 'increase(busbar_deliveries_dead_lettered_total[10m]) > 0 or (busbar_deliveries_dead_lettered_total > 0 unless busbar_deliveries_dead_lettered_total == last_over_time(busbar_deliveries_dead_lettered_total[1h] offset 10m))'
         for: 0m
         labels: {severity: warning}
         annotations:
@@ -107,7 +107,7 @@ groups:
           description: 'Free disk space.'
           page: docs/guides/archives.md#when-the-disk-is-nearly-full
       - alert: BusbarReplayFailed
-        expr: 'increase(busbar_replays_failed_total[10m]) > 0'
+        expr: 'increase(busbar_replays_failed_total[10m]) > 0 or (busbar_replays_failed_total > 0 unless busbar_replays_failed_total == last_over_time(busbar_replays_failed_total[1h] offset 10m))'
         for: 0m
         labels: {severity: warning}
         annotations:
@@ -123,7 +123,7 @@ groups:
           description: 'Check the node''s load and clock. After a restart, it may be catching up.'
           page: docs/guides/schedules.md#missed-times
       - alert: BusbarScheduleRefused
-        expr: 'increase(busbar_schedule_occurrences_refused_total[10m]) > 0'
+        expr: 'increase(busbar_schedule_occurrences_refused_total[10m]) > 0 or (busbar_schedule_occurrences_refused_total > 0 unless busbar_schedule_occurrences_refused_total == last_over_time(busbar_schedule_occurrences_refused_total[1h] offset 10m))'
         for: 0m
         labels: {severity: warning}
         annotations:
@@ -131,7 +131,7 @@ groups:
           description: 'The log names them and the reason.'
           page: docs/guides/schedules.md
       - alert: BusbarQuotaReached
-        expr: 'increase(busbar_quota_refusals_total[10m]) > 0'
+        expr: 'increase(busbar_quota_refusals_total[10m]) > 0 or (busbar_quota_refusals_total > 0 unless busbar_quota_refusals_total == last_over_time(busbar_quota_refusals_total[1h] offset 10m))'
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -219,7 +219,7 @@ groups:
           description: 'Ask the key''s owner whether that is intended.'
           page: docs/operations/encryption.md#monitoring
       - alert: BusbarCiphertextAltered
-        expr: 'increase(busbar_encryption_authentication_failures_total[1h]) > 0'
+        expr: 'increase(busbar_encryption_authentication_failures_total[1h]) > 0 or (busbar_encryption_authentication_failures_total > 0 unless busbar_encryption_authentication_failures_total == last_over_time(busbar_encryption_authentication_failures_total[1h] offset 1h))'
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -275,7 +275,7 @@ groups:
           description: 'Check the members'' network and disks.'
           page: docs/operations/high-availability.md#when-a-node-fails
       - alert: BusbarCellCheckpointFailed
-        expr: 'increase(busbar_cell_checkpoints_total{outcome="failed"}[1h]) > 0'
+        expr: 'increase(busbar_cell_checkpoints_total{outcome="failed"}[1h]) > 0 or (busbar_cell_checkpoints_total{outcome="failed"} > 0 unless busbar_cell_checkpoints_total{outcome="failed"} == last_over_time(busbar_cell_checkpoints_total{outcome="failed"}[1h] offset 1h))'
         for: 0m
         labels: {severity: warning}
         annotations:
@@ -291,7 +291,7 @@ groups:
           description: 'Restore the link before `whenFull` applies.'
           page: docs/operations/edges.md#queue-limits
       - alert: BusbarForwardQueueFull
-        expr: 'increase(busbar_events_queue_full_total[10m]) > 0 or increase(busbar_deliveries_overflowed_total[10m]) > 0'
+        expr: 'increase(busbar_events_queue_full_total[10m]) > 0 or (busbar_events_queue_full_total > 0 unless busbar_events_queue_full_total == last_over_time(busbar_events_queue_full_total[1h] offset 10m)) or increase(busbar_deliveries_overflowed_total[10m]) > 0 or (busbar_deliveries_overflowed_total > 0 unless busbar_deliveries_overflowed_total == last_over_time(busbar_deliveries_overflowed_total[1h] offset 10m))'
         for: 0m
         labels: {severity: critical}
         annotations:

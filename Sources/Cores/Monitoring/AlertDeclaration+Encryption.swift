@@ -22,7 +22,7 @@ extension AlertDeclaration {
         .init(
             "BusbarCiphertextAltered",
             .critical,
-            when: "increase(busbar_encryption_authentication_failures_total[1h]) > 0",
+            when: rise(of: "busbar_encryption_authentication_failures_total", in: "1h"),
             for: "1m",
             "Stored data has failed authentication.",
             "Run `busbar store scrub`, and find out who can write the data directory.",

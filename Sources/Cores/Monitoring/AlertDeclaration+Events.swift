@@ -4,7 +4,7 @@ extension AlertDeclaration {
         .init(
             "BusbarEventsLost",
             .critical,
-            when: "increase(busbar_deliveries_lost_total[10m]) > 0",
+            when: rise(of: "busbar_deliveries_lost_total"),
             for: "0m",
             "Events were neither delivered nor dead-lettered.",
             "The log has the target and the reason. Add or fix its dead-letter queue.",
@@ -13,7 +13,7 @@ extension AlertDeclaration {
         .init(
             "BusbarDeadLetters",
             .warning,
-            when: "increase(busbar_deliveries_dead_lettered_total[10m]) > 0",
+            when: rise(of: "busbar_deliveries_dead_lettered_total"),
             for: "0m",
             "Events went to a dead-letter queue.",
             "Fix the cause that `busbar dlq list` shows, then run `busbar dlq redrive`.",
@@ -40,7 +40,7 @@ extension AlertDeclaration {
         .init(
             "BusbarReplayFailed",
             .warning,
-            when: "increase(busbar_replays_failed_total[10m]) > 0",
+            when: rise(of: "busbar_replays_failed_total"),
             for: "0m",
             "A replay failed.",
             "Check its `StateReason`, and start another replay.",
@@ -59,7 +59,7 @@ extension AlertDeclaration {
         .init(
             "BusbarScheduleRefused",
             .warning,
-            when: "increase(busbar_schedule_occurrences_refused_total[10m]) > 0",
+            when: rise(of: "busbar_schedule_occurrences_refused_total"),
             for: "0m",
             "Schedules failed to run.",
             "The log names them and the reason.",

@@ -67,7 +67,7 @@ extension AlertDeclaration {
         .init(
             "BusbarAuditLost",
             .critical,
-            when: "increase(busbar_audit_lost_total[10m]) > 0",
+            when: rise(of: "busbar_audit_lost_total"),
             for: "0m",
             "Audit records were lost.",
             "Check the log and the free disk space.",
@@ -89,7 +89,7 @@ extension AlertDeclaration {
         .init(
             "BusbarQuotaReached",
             .warning,
-            when: "increase(busbar_quota_refusals_total[10m]) > 0",
+            when: rise(of: "busbar_quota_refusals_total"),
             for: "5m",
             "An account has reached a quota or its fair share.",
             "Contact its owner, or raise the quota.",

@@ -58,7 +58,7 @@ extension AlertDeclaration {
         .init(
             "BusbarCellCheckpointFailed",
             .warning,
-            when: #"increase(busbar_cell_checkpoints_total{outcome="failed"}[1h]) > 0"#,
+            when: rise(of: #"busbar_cell_checkpoints_total{outcome="failed"}"#, in: "1h"),
             for: "0m",
             "The leader could not make a checkpoint for a lagging member.",
             "Check the leader's free disk space, and that member's log.",
@@ -80,7 +80,7 @@ extension AlertDeclaration {
             "BusbarForwardQueueFull",
             .critical,
             when:
-                "increase(busbar_events_queue_full_total[10m]) > 0 or increase(busbar_deliveries_overflowed_total[10m]) > 0",
+                rise(of: "busbar_events_queue_full_total") + " or " + rise(of: "busbar_deliveries_overflowed_total"),
             for: "0m",
             "The backlog for another cell is full, so events are refused or evicted.",
             "Restore the link, or raise the limit.",

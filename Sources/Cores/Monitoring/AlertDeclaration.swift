@@ -41,6 +41,12 @@ public struct AlertDeclaration: Sendable {
         self.page = page
     }
 
+    /// An expression for a counter that has risen. `increase` alone misses what was counted before the first scrape of a series, for
+    /// example after a start or a failover. Looking back an hour keeps a failed scrape from making an old count look new.
+    public static func rise(of counter: String, in time: String = "10m") -> String {
+        "increase(\(counter)[\(time)]) > 0 or (\(counter) > 0 unless \(counter) == last_over_time(\(counter)[1h] offset \(time)))"
+    }
+
     /// All alerts, the most general ones first.
     public static let declared: [AlertDeclaration] =
         nodeAlerts + eventAlerts + accountAlerts + certificateAlerts + fleetAlerts + encryptionAlerts + cellAlerts

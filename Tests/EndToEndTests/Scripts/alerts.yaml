@@ -72,3 +72,15 @@ tests:
           - {labels: '{alertname="BusbarEdgeSilent"}', value: 1}
           - {labels: '{alertname="BusbarEventsLost"}', value: 1}
           - {labels: '{alertname="BusbarNodeDown"}', value: 1}
+  - name: dead letters before the first scrape are reported, and old ones are not, even after failed scrapes
+    interval: 1m
+    input_series:
+      - {series: 'busbar_deliveries_dead_lettered_total{bus="new"}', values: '_x38 3x20'}
+      - {series: 'busbar_deliveries_dead_lettered_total{bus="failover"}', values: '1x10 stale _x26 2x20'}
+      - {series: 'busbar_deliveries_dead_lettered_total{bus="quiet"}', values: '_x38 0x20'}
+      - {series: 'busbar_deliveries_dead_lettered_total{bus="old"}', values: '3x28 stale _x4 3x30'}
+    promql_expr_test:
+      - expr: count by (bus) (ALERTS{alertname="BusbarDeadLetters", alertstate="firing"})
+        eval_time: 41m
+        exp_samples: [{labels: '{bus="failover"}', value: 1}, {labels: '{bus="new"}', value: 1}]
+      - {expr: 'ALERTS{alertname="BusbarDeadLetters"}', eval_time: 52m, exp_samples: []}
