@@ -11,6 +11,21 @@ extension ClusterNode {
             .first { $0 != CellIdentity(of: identity) }?.cell
     }
 
+    /// The accounts that several cells announce by gossip or over uplinks, with these cells, in order.
+    package func contestedAccounts(hosting own: Set<AccountID>) -> [(account: AccountID, cells: [String])] {
+        var hosts: [AccountID: Set<CellIdentity>] = [:]
+        for account in own { hosts[account] = [CellIdentity(of: identity)] }
+        for (node, accounts) in uplinks.nodes {
+            for account in accounts { hosts[account, default: []].insert(CellIdentity(of: node)) }
+        }
+        let directory = gossip?.driver.directory ?? AccountDirectory()
+        for account in directory.accounts {
+            guard let owner = directory.entry(for: account)?.cell else { continue }
+            hosts[account, default: []].formUnion([owner] + directory.contenders(for: account))
+        }
+        return hosts.filter { $0.value.count > 1 }.sorted { $0.key < $1.key }.map { ($0, $1.map(\.cell).sorted()) }
+    }
+
     /// The node of another cell that accepts connections.
     package func node(ofCell name: String) -> Result<PeerNode, MoveFault> {
         guard name != identity.cell else { return .failure(MoveFault("\(name) is this cell")) }

@@ -134,7 +134,7 @@ extension NodeConfiguration {
 
     /// A cell that is known without gossip.
     package struct Cell: Sendable {
-        var name: String
+        package var name: String
         package var accounts: [AccountID]
         package var nodes: [CellNode]
     }

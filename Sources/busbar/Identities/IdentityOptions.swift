@@ -44,6 +44,9 @@ struct AccountCommand: AsyncParsableCommand {
         var keepOrganization: Bool = false
         @Option(parsing: .upToNextOption, help: "Quotas: NAME=NUMBER, or NAME= for the general one.")
         var quota: [String] = []
+        @OptionGroup var node: TenantNodeOptions
+        @Flag(help: "Add the account although another cell is known to host it.")
+        var force: Bool = false
 
         func run() async throws {
             guard let id = AccountID(account) else { throw ValidationError("An account is twelve digits.") }
@@ -60,6 +63,7 @@ struct AccountCommand: AsyncParsableCommand {
                 }
                 return (String(parts[0]), Int(parts[1]))
             }
+            if !force { try checkNoOtherCellHosts(id) }
             let named = organization.map { IdentityFile.Organization(id: $0, paths: organizationPath) }
             let previous = try file.edit { identities in
                 let previous = identities.accounts.first { $0.id == id.description }?.organization
@@ -68,6 +72,19 @@ struct AccountCommand: AsyncParsableCommand {
                 return previous
             }
             if let previous, named == nil, !keepOrganization { warn(ofRemoved: previous) }
+        }
+
+        /// An identity file may also be edited on a machine without its node.
+        private func checkNoOtherCellHosts(_ account: AccountID) throws {
+            let isNamed = node.config != nil || node.admin != nil
+            guard let files = isNamed ? try node.files() : try? node.files() else { return }
+            let paths = [files.identities.file, file.identities].map {
+                URL(fileURLWithPath: $0).resolvingSymlinksInPath()
+            }
+            guard isNamed || paths[0].path == paths[1].path,
+                (try? file.load())?.accounts.contains(where: { $0.id == account.description }) != true
+            else { return }
+            try node.checkNoOtherCellHosts(account, files)
         }
 
         private func warn(ofRemoved organization: IdentityFile.Organization) {

@@ -47,20 +47,24 @@ struct TenantNodeOptions: ParsableArguments {
 
     /// A second copy of an account would get its calls and events, but has none of its resources.
     func checkNoOtherCellHosts(_ account: AccountID, _ files: TenantFiles) throws {
+        func refusal(_ cell: String) -> AdminClient.Failure {
+            AdminClient.Failure(
+                description: "Cell \(cell) hosts account \(account). Move it with `busbar account move` there, or "
+                    + "give --force if that cell has lost it for good. Nothing was changed."
+            )
+        }
         // News of a removal takes a moment to arrive.
         let deadline = ContinuousClock.now + .seconds(2)
         while let view = try client(files)?.ifAvailable(\.account, account) {
             guard !view.isHosted, let cell = view.otherCell else { return }
-            guard .now < deadline else {
-                throw AdminClient.Failure(
-                    description: "Cell \(cell) hosts account \(account). Move it with `busbar account move` there, or "
-                        + "give --force if that cell has lost it for good. Nothing was changed."
-                )
-            }
+            guard .now < deadline else { throw refusal(cell) }
             usleep(200_000)
         }
-        guard files.configuration.cluster != nil else { return }
-        TenantCommand.say("The node does not respond, so it is not checked whether another cell hosts the account.")
+        guard let cluster = files.configuration.cluster else { return }
+        if let cell = cluster.cells.first(where: { $0.accounts.contains(account) }) { throw refusal(cell.name) }
+        TenantCommand.say(
+            "The node does not respond. After its start, `busbar doctor` shows whether another cell hosts the account."
+        )
     }
 
     /// Whether a standby has the cell's state. In a new cell, it gets it a moment after the election.

@@ -239,6 +239,30 @@ equal(sorted(each["Name"] for each in scheduler.list_schedules()["Schedules"]), 
 for node in (west, east):
     equal([line["what"] for line in node.log() if line.get("event") == "alarm"], [], node.name)
 
+
+def contested(node):
+    return [f"{f['subject']}: {f['problem']}" for f in node.get("/doctor")["findings"] if f["check"] == "hosts"]
+
+
+part("a second host takes --force, and the doctor finds it")
+put = ("account", "put", TENANT, "--identities", west.extra["identities"]["file"])
+check(f"Cell east hosts account {TENANT}" in busbar(west, *put, status=1))
+equal(contested(west), [])
+busbar(west, "tenant", "add", TENANT, "--force")
+for node in (west, east):
+    check(f"account {TENANT}: the cells east and west host it" in until("two hosts", lambda node=node: contested(node))[0])
+busbar(west, "tenant", "remove", TENANT)
+until("one host", lambda: not contested(west) and not contested(east))
+
+part("a stopped node knows only its `cells`, and the doctor finds an edge with the same account after the start")
+west.kill()
+west.cells = [dict(east.as_cell, accounts=[TENANT])]
+check(f"Cell east hosts account {TENANT}" in busbar(west, *put, status=1))
+west.cells = []
+check("busbar doctor" in busbar(west, "tenant", "add", EDGE))
+west.start()
+check(f"account {EDGE}: the cells edge and west host it" in until("two hosts", lambda: contested(west), 60)[0])
+
 part("5. it is removed: its key ends, and what is sent to it waits")
 busbar(east, "tenant", "remove", TENANT, "--yes")
 client.call("list_queues")

@@ -141,6 +141,19 @@ extension NodeCore {
             let remedy = "If this lasts, `busbar account move` shows what the move waits for."
             findings.append(Finding(.warning, "move", cell, "account \(account) is frozen for a move", remedy: remedy))
         }
-        return findings
+        return findings + hostFindings
+    }
+
+    private var hostFindings: [Finding] {
+        let state = router.catalog.state
+        // During a move, both cells announce the account for a moment.
+        let contested = cluster?.contestedAccounts(hosting: state.accounts).filter {
+            !state.paused.contains($0.account)
+        }
+        return (contested ?? []).prefix(Self.maximumTargets).map { account, cells in
+            let problem = "the cells \(cells.joined(separator: " and ")) host it, so some of its events miss its rules"
+            let remedy = "Run `busbar tenant remove \(account)` in the cell that has the wrong copy."
+            return Finding(.error, "hosts", "account \(account)", problem, remedy: remedy)
+        }
     }
 }
