@@ -74,13 +74,18 @@ import Testing
     }
 
     @Test(.enabled(if: TestScale.isLong || Tools.formerBusbar != nil, "runs with deploy/test --long"))
-    func aHopOfTheLastReleaseIsNamed() async throws {
-        let former = try #require(Tools.formerBusbar, "BUSBAR_FORMER_BINARY is not set")
-        expectSuccess(try await runWithCluster("explain_hops.py", Self.hops, with: [former]))
+    func aHopOfTheLastReleaseIsExplainedOrNamed() async throws {
+        for former in try Tools.earlierReleases() {
+            expectSuccess(try await runWithCluster("explain_hops.py", Self.hops, with: [former]))
+        }
     }
 
     @Test func aPartnerSendsToACustomerInAnotherCell() async throws {
         expectSuccess(try await runWithCluster("partners.py", ["west/west-1=*", "east/east-1=*"]))
+    }
+
+    @Test func aMoveNeedsTheSettingsThatTheAccountUses() async throws {
+        expectSuccess(try await runWithCluster("move_checks.py", ["west/west-1=*", "east/east-1=*"]))
     }
 
     @Test func aDisabledKeyPausesThroughACrashAndAMove() async throws {
@@ -110,17 +115,19 @@ import Testing
     /// `deploy/test --long` builds the last release, unless `BUSBAR_FORMER_BINARY` already names a program.
     @Test(.enabled(if: TestScale.isLong || Tools.formerBusbar != nil, "runs with deploy/test --long"))
     func twoCellsAreUpgradedFromTheLastRelease() async throws {
-        let former = try #require(Tools.formerBusbar, "BUSBAR_FORMER_BINARY is not set")
-        let current = try Tools.busbar().path
-        try #require(!FileManager.default.contentsEqual(atPath: former, andPath: current))
-        try await replaceProgram(former)
+        for former in try Tools.earlierReleases() {
+            let current = try Tools.busbar().path
+            try #require(!FileManager.default.contentsEqual(atPath: former, andPath: current))
+            try await replaceProgram(former)
+        }
     }
 
     @Test(.enabled(if: TestScale.isLong || Tools.formerBusbar != nil, "runs with deploy/test --long"))
     func anAccountMovesFromAndToTheLastRelease() async throws {
-        let former = try #require(Tools.formerBusbar, "BUSBAR_FORMER_BINARY is not set")
-        let nodes = ["west/west-1=*", "east/east-1=*"]
-        expectSuccess(try await runWithCluster("move_between_releases.py", nodes, with: [former]))
+        for former in try Tools.earlierReleases() {
+            let nodes = ["west/west-1=*", "east/east-1=*"]
+            expectSuccess(try await runWithCluster("move_between_releases.py", nodes, with: [former]))
+        }
     }
 
     private func replaceProgram(_ former: String) async throws {

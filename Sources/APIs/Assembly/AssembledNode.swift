@@ -41,6 +41,7 @@ package final class AssembledNode {
     package let sessions: SessionIssuer
     package let webIdentities: WebIdentityVerifier
     package let moves: AccountMoves
+    package let quotaSources: QuotaSources = QuotaSources()
     /// Nil for a node without other cells.
     package let peers: NodePeers?
 
@@ -71,6 +72,7 @@ package final class AssembledNode {
                 outbound,
                 iam,
                 webIdentities,
+                quotaSources,
                 prerequisitesOf: [partners, webhookSources.grants]
             ),
             findCell: environment.node

@@ -16,10 +16,14 @@ extension CellRequirement {
         _ outbound: OutboundTargets,
         _ iam: IAMStore,
         _ webIdentities: WebIdentityVerifier,
+        _ quotaSources: QuotaSources,
         prerequisitesOf services: [any DurableService]
     ) -> [CellRequirement] {
         let (isStrict, functions) = (router.isStrict, settings.functionURLs)
-        let basics: [CellRequirement] = [.encryption(router), .regions(settings.regions, router)]
+        let basics: [CellRequirement] = [
+            .encryption(router), .regions(settings.regions, router), .quotas(quotaSources, router),
+            .limits(settings.router),
+        ]
         return outboundCalls(settings, outbound) + basics + services.map(CellRequirement.init(prerequisitesOf:)) + [
             CellRequirement("strictCompatibility", needs: { _ in isStrict ? [] : ["off"] }) { _, _ in
                 isStrict ? "it has `strictCompatibility`, which turns off extensions" : nil

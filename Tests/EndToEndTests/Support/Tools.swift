@@ -28,6 +28,12 @@ enum Tools {
     /// The program of an earlier release.
     static var formerBusbar: String? { variable("BUSBAR_FORMER_BINARY") }
 
+    /// The programs of the last release and, if it was built, of the first one.
+    static func earlierReleases() throws -> [String] {
+        guard let formerBusbar else { throw Missing(description: "BUSBAR_FORMER_BINARY is not set") }
+        return [formerBusbar] + [variable("BUSBAR_FIRST_BINARY")].compactMap(\.self)
+    }
+
     /// A Python that has boto3.
     static func python() throws -> URL {
         guard let python = pythonWithBoto3 else {

@@ -13,6 +13,8 @@ package struct AccountTables: Sendable {
     package var keys: AccessKeys
     package var directory: IdentityDirectory
     package var quotas: [AccountID: [Quota: Int]] = [:]
+    /// What ``quotas`` was merged from.
+    package var quotaSources: (general: [Quota: Int], own: [AccountID: [Quota: Int]]) = ([:], [:])
     package var legacyKeys: KeyList = KeyList()
 
     package init(
@@ -40,7 +42,11 @@ extension AccountTables {
             }
         )
         directory = IdentityDirectory(accounts.map(\.declaration))
-        for account in accounts { quotas[account.id] = general.merging(account.quotas) { $1 } }
+        quotaSources.general = general
+        for account in accounts {
+            quotas[account.id] = general.merging(account.quotas) { $1 }
+            quotaSources.own[account.id] = account.quotas
+        }
     }
 }
 

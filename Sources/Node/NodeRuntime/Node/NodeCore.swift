@@ -195,6 +195,7 @@ package final class NodeCore {
         router.host(tables.accounts)
         parts.sessions.declaredRolesChanged()
         router.ledger.apply(tables.quotas)
+        (parts.quotaSources.general, parts.quotaSources.own) = tables.quotaSources
         router.ledger.hasSeveralAccounts = tables.accounts.count > 1
         cluster?.accountsChanged()
         for fault in decider.directory.faults {
