@@ -66,6 +66,25 @@ equal(again["Attributes"], {**held["Attributes"], "ApproximateReceiveCount": "2"
 equal((json.loads(fresh["Body"])["id"], fresh["Attributes"]["ApproximateReceiveCount"]), (ids[2], "1"))
 delete([again, fresh])
 
+# Without a consumer that keeps up, the events become rows at once.
+for purges in (False, True):
+    name = f"idle-{purges}"
+    jobs, url = url, harness.make_queue(sqs, A, name, VisibilityTimeout="3600")
+    cluster.route(events, A, "default", "idle", queue_arn(A, name), '{"source":["idle"]}')
+    harness.put(events, *(harness.entry(number, source="idle") for number in range(10)))
+    until("the events are in the queue", lambda: counts() == (10, 0))
+    messages = receive()
+    if purges:
+        sqs.purge_queue(QueueUrl=url)
+    else:
+        sqs.delete_message_batch(QueueUrl=url, Entries=[{"Id": m["MessageId"], "ReceiptHandle": m["ReceiptHandle"]} for m in messages])
+    events, sqs = crash()
+    # Repeated deliveries would come before this one.
+    [last] = harness.put(events, harness.entry(10, source="idle"))
+    equal(json.loads(harness.receive(sqs, url)["Body"])["id"], last, "the first message after the crash")
+    equal(counts(), (0, 0))
+    url = jobs
+
 if len(sys.argv) > 1 and not is_encrypted:
     ids = put()
     events, sqs = crash(sys.argv[1])

@@ -68,7 +68,7 @@ struct StoreMoment: Sendable {
 extension RocksDatabase {
     /// Creates a directory with hard links to all tables and with a copy of the other files. A lone node waits for no table to be
     /// written: what is only in memory is also in the log, of which RocksDB keeps a few megabytes.
-    fileprivate func checkpoint(to path: String) throws(StoreError) {
+    func checkpoint(to path: String) throws(StoreError) {
         try completeFiles()
         space.fileSearch.lock()
         defer { space.fileSearch.unlock() }
