@@ -11,13 +11,15 @@ import Testing
 
     @Test(.enabled(if: TestScale.isLong || Tools.formerBusbar != nil, "runs with deploy/test --long"))
     func theLastReleaseKeepsTheOrderOfAGroup() async throws {
-        let former = try #require(Tools.formerBusbar, "BUSBAR_FORMER_BINARY is not set")
-        expectSuccess(try await runWithCluster("fifo_between_releases.py", nodes, with: [former]))
+        for former in try Tools.earlierReleases() {
+            expectSuccess(try await runWithCluster("fifo_between_releases.py", nodes, with: [former]))
+        }
     }
 
     @Test(.enabled(if: TestScale.isLong || Tools.formerBusbar != nil, "runs with deploy/test --long"))
     func theLastReleaseLosesNoResidentMessage() async throws {
-        let former = try #require(Tools.formerBusbar, "BUSBAR_FORMER_BINARY is not set")
-        expectSuccess(try await runWithOwnNodes("resident_messages.py", [former]))
+        for former in try Tools.earlierReleases() {
+            expectSuccess(try await runWithOwnNodes("resident_messages.py", [former]))
+        }
     }
 }

@@ -15,9 +15,10 @@ import Testing
     }
 
     @Test(.enabled(if: TestScale.isLong || Tools.formerBusbar != nil, "runs with deploy/test --long"))
-    func targetsInTheLastReleaseWaitForItsUpgrade() async throws {
-        let former = try #require(Tools.formerBusbar, "BUSBAR_FORMER_BINARY is not set")
-        let nodes = ["west/west-1=*", "east/east-1=*"]
-        expectSuccess(try await runWithCluster("targets_between_releases.py", nodes, with: [former]))
+    func targetsInTheLastReleaseWorkOrWait() async throws {
+        for former in try Tools.earlierReleases() {
+            let nodes = ["west/west-1=*", "east/east-1=*"]
+            expectSuccess(try await runWithCluster("targets_between_releases.py", nodes, with: [former]))
+        }
     }
 }

@@ -17,10 +17,11 @@ extension NodeTests {
             arguments: ["cell", "others"]
         )
         func allPathsWorkWithTheLastRelease(side: String) async throws {
-            let former = try #require(Tools.formerBusbar, "BUSBAR_FORMER_BINARY is not set")
-            expectSuccess(
-                try await runWithCluster("cell_following_releases.py", members, with: [former, side], within: 480)
-            )
+            for former in try Tools.earlierReleases() {
+                expectSuccess(
+                    try await runWithCluster("cell_following_releases.py", members, with: [former, side], within: 480)
+                )
+            }
         }
 
         @Test(.needsMounts) func aWorkerLeavesAPartitionedMember() async throws {

@@ -19,9 +19,10 @@ extension NodeTests {
         }
 
         @Test(.enabled(if: TestScale.isLong || Tools.formerBusbar != nil, "runs with deploy/test --long"))
-        func aCellOfTheLastReleaseGivesAClearError() async throws {
-            let former = try #require(Tools.formerBusbar, "BUSBAR_FORMER_BINARY is not set")
-            expectSuccess(try await runWithCluster("gateway_releases.py", node, with: [former], within: 240))
+        func aCellOfTheLastReleaseIsReachedOrNamed() async throws {
+            for former in try Tools.earlierReleases() {
+                expectSuccess(try await runWithCluster("gateway_releases.py", node, with: [former], within: 240))
+            }
         }
     }
 }

@@ -27,10 +27,11 @@ extension NodeTests {
     @Suite struct CellUpgradeTests {
         @Test(.enabled(if: TestScale.isLong || Tools.formerBusbar != nil, "runs with deploy/test --long"))
         func aCellIsUpgradedFromTheLastReleaseUnderLoad() async throws {
-            let former = try #require(Tools.formerBusbar, "BUSBAR_FORMER_BINARY is not set")
-            let result = try await runWithCluster("cell_upgrade.py", members, with: [former], within: 480)
-            expectSuccess(result)
-            reportFigures(result)
+            for former in try Tools.earlierReleases() {
+                let result = try await runWithCluster("cell_upgrade.py", members, with: [former], within: 480)
+                expectSuccess(result)
+                reportFigures(result)
+            }
         }
     }
 }

@@ -5,8 +5,9 @@ extension LightNodeTests {
     @Suite struct RelayTests {
         /// With `BUSBAR_FORMER_BINARY`, a relay and an edge are upgraded from that release on the way.
         @Test func edgesAreReachedThroughRelays() async throws {
-            let former = [Tools.formerBusbar].compactMap(\.self)
-            expectSuccess(try await runWithCluster("tunnels.py", ["east/east-1=*"], with: former, within: 300))
+            for former in Tools.formerBusbar == nil ? [[]] : try Tools.earlierReleases().map({ [$0] }) {
+                expectSuccess(try await runWithCluster("tunnels.py", ["east/east-1=*"], with: former, within: 300))
+            }
         }
     }
 }

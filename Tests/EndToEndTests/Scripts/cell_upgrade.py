@@ -16,6 +16,7 @@ from operator_commands import busbar, diagnose, run
 from root_key_scene import await_encrypted, command, new_key, use
 
 FORMER = sys.argv[1]
+IS_FIRST_RELEASE = cluster.is_first_release(FORMER)
 TENANT = harness.B
 
 
@@ -67,7 +68,7 @@ cell = Cell()
 key = pathlib.Path(harness.WORK, "identities.key")
 key.write_text("07" * 32)
 for member in cell.members:
-    member.program, member.has_root_key, member.has_admin_token = FORMER, False, False
+    member.program, member.has_root_key, member.has_admin_token = FORMER, not IS_FIRST_RELEASE, not IS_FIRST_RELEASE
     member.extra = {"identities": {"file": os.path.join(member.data, "identities.json"), "sealingKeyFile": str(key)}}
 last = cell.start().await_active()
 first, second = cell.others(last)
@@ -82,18 +83,24 @@ busbar(first, "drain", says="Scope: node")
 load.await_more()
 busbar(first, "drain", "--cancel")
 hand_over(first)
-refuse_iam(first)
-refuse_encryption(first, f"{last.name}: upgrade it first")
-equal(first.get("/encryption")["state"], "off")
-hand_over(last)
-refuse_encryption(first, "upgrade")
+if IS_FIRST_RELEASE:
+    refuse_iam(first)
+    refuse_encryption(first, f"{last.name}: upgrade it first")
+    equal(first.get("/encryption")["state"], "off")
+    hand_over(last)
+    refuse_encryption(first, "upgrade")
+else:
+    first.service("iam").create_user(UserName="ann")
+    hand_over(last)
+    equal([user["UserName"] for user in last.service("iam").list_users()["Users"]], ["ann"], "what the new leader wrote")
 upgrade(second)
 upgrade(last)
 
 part("the upgraded cell is encrypted under load")
-for member in cell.members:
-    use(member, root_key)
-busbar(first, "encryption", "enable", "--no-wait")
+if IS_FIRST_RELEASE:
+    for member in cell.members:
+        use(member, root_key)
+    busbar(first, "encryption", "enable", "--no-wait")
 await_encrypted(cell.await_active())
 
 part("the upgraded cell survives a crash")

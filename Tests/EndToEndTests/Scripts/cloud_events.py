@@ -59,8 +59,8 @@ def settle():
 
 hook = webhook.Webhook()
 second = cluster.Node("central", "central-1", [B], extra={"endpoints": webhook.ENDPOINTS, "archives": {"gatherSeconds": 0}})
-# The last release is to open its store.
-second.has_root_key = not os.environ.get("BUSBAR_FORMER_BINARY")
+FORMER = os.environ.get("BUSBAR_FORMER_BINARY") or cluster.BUSBAR
+second.has_root_key = not cluster.is_first_release(FORMER)
 second.start()
 first = cluster.Node("edge", "edge-1", [A], cells=[second.as_cell]).start()
 token = subprocess.check_output([cluster.BUSBAR, "key", "token"], env=webhook.credentials(A), text=True).strip()
@@ -91,7 +91,7 @@ expect("a", "b")
 part("a retry after a restart; with --long, the last release receives and stores the event")
 settle()
 second.stop()
-second.program = os.environ.get("BUSBAR_FORMER_BINARY") or cluster.BUSBAR
+second.program = FORMER
 hook.status = 503
 second.start()
 send("retried")

@@ -5,6 +5,7 @@ with the script, however it ends.
 """
 
 import ctypes
+import functools
 import json
 import os
 import shutil
@@ -26,6 +27,12 @@ _PR_SET_PDEATHSIG = 1
 
 def _end_with_parent():
     _libc.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
+
+
+@functools.cache
+def is_first_release(program):
+    """Whether a program is of version 0.1.0, which has no encryption, admin tokens, gateways, tunnels or remote targets."""
+    return program != BUSBAR and subprocess.check_output([program, "--version"], timeout=60).startswith(b"0.1.")
 
 
 class Node:
@@ -74,10 +81,9 @@ class Node:
             "log": {"format": "json", "level": "info"},
             "stopTimeoutSeconds": 2,
         }
-        # Earlier releases may not know these settings.
-        if self.has_root_key and self.program == BUSBAR:
+        if self.has_root_key and not is_first_release(self.program):
             value["encryption"] = defaults.encryption(self.cell)
-        if self.has_admin_token and self.program == BUSBAR:
+        if self.has_admin_token and not is_first_release(self.program):
             value["admin"]["users"] = defaults.admin_users()
         if self.gossip is not None:
             value["gossip"] = {

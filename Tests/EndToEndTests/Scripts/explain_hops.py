@@ -11,10 +11,10 @@ import harness
 from harness import A, B, bus_arn, check, entry, fails, part, put, queue_arn, until
 
 SHOP, DEPOT = "100000000001", "100000000002"
-is_mixed = len(sys.argv) > 1
 
 east = cluster.Node("east", "east-1", [B], gossip={})
-east.program = sys.argv[1] if is_mixed else cluster.BUSBAR
+east.program = sys.argv[1] if sys.argv[1:] else cluster.BUSBAR
+is_first_release = cluster.is_first_release(east.program)
 east.start()
 settings = {"relay": {"enabled": True}, "partners": [{"domain": "p", "account": A}]}
 west = cluster.Node("west", "west-1", [A], gossip={"seeds": [east.peer_address]}, extra=settings).start()
@@ -44,7 +44,7 @@ def explains(node, event, words):
 
 part("the first edge learns where the event has ended")
 [event] = put(shop.client("events", SHOP), entry(1))
-explains(shop, event, "runs an earlier release" if is_mixed else "The event is in queue last")
+explains(shop, event, "runs an earlier release" if is_first_release else "The event is in queue last")
 hops = json.loads(shop.run("explain", event, "--json"))["hops"]
 check([hop["arn"] for hop in hops] == targets[:3], hops)
 explains(west, event, "The event is in queue last")
@@ -53,7 +53,7 @@ part("the last cell asks too")
 [event] = put(east.client("events", B), entry(2, bus=bus_arn(A, "default"), source="other"))
 explains(east, event, "The pattern of rule next does not match")
 
-if is_mixed:
+if is_first_release:
     create = west.client("events", A).create_partner_event_source
     fails("OperationDisabledException", "without partner event sources", create, Name="aws.partner/p/s", Account=B)
 

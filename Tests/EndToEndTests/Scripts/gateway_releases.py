@@ -1,10 +1,11 @@
-"""A cell and an edge of the program in the argument, which has no gateways, behind a gateway. Then they are upgraded."""
+"""A cell and an edge of the program in the argument behind a gateway. Then they are upgraded."""
 
 import sys
 
 import gateway_scene as scene  # First, because it prepares what the others read.
 
 # isort: split
+from cluster import is_first_release
 from gateway_scene import TENANT, client, legacy_key
 from harness import A, B, fails
 
@@ -17,11 +18,18 @@ for node in keys:
     node.program = sys.argv[1]
     node.start()
 
-TEXT = "a release that does not support gateways"
-fails("UnrecognizedClientException", TEXT, client(door, "events", legacy_key(A)).list_rules)
+
+def call(key, refusal):
+    if is_first_release(sys.argv[1]):
+        fails(refusal, "a release that does not support gateways", client(door, "events", key).list_rules)
+    else:
+        client(door, "events", key).list_rules()
+
+
+call(legacy_key(A), "UnrecognizedClientException")
 for node, key in keys.items():
     client(node, "events", key).list_rules()
-    fails("NotImplemented", TEXT, client(door, "events", key).list_rules)
+    call(key, "NotImplemented")
     node.stop()
     node.program = door.program
     node.start()

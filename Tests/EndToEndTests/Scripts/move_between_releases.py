@@ -21,8 +21,8 @@ def add_tenant(node, account):
 
 def start(cell, account, program, seeds):
     node = cluster.Node(cell, f"{cell}-1", [], gossip={"seeds": seeds})
-    # An account does not move from an encrypted cell into that of the earlier release.
-    node.program, node.has_root_key = program, False
+    # An account does not move from an encrypted cell into that of the first release.
+    node.program, node.has_root_key = program, not cluster.is_first_release(sys.argv[1])
     sealing = {"sealingKeyFile": os.path.join(node.directory, "sealing")}
     node.extra = {"identities": {"file": os.path.join(node.directory, "data/identities.json"), **sealing}}
     os.makedirs(os.path.join(node.directory, "data"))

@@ -1,4 +1,4 @@
-"""A cell of the program in the argument, which takes only events for buses, beside one of `BUSBAR_BINARY`."""
+"""A cell of the program in the argument beside one of `BUSBAR_BINARY`. The first release takes only events for buses."""
 
 import json
 import os
@@ -24,12 +24,12 @@ from harness import (
 )
 
 TENANT = "222233334444"
+IS_FIRST_RELEASE = cluster.is_first_release(sys.argv[1])
 
 
 def start(cell, account, program, seeds):
     node = cluster.Node(cell, f"{cell}-1", [account], gossip={"seeds": seeds})
-    # An account does not move from an encrypted cell into that of the earlier release.
-    node.program, node.has_root_key = program, False
+    node.program, node.has_root_key = program, not IS_FIRST_RELEASE
     os.makedirs(os.path.join(node.directory, "data"))
     files = {"file": "data/identities.json", "sealingKeyFile": "sealing"}
     node.extra = {"identities": {key: os.path.join(node.directory, name) for key, name in files.items()}}
@@ -55,6 +55,15 @@ for sender, source, receiver, owner in ((current, A, former, B), (former, B, cur
     cluster.route(sender.client("events", source), source, "default", "out", bus_arn(owner, "default"), pattern)
     (sent[source],) = put(sender.client("events", source), entry(1, source=source))
     equal(json.loads(receive(sqs, url)["Body"])["id"], sent[source])
+
+if not IS_FIRST_RELEASE:
+    part("a delivery and a call reach its queue")
+    equal(json.loads(receive(their_sqs, direct)["Body"])["id"], sent[A])
+    statement = {"Effect": "Allow", "Principal": {"AWS": A}, "Action": "sqs:SendMessage", "Resource": queue_arn(B, "direct")}
+    their_sqs.set_queue_attributes(QueueUrl=direct, Attributes={"Policy": json.dumps({"Statement": [statement]})})
+    current.client("sqs", A).send_message(QueueUrl=direct, MessageBody="m")
+    equal(receive(their_sqs, direct)["Body"], "m")
+    sys.exit()
 
 part("a delivery and a call name the release as the reason")
 until("the explanation", lambda: "Upgrade that cell" in current.run("explain", sent[A]), 5)

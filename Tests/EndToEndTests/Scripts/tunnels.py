@@ -59,7 +59,10 @@ def configure(node, **relay):
 def upgrade(node):
     if node.program == cluster.BUSBAR:
         return
-    until("the old node is named", lambda: f"cell {node.cell} runs a release without tunnels" in attempt(shop, mill))
+    if cluster.is_first_release(node.program):
+        until("the old node is named", lambda: f"cell {node.cell} runs a release without tunnels" in attempt(shop, mill))
+    else:
+        until("the tunnel works with the old node", lambda: attempt(shop, mill) == "")
     equal([attempt(east, mill), attempt(mill, east)], ["", ""])
     node.stop()
     node.program = cluster.BUSBAR
