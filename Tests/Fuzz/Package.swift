@@ -1,40 +1,25 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// A package of its own, since a fuzzer brings its own `main` and every module has to be built for it:
-//
-//   swift run --package-path Tests/Fuzz -c release PatternFuzzer -max_total_time=60
-//   swift run --package-path Tests/Fuzz -c release HTTP2ServerFuzzer -max_total_time=60 Tests/Fuzz/Inputs/HTTP2ServerFuzzer
-//
-// An input that fails is kept in Inputs, under the fuzzer's name, and replayed by the ordinary tests.
+// A package of its own, since the fuzzer brings its own `main` and every module has to be built for it. `deploy/test --fuzz` runs it.
+// The folders in Sources are links to the modules, and to the checks, which the ordinary tests compile too.
+let sanitizers: String = "-sanitize=fuzzer,address"
+
 let fuzzing: [SwiftSetting] = [
-    .unsafeFlags(["-sanitize=fuzzer", "-parse-as-library"]),
+    .unsafeFlags([sanitizers, "-parse-as-library"]),
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
 ]
 
-/// Gold fails on the debug information of this many modules.
-let linking: [LinkerSetting] = [.unsafeFlags(["-sanitize=fuzzer", "-use-ld=lld"])]
-
 let nio: [Target.Dependency] = ["NIOCore", "NIOPosix", "NIOHTTP1"].map { .product(name: $0, package: "swift-nio") }
+let heap: Target.Dependency = .product(name: "HeapModule", package: "swift-collections")
 
-/// A fuzzer of the transport; its check is shared with the ordinary tests, which replay `Inputs`.
-func transportFuzzer(_ name: String) -> Target {
-    .executableTarget(
+/// `isTestable` is for a module that is checked from inside.
+func module(_ name: String, _ dependencies: [Target.Dependency], isTestable: Bool = false) -> Target {
+    .target(
         name: name,
-        dependencies: ["FuzzDriver", "TLS", "TransportFuzzing"],
-        swiftSettings: fuzzing,
-        linkerSettings: linking
-    )
-}
-
-/// A fuzzer of the membership protocol, with its check.
-func membershipFuzzer(_ name: String) -> Target {
-    .executableTarget(
-        name: name,
-        dependencies: ["FuzzDriver", "MembershipFuzzing"],
-        swiftSettings: fuzzing,
-        linkerSettings: linking
+        dependencies: dependencies,
+        swiftSettings: fuzzing + (isTestable ? [.unsafeFlags(["-enable-testing"])] : [])
     )
 }
 
@@ -45,58 +30,38 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-collections", .upToNextMinor(from: "1.6.0")),
     ],
     targets: [
-        .target(name: "FuzzDriver", swiftSettings: fuzzing),
-        .target(name: "SansIO", swiftSettings: fuzzing),
-        .target(name: "CScan"),
-        .target(name: "EventModel", dependencies: ["CScan", "SansIO"], swiftSettings: fuzzing),
-        .target(name: "EventPattern", dependencies: ["CScan", "EventModel", "SansIO"], swiftSettings: fuzzing),
         .systemLibrary(name: "CNghttp2", pkgConfig: "libnghttp2"),
         .systemLibrary(name: "COpenSSL", pkgConfig: "openssl"),
-        .target(name: "RetryControl", dependencies: ["SansIO"], swiftSettings: fuzzing),
-        .target(name: "HTTP2", dependencies: ["SansIO", "CNghttp2"], swiftSettings: fuzzing),
-        .target(name: "TLS", dependencies: ["SansIO", "COpenSSL"] + nio, swiftSettings: fuzzing),
-        .target(
-            name: "Transport",
-            dependencies: nio + ["HTTP2", "RetryControl", "SansIO", "TLS"],
-            // The HTTP/1.1 path is checked from inside.
-            swiftSettings: fuzzing + [.unsafeFlags(["-enable-testing"])]
-        ),
-        .target(
-            name: "TransportFuzzing",
-            dependencies: nio + [
-                .product(name: "NIOEmbedded", package: "swift-nio"), "HTTP2", "SansIO", "TLS", "Transport",
-            ],
-            swiftSettings: fuzzing
-        ),
-        transportFuzzer("HTTP2ServerFuzzer"),
-        transportFuzzer("HTTP2ClientFuzzer"),
-        transportFuzzer("HTTP1Fuzzer"),
-        transportFuzzer("TLSRecordFuzzer"),
-        .target(
-            name: "Membership",
-            dependencies: ["EventModel", "SansIO", .product(name: "HeapModule", package: "swift-collections")],
-            swiftSettings: fuzzing + [.unsafeFlags(["-enable-testing"])]
-        ),
-        .target(
-            name: "MembershipFuzzing",
-            dependencies: ["EventModel", "Membership", "SansIO"],
-            swiftSettings: fuzzing
-        ),
-        membershipFuzzer("MembershipDatagramFuzzer"),
-        membershipFuzzer("MembershipSyncFuzzer"),
-        .target(name: "Schedules", dependencies: ["EventModel", "SansIO"], swiftSettings: fuzzing),
-        .target(name: "ScheduleFuzzing", dependencies: ["SansIO", "Schedules"], swiftSettings: fuzzing),
+        .systemLibrary(name: "CZlib", pkgConfig: "zlib"),
+        .systemLibrary(name: "CZstd", pkgConfig: "libzstd"),
+        .target(name: "CScan", cSettings: [.unsafeFlags(["-fsanitize=address"])]),
+        // Only its reader of CBOR, because the rest needs most of the drivers.
+        module("AWSWire", ["EventModel"], isTestable: true),
+        module("AccessPolicy", ["EventModel"]),
+        module("Compression", ["CZlib", "CZstd", "PeerProtocol"]),
+        module("EventModel", ["CScan", "SansIO"]),
+        module("EventPattern", ["EventModel"]),
+        module("HTTP2", ["CNghttp2", "SansIO"]),
+        module("Membership", ["EventModel", heap], isTestable: true),
+        module("PeerProtocol", ["EventModel", "StorePorts", heap]),
+        module("RetryControl", ["SansIO"]),
+        module("SansIO", []),
+        module("Schedules", ["EventModel"]),
+        module("SigV4", ["EventModel"]),
+        module("StorePorts", ["SansIO"]),
+        module("TLS", ["COpenSSL", "SansIO"] + nio),
+        module("Transport", ["HTTP2", "RetryControl", "TLS"] + nio, isTestable: true),
+        module("Webhooks", ["SigV4"]),
+        module("MembershipFuzzing", ["Membership"]),
+        module("ParserFuzzing", ["AWSWire", "AccessPolicy", "Compression", "EventPattern", "Webhooks"]),
+        module("ScheduleFuzzing", ["Schedules"]),
+        module("TransportFuzzing", ["Transport", .product(name: "NIOEmbedded", package: "swift-nio")]),
         .executableTarget(
-            name: "ScheduleFuzzer",
-            dependencies: ["FuzzDriver", "ScheduleFuzzing"],
+            name: "Fuzzer",
+            dependencies: ["MembershipFuzzing", "ParserFuzzing", "ScheduleFuzzing", "TransportFuzzing"],
             swiftSettings: fuzzing,
-            linkerSettings: linking
-        ),
-        .executableTarget(
-            name: "PatternFuzzer",
-            dependencies: ["EventModel", "EventPattern", "FuzzDriver"],
-            swiftSettings: fuzzing,
-            linkerSettings: linking
+            // Gold fails on the debug information of this many modules.
+            linkerSettings: [.unsafeFlags([sanitizers, "-use-ld=lld"])]
         ),
     ],
     swiftLanguageModes: [.v6]

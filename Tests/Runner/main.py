@@ -10,19 +10,22 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
+import fuzzing
 import lint
 import processes
+import sanitizers
 from execution import Executor
 from options import Options, parse
 from results import Report, Result
-from selection import END_TO_END, matching, plan, target_of
+from selection import END_TO_END, Lane, matching, plan, target_of
 
 ROOT: Path = Path(__file__).resolve().parents[2]
 TOOLS: Path = ROOT / ".build-tools"
 STEPS: Path = ROOT / "Tests/Runner/steps.sh"
 PROGRAM: list[str] = [f"{ROOT}/.build/debug/busbarPackageTests.xctest", "--testing-library", "swift-testing"]
-# The rolling upgrade starts from this commit.
-LAST_RELEASE: str = "60e2d3f"
+# Upgrades start from these commits. The first release, 0.1.0, lacks much, so it shows what happens when a peer lacks a feature.
+LAST_RELEASE: str = "8b86641a"
+FIRST_RELEASE: str = "60e2d3f"
 
 
 class Run:
@@ -32,7 +35,8 @@ class Run:
         # The environment of the tests. Builds get the caller's, so that SwiftPM's caches stay valid.
         self.environment: dict[str, str] = {**os.environ, "BUSBAR_LONG": "1" if options.long else "0"}
         self.environment.setdefault("SWIFT_BACKTRACE", "enable=yes,interactive=no,threads=all,symbolicate=fast")
-        self.timeout: int = options.timeout or (3600 if options.long or options.filter or options.swift_arguments else 600)
+        is_slow = options.long or options.filter or options.swift_arguments or options.sanitize
+        self.timeout: int = options.timeout or (3600 if is_slow else 600)
         self.is_building: bool = False
 
     @contextlib.contextmanager
@@ -86,15 +90,20 @@ class Run:
         if options.soak:
             self.run_soak_test()
             return
+        if options.fuzz:
+            self.run_fuzzers(options.fuzz)
+            return
         with self.shifted_clock():
-            if options.swift_arguments:
+            if options.sanitize:
+                self.run_with_sanitizers()
+            elif options.swift_arguments:
                 self.run_swift_test()
             else:
                 self.run_tests()
-        if options.long and options.selects_everything:
+        if options.long and options.selects_everything and not options.sanitize:
             with self.phase("benchmark and fuzz builds"):
-                for package in ("Tests/Benchmarks", "Tests/Fuzz"):
-                    self.step("build", "release", "--package-path", package)
+                self.step("build", "release", "--package-path", "Tests/Benchmarks")
+                self.step(*fuzzing.BUILD)
         if os.environ.get("CI", "").lower() in ("true", "1"):
             expected = ["BUSBAR_CLOCK_AHEAD_DAYS"] if options.long else ["--long"]
             self.report.fail_skips(expected + options.allow_skip)
@@ -162,11 +171,54 @@ class Run:
         with self.phase("test tools"):
             self.install_tools(options.targets or [END_TO_END])
         self.build_last_release(options.targets or [END_TO_END])
-        arguments = [f"--filter={text}" for text in options.filter] + [f"--skip={text}" for text in options.skip]
-        arguments += ["--skip-build"] if options.skip_build else []
         with self.phase("swift test"):
             executor = Executor(["swift", "test"], self.environment, self.timeout)
-            self.report.results += executor.run(arguments + options.swift_arguments)
+            self.report.results += executor.run(options.for_swift_test)
+
+    def run_with_sanitizers(self) -> None:
+        options = self.options
+        for kind in options.sanitize:
+            with sanitizers.watching(kind, self.report) as variables:
+                environment = {**self.environment, **variables}
+                if not options.selects_everything and options.targets != [END_TO_END]:
+                    self.run_sanitized_modules(kind, environment)
+                if not options.targets or END_TO_END in options.targets:
+                    self.run_sanitized_nodes(kind, environment)
+        if not self.report.results:
+            self.fail("selection", "no test matches")
+
+    def run_sanitized_modules(self, kind: str, environment: dict[str, str]) -> None:
+        options = self.options
+        arguments = [*sanitizers.build_arguments(kind), "-debug-info-format", "none", f"--skip=^{END_TO_END}"]
+        with self.phase(f"swift test, {kind} sanitizer"):
+            self.report.results += Executor(["swift", "test"], environment, self.timeout).run(arguments + options.for_swift_test)
+
+    def run_sanitized_nodes(self, kind: str, environment: dict[str, str]) -> None:
+        """The ordinary test program starts the sanitized nodes. They are slow, so one test runs at a time."""
+        options = self.options
+        program = f"{ROOT}/{sanitizers.folder(kind)}/debug/busbar"
+        executor = Executor(PROGRAM, {**environment, "BUSBAR_BINARY": program}, self.timeout)
+        with self.phase(f"end-to-end tests, {kind} sanitizer"):
+            if not self.build_beside(lambda: None):
+                return
+            built = [test for test in executor.list_tests() if target_of(test) == END_TO_END]
+            tests = matching(built, options.filter or sanitizers.DEFAULT_TESTS, options.skip)
+            if tests and (options.skip_build or self.step("build", "debug", "--product", "busbar", *sanitizers.build_arguments(kind))):
+                self.install_tools(tests)
+                self.report.results += executor.run_lanes([Lane(1, [[test] for test in tests])])
+
+    def run_fuzzers(self, seconds: int) -> None:
+        options = self.options
+        names = matching(fuzzing.names(ROOT), options.filter, options.skip)
+        if not names:
+            self.fail("selection", "no fuzzer matches")
+            return
+        with self.phase("build"):
+            if not (options.skip_build or self.step(*fuzzing.BUILD)):
+                return
+        with self.phase("fuzzers"):
+            for name in names:
+                self.report.results.append(fuzzing.run(ROOT, name, seconds))
 
     def run_soak_test(self) -> None:
         options = self.options
@@ -202,12 +254,15 @@ class Run:
             self.step("install_tinyproxy")
 
     def build_last_release(self, tests: list[str]) -> None:
-        upgrades = any(test == END_TO_END or "UpgradedFromTheLastRelease" in test for test in tests)
-        if (self.options.long or self.options.soak) and upgrades and not self.environment.get("BUSBAR_FORMER_BINARY"):
-            with self.phase("build of the last release"):
-                program = f"{TOOLS}/releases/{LAST_RELEASE}/busbar"
-                if self.step("build_release", LAST_RELEASE, program):
-                    self.environment["BUSBAR_FORMER_BINARY"] = program
+        upgrades = any(test == END_TO_END or "LastRelease" in test for test in tests)
+        if not (self.options.long or self.options.soak) or not upgrades or self.environment.get("BUSBAR_FORMER_BINARY"):
+            return
+        releases = {"BUSBAR_FORMER_BINARY": LAST_RELEASE} | ({} if self.options.soak else {"BUSBAR_FIRST_BINARY": FIRST_RELEASE})
+        for variable, commit in releases.items():
+            with self.phase(f"build of the release {commit}"):
+                program = f"{TOOLS}/releases/{commit}/busbar"
+                if self.step("build_release", commit, program):
+                    self.environment[variable] = program
 
     @contextlib.contextmanager
     def shifted_clock(self) -> Iterator[None]:

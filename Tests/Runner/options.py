@@ -5,6 +5,7 @@ import os
 import re
 from pathlib import Path
 
+import sanitizers
 from selection import SelectionError, targets_of
 
 
@@ -19,6 +20,9 @@ class Options(argparse.Namespace):
     soak: int | None
     seed: int | None
     actions: str | None
+    fuzz: int | None
+    # The sanitizers to run with, one after the other.
+    sanitize: list[str]
     # The test targets of the named modules; empty for all.
     targets: list[str]
     # Arguments that only `swift test` understands.
@@ -27,6 +31,11 @@ class Options(argparse.Namespace):
     @property
     def selects_everything(self) -> bool:
         return not (self.targets or self.filter or self.skip or self.swift_arguments)
+
+    @property
+    def for_swift_test(self) -> list[str]:
+        arguments = [f"--filter={text}" for text in self.filter] + [f"--skip={text}" for text in self.skip]
+        return arguments + (["--skip-build"] if self.skip_build else []) + self.swift_arguments
 
 
 def pattern(text: str) -> str:
@@ -60,9 +69,19 @@ def parse(arguments: list[str], root: Path) -> Options:
     parser.add_argument("--soak", type=int, metavar="MINUTES", help="only run operator actions and faults against real processes")
     parser.add_argument("--seed", type=int, metavar="NUMBER", help="with --soak, decides the actions; by default a random one")
     parser.add_argument("--actions", metavar="KIND,...", help="with --soak, draw only these kinds of action")
+    parser.add_argument("--fuzz", type=int, nargs="?", const=60, metavar="SECONDS", help="only run each fuzzer, by default for 60 s")
+    parser.add_argument(
+        "--sanitize",
+        action="append",
+        default=[],
+        nargs="?",
+        choices=sanitizers.KINDS,
+        help="run with this sanitizer, or with both; by default the end-to-end tests with the most threads",
+    )
     options, rest = parser.parse_known_args(arguments, Options())
     first_option = next((index for index, word in enumerate(rest) if word.startswith("-")), len(rest))
     options.swift_arguments = rest[first_option:]
+    options.sanitize = [kind for kind in sanitizers.KINDS if kind in options.sanitize or not all(options.sanitize)]
     options.long = options.long or os.environ.get("BUSBAR_LONG") == "1"
     try:
         options.targets = sorted({target for module in rest[:first_option] for target in targets_of(module, root)})
@@ -74,6 +93,10 @@ def parse(arguments: list[str], root: Path) -> Options:
         parser.error("--seed and --actions need --soak")
     if options.soak is not None and (options.soak <= 0 or options.lint or not options.selects_everything):
         parser.error("--soak takes a positive number of minutes, and no selection of tests")
+    if options.fuzz is not None and (options.fuzz <= 0 or options.targets or options.swift_arguments):
+        parser.error("--fuzz takes a positive number of seconds; select fuzzers with --filter and --skip")
+    if sum(map(bool, (options.lint, options.soak, options.fuzz, options.sanitize))) > 1:
+        parser.error("--lint, --soak, --fuzz and --sanitize exclude each other")
     if not re.fullmatch(r"\d{0,5}", os.environ.get("BUSBAR_CLOCK_AHEAD_DAYS", "")):
         parser.error("BUSBAR_CLOCK_AHEAD_DAYS must be a number of days, such as 1826")
     return options

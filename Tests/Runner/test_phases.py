@@ -98,3 +98,29 @@ class PhaseTests(unittest.TestCase):
         with contextlib.suppress(ChildProcessError):
             os.waitpid(started[0], 0)
         self.assertEqual(processes.family(started[0]), [])
+
+    def test_a_report_of_any_process_fails_a_run_whose_tests_pass(self):
+        def run_lanes(executor, lanes):
+            self.assertEqual(executor.environment["BUSBAR_IO_THREADS"], "4")
+            kind = executor.environment["BUSBAR_BINARY"].split("/")[-3].removeprefix(".build-")
+            options = executor.environment[{"thread": "TSAN_OPTIONS", "address": "ASAN_OPTIONS"}[kind]]
+            prefix = options.split(":")[0].removeprefix("log_path=")
+            if kind == "thread":
+                line = "=" * 18
+                Path(f"{prefix}.1").write_text(f"{line}\nWARNING: race\nSUMMARY: a race\n{line}\n" * 2)
+                Path(f"{prefix}.2").write_text(f"{line}\nWARNING: cut off by a kill\n")
+            return [Result(TEST, "passed")]
+
+        self.enterContext(mock.patch.object(Executor, "run_lanes", run_lanes))
+        self.assertEqual(self.failures("", "EndToEnd", "--filter", "Suite", "--sanitize"), ["thread sanitizer"] * 2)
+        self.assertIn("build debug --product busbar --sanitize address --scratch-path .build-address", self.calls())
+        self.assertEqual(self.failures("", "EndToEnd", "--filter", "Suite", "--sanitize", "address"), [])
+        self.assertEqual(self.failures("", "EndToEnd", "--filter", "Other", "--sanitize", "address"), ["selection"])
+
+    def test_a_fuzzer_that_crashes_or_does_not_finish_fails_the_run(self):
+        for name in ("Crash", "Pass", "Quit"):
+            (self.folder / "Tests/Fuzz/Inputs" / name).mkdir(parents=True)
+        self.script("Tests/Fuzz/.build/release/Fuzzer", 'case $BUSBAR_FUZZER in Crash) exit 77 ;; Pass) echo "#9 DONE cov: 3" ;; esac')
+        self.enterContext(mock.patch.object(main, "ROOT", self.folder))
+        self.assertEqual(self.failures("", "--fuzz", "1"), ["Crash", "Quit"])
+        self.assertEqual(self.failures("", "--fuzz", "--filter", "Pass"), [])

@@ -1,0 +1,1 @@
+../../../../Sources/APIs/AWSWire/CBORReader.swift

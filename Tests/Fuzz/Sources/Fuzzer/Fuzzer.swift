@@ -1,0 +1,48 @@
+import Foundation
+import MembershipFuzzing
+import ParserFuzzing
+import ScheduleFuzzing
+import TransportFuzzing
+
+private typealias Arguments = UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>?
+
+/// libFuzzer's own main loop.
+@_silgen_name("LLVMFuzzerRunDriver")
+private func runDriver(
+    _ argumentCount: UnsafeMutablePointer<CInt>,
+    _ arguments: UnsafeMutablePointer<Arguments>,
+    _ test: @convention(c) (UnsafePointer<UInt8>?, Int) -> CInt
+) -> CInt
+
+/// `nonisolated(unsafe)`: set before libFuzzer starts, and read by its one thread.
+nonisolated(unsafe) private var selectedCheck: (([UInt8]) throws -> Void)?
+
+private func check(named name: String) -> (([UInt8]) throws -> Void)? {
+    switch name {
+    case "HTTP1Fuzzer": HTTP1FuzzCheck.check
+    case "HTTP2ClientFuzzer": HTTP2FuzzCheck.client
+    case "HTTP2ServerFuzzer": HTTP2FuzzCheck.server
+    case "MembershipDatagramFuzzer": MembershipFuzzCheck.datagram
+    case "MembershipSyncFuzzer": MembershipFuzzCheck.sync
+    case "ScheduleFuzzer": ScheduleFuzzCheck.check
+    case "TLSRecordFuzzer": TLSFuzzCheck.withNewCertificates().check
+    default: FuzzChecks.named[name]
+    }
+}
+
+/// Runs libFuzzer with the check that `BUSBAR_FUZZER` names. SwiftPM links an executable with `NAME_main`, so libFuzzer's `main`
+/// would never be reached.
+@_cdecl("Fuzzer_main")
+public func startFuzzer(_ count: CInt, _ arguments: UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>?) -> CInt {
+    selectedCheck = check(named: ProcessInfo.processInfo.environment["BUSBAR_FUZZER"] ?? "")
+    guard selectedCheck != nil else {
+        print("Set BUSBAR_FUZZER to the name of a folder in Tests/Fuzz/Inputs.")
+        return 2
+    }
+    var (count, arguments) = (count, arguments)
+    return runDriver(&count, &arguments) { data, size in
+        // libFuzzer knows that an input fails by the end of the process.
+        do { try selectedCheck?(Array(UnsafeBufferPointer(start: data, count: size))) } catch { fatalError("\(error)") }
+        return 0
+    }
+}
