@@ -48,12 +48,29 @@ import Testing
 
     @Test(arguments: [
         ("exit 3", "status 3"), ("echo SECRET", "must print JSON"), ("exec yes", "bytes of output"),
-        (#"echo '{"Version":1,"AccessKeyId":"K","SecretAccessKey":"SECRET","Expiration":5}'"#, "RFC 3339"),
+        (#"echo '{"Version":1,"AccessKeyId":"K","SecretAccessKey":"SECRET","Expiration":5}'"#, "a time with its zone"),
     ])
     func aFailedProcessIsExplainedWithoutItsOutput(script: String, complaint: String) {
         let failure = #expect(throws: CredentialFailure.self) { try CredentialProcess.run(["sh", "-c", script]) }
         #expect(failure?.description.contains(complaint) == true && failure?.description.contains("SECRET") == false)
     }
+
+    /// boto3 reads each of these as the same instant.
+    @Test(arguments: [
+        "2030-01-02T03:04:00Z", "2030-01-02T03:04:00+0000", "2030-01-02T05:04:00.000000+02", "2030-01-01T21:34-05:30",
+        "20300102T030400Z", "2030-01-02 03:04:00 UTC", "2030-01-02T03:04:00UTC", "2030-01-02 04:04:00 +0100 CET",
+        "2030/01/02 03:04:00,0 GMT", "Wed, 02 Jan 2030 03:04:00 GMT", "2 January 2030 04:04:00 +0100",
+        "Wed Jan  2 03:04:00 UTC 2030", "Wed Jan 02 2030 03:04:00 GMT+0000 (UTC)",
+    ])
+    func anExpirationHasManyForms(text: String) throws {
+        let key = try #require(FetchedKey { $0 == "Expiration" ? text : "K" })
+        #expect(key.expiresAt == Timestamp(milliseconds: 1_893_553_440_000))
+    }
+
+    @Test(arguments: [
+        "", "2030-01-02T03:04:00", "2030-02-30T03:04:00Z", "2 Foo 2030 03:04:00 GMT", "2030-01-02 03:04 GMT+2",
+    ])
+    func anExpirationMustBeOneInstant(text: String) { #expect(Timestamp(expiration: text) == nil) }
 
     @Test func aSessionIsRenewedAtHalfTimeAndOutlastsAnOutage() throws {
         let node = Mutex((now: Timestamp.zero, status: 200))

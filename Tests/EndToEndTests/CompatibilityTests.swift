@@ -1,3 +1,4 @@
+import Foundation
 import TestSupport
 import Testing
 
@@ -7,6 +8,16 @@ import Testing
 
     @Test(arguments: ["request_fields.py", "archive_commands.py"]) func script(name: String) async throws {
         expectSuccess(try await runWithCluster(name, nodes))
+    }
+
+    @Test func everyResponseFieldIsClassified() async throws {
+        expectSuccess(try await runWithOwnNodes("response_fields.py"))
+    }
+
+    @Test(.enabled(if: Tools.lambdaPython != nil, "no Python with awslambdaric: deploy/test installs one"))
+    func ordinaryLambdaCodeRuns() async throws {
+        let arguments = [try #require(Tools.lambdaPython).path] + [Tools.formerBusbar].compactMap(\.self)
+        expectSuccess(try await runWithOwnNodes("function_runtimes.py", arguments, within: 240))
     }
 
     @Test(.enabled(if: TestScale.isLong || Tools.formerBusbar != nil, "runs with deploy/test --long"))

@@ -35,6 +35,20 @@ import Testing
         #expect(!isAccepted(text, .scheduler))
     }
 
+    /// spec: patterns §8.3
+    @Test(arguments: [ScheduleDialect.rule, .scheduler]) func aCommaMayFollowAField(dialect: ScheduleDialect) throws {
+        for text in ["cron(0, 4, *, *, ?, *)", "cron(0,30, 4 ?, JAN,MAR,  2#1, 2030)", "cron(0, 4, L, *, ?, *)"] {
+            let plain = text.replacing(", ", with: " ")
+            #expect(try ScheduleExpression(text, dialect: dialect) == ScheduleExpression(plain, dialect: dialect))
+        }
+        for text in [
+            "cron(0,, 4 * * ? *)", "cron(, 4 * * ? *)", "cron(0 4 , * ? *)", "cron(0 4 ? * , *)", "cron(0,4,*,*,?,*)",
+            "cron(0 4 * * ? *,)",
+        ] {
+            #expect(!isAccepted(text, dialect), "\(text)")
+        }
+    }
+
     /// spec: patterns §8.2, §8.5, control §4.2, §5.2, §17.5
     @Test(arguments: [
         "rate(1 hours)", "rate(1 minutes)", "rate(10 minute)", "at(2021-12-31T23:59:59)", "at(2030-12-31T23:59:59)",

@@ -40,6 +40,20 @@ import Testing
         (record("ceph", "ObjectCreated:Post", "'key':'k','eTag':''"), nil),
     ]
 
+    @Test func theSequencersOfCephGrowWithTime() throws {
+        let source = try SourceScene("s3", "")
+        // Seconds and nanoseconds: (0x5F0000FF, 0xFF), (0x5F0000FF, 0x100) and (0x5F000100, 0).
+        for (store, given) in [
+            ("ceph", "FF00005FFF000000"), ("ceph", "FF00005F00010000"), ("ceph", "0001005F00000000"),
+            ("minio", "FF00005F00010001"),
+        ] {
+            let record = Self.record(store, "ObjectCreated:Put", "'key':'k'").replacing("'0A'", with: "'\(given)'")
+            #expect(source.post("{'Records':[\(record)]}").status == 200)
+        }
+        let found = source.events().map { $0.split(separator: "'sequencer':'")[1].prefix(16) }
+        #expect(found == ["5F0000FF000000FF", "5F0000FF00000100", "5F00010000000000", "FF00005F00010001"])
+    }
+
     @Test(arguments: notifications) func aRecordBecomesTheEventOfS3(record: String, expected: String?) throws {
         let source = try SourceScene("s3", "")
         #expect(

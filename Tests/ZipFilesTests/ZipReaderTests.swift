@@ -37,14 +37,23 @@ import ZipFiles
 
     @Test(arguments: [
         ("../x", "leaves the folder"), ("/x", "leaves the folder"), ("a/../../x", "leaves the folder"),
-        ("..\\x", "leaves the folder"), ("../\u{301}x", "leaves the folder"), ("l>/x", "link that leaves"),
-        ("l>..", "link that leaves"), ("a/./l>../../x", "link that leaves"), ("a>. l>a/..", "link that leaves"),
+        ("..\\x", "leaves the folder"), ("../\u{301}x", "leaves the folder"), ("l>/x l/y", "inside a file or a link"),
         ("a>. a/l>..", "inside a file or a link"), ("a/l>.. a>.", "occurs twice"), ("x ./x", "occurs twice"),
         (".", "not the name of a file"), ("", "empty"), (String(repeating: "x", count: 256), "too long"),
     ])
     func unsafeEntriesAreRefused(entries: String, reason: String) {
         let fault = ZipReader.fault(in: zip(entries.split(separator: " ").map(String.init)))
         #expect(fault?.contains(reason) == true, "\(fault ?? "accepted")")
+    }
+
+    @Test func linksThatLeaveTheFolderAreLeftOut() throws {
+        let root = FileManager.default.temporaryDirectory.path + "/zip-\(UUID())"
+        defer { try? FileManager.default.removeItem(atPath: root) }
+        let bytes = zip(["absolute>/usr/bin/python3", "up>..", "d/./l>../../x", "a>.", "through>a/..", "file"])
+        #expect(ZipReader.fault(in: bytes) == nil)
+        try ZipReader.unpack(bytes, into: root)
+        #expect(try FileManager.default.contentsOfDirectory(atPath: root).sorted() == ["a", "d", "file"])
+        #expect(try FileManager.default.contentsOfDirectory(atPath: root + "/d").isEmpty)
     }
 
     @Test func contentsAreVerified() {

@@ -54,13 +54,11 @@ struct ZipLayout {
     static let tooManyEntries: ZipError = ZipError("it has more than \(maximumEntries) files and folders")
 
     /// A target may climb only at its beginning, through the real folders above the link. A later `..` could follow another link.
-    static func check(link path: [UInt8], to target: [UInt8]) throws(ZipError) {
+    static func staysInside(link path: [UInt8], to target: [UInt8]) throws(ZipError) -> Bool {
         guard !target.isEmpty, !target.contains(0) else { throw ZipError(path, "is a link without a valid target") }
         let steps = parts(of: target)
         let climbs = steps.prefix { $0 == parent }.count
-        guard target.first != slash, climbs < parts(of: path).count, !steps[climbs...].contains(parent) else {
-            throw ZipError(path, "is a link that leaves the folder")
-        }
+        return target.first != slash && climbs < parts(of: path).count && !steps[climbs...].contains(parent)
     }
 
     private static func parts(of path: [UInt8]) -> [ArraySlice<UInt8>] {

@@ -77,8 +77,8 @@ package struct ZipReader {
                     throw ZipError(path, "is a link with too long a target")
                 }
             }
-            try ZipLayout.check(link: path, to: target)
-            try output?.makeLink(path, to: target)
+            // Zips often have unused links to the builder's machine, such as those of a Python environment.
+            if try ZipLayout.staysInside(link: path, to: target) { try output?.makeLink(path, to: target) }
         case S_IFREG, 0:
             // A zip from Windows cannot mark its programs.
             let file = try output?.makeFile(path, isExecutable: mode == 0 || mode & 0o111 != 0)

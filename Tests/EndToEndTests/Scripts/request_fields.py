@@ -42,7 +42,7 @@ for operation, words in inventory.items():
     service, name = operation.split(":")
     shape = session.get_service_model(service).operation_model(name).input_shape
     leaves = [word for word in words if not any(other.startswith(word[1:] + ".") for other in words)]
-    modelled = paths(shape, "", {word[1:] for word in leaves if word[0] in "~=!"})
+    modelled = paths(shape, "", {word[1:] for word in leaves if word[0] in "~=!"}) if shape else []
     equal({word.lstrip("~=!") for word in leaves} ^ set(modelled), set(), operation)
     for word in words:
         if word[0] in "~=":
