@@ -12,6 +12,7 @@ import Testing
         var timers = 0
         var now: Timestamp { shard.now }
         var uptime: Uptime { shard.uptime }
+        var turns: ShardTurns { shard.turns }
 
         func schedule(after delay: Duration, _ action: @escaping () -> Void) -> TimerToken {
             timers += 1

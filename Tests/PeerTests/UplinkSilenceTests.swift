@@ -14,6 +14,7 @@ import Testing
         var error = Duration.zero
         var now: Timestamp { shard.now + error }
         var uptime: Uptime { shard.uptime }
+        var turns: ShardTurns { shard.turns }
 
         func schedule(after delay: Duration, _ action: @escaping () -> Void) -> TimerToken {
             shard.schedule(after: delay, action)

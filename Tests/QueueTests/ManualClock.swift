@@ -1,3 +1,4 @@
+import MemoryPorts
 import SansIO
 
 /// A clock whose time moves only when told.
@@ -9,6 +10,7 @@ final class ManualClock: ClockPort {
     var lateness = Duration.zero
 
     var uptime: Uptime { Uptime(boot: 1, milliseconds: now.milliseconds) }
+    lazy var turns = ShardTurns(clock: self, stopwatch: VirtualStopwatch().read)
     var timerCount: Int { timers.count }
 
     func schedule(after delay: Duration, _ action: @escaping () -> Void) -> TimerToken {

@@ -8,6 +8,7 @@ import Testing
         let now = Timestamp.zero
         let uptime = Uptime(boot: 1, milliseconds: 0)
         private(set) var requests: [String] = []
+        lazy var turns = ShardTurns(clock: self) { 0 }
         private var next: (() -> Void)?
 
         func schedule(after delay: Duration, _ action: @escaping () -> Void) -> TimerToken {
@@ -18,7 +19,7 @@ import Testing
 
         func cancel(_ token: TimerToken) {}
 
-        func yield(then action: @escaping () -> Void) {
+        func afterReading(_ action: @escaping () -> Void) {
             requests.append("yield")
             next = action
         }
@@ -36,7 +37,7 @@ import Testing
         var seen: [Int] = []
         var isDone = false
         let numbers = [1, 2, 3, 4, 5]
-        clock.inPieces(numbers[...], of: 2, pause: pause) {
+        clock.inPieces(numbers[...], for: .node, of: 2, pause: pause) {
             seen.append($0)
         } then: {
             isDone = true

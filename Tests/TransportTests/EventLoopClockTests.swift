@@ -37,7 +37,7 @@ import Testing
         let promise = loop.makePromise(of: Void.self)
         try await loop.submit {
             let clock = EventLoopClock(eventLoop: loop)
-            clock.yield {
+            clock.afterReading {
                 loop.preconditionInEventLoop()
                 order.withLock { $0.append("yielded") }
                 promise.succeed()
@@ -68,7 +68,7 @@ import Testing
         let chain = Chain()
         let promise = loop.makePromise(of: Int.self)
         loop.execute {
-            EventLoopClock(eventLoop: loop).yield { promise.succeed(chain.done.withLock { $0 }) }
+            EventLoopClock(eventLoop: loop).afterReading { promise.succeed(chain.done.withLock { $0 }) }
             chain.run(20, on: loop)
         }
         #expect(try await promise.futureResult.get() == 20)

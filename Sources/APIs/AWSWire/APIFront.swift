@@ -110,6 +110,11 @@ public final class APIFront: HTTPRequestHandler {
 
     /// Takes one request and sees to it that `reply` is answered exactly once.
     public func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
+        // A request is the node's work until its account is known.
+        clock.turns.run(for: .node, as: "request") { take(request, reply) }
+    }
+
+    private func take(_ request: HTTPRequest, _ reply: any HTTPReply) {
         let requestID = EventID.make(using: &generator)
         if let route = services.customRoutes.first(where: { $0.matches(request) }) {
             return route.handle(self, request, reply, requestID)
@@ -180,9 +185,10 @@ public final class APIFront: HTTPRequestHandler {
         putsEvents: Bool,
         _ run: @escaping () -> Void
     ) {
-        let bytes = exchange.request.body.count
-        guard !turns.mayRun(bytes: bytes, of: usage, putsEvents: putsEvents) else { return run() }
-        turns.wait(bytes: bytes, of: usage, putsEvents: putsEvents, unlessCancelled(exchange, usage, run))
+        guard turns.mayRun(of: usage, putsEvents: putsEvents) else {
+            return turns.wait(of: usage, putsEvents: putsEvents, unlessCancelled(exchange, usage, run))
+        }
+        clock.turns.run(for: .account(usage.account), as: "call", run)
     }
 
     /// Makes the rest of a call ready to wait. If the client goes away meanwhile, the call ends and the result does nothing.
@@ -216,11 +222,11 @@ public final class APIFront: HTTPRequestHandler {
 
     /// Whether a call is so large that other accounts get a turn after its signature.
     package func needsSecondTurn(_ exchange: Exchange, _ usage: AccountUsage) -> Bool {
-        exchange.request.body.count >= Self.largeBytes && usage.hasNeighbours
+        exchange.request.body.count >= Self.largeBytes && clock.turns.isShared
     }
 
     package func takeSecondTurn(_ exchange: Exchange, _ usage: AccountUsage, _ run: @escaping () -> Void) {
-        turns.waitAgain(of: usage, unlessCancelled(exchange, usage, run))
+        clock.yield(for: .account(usage.account), as: "call", then: unlessCancelled(exchange, usage, run))
     }
 
     /// Lets floods pause for a short write of an account; nil if they do not.
@@ -331,6 +337,7 @@ public final class APIFront: HTTPRequestHandler {
         _ usage: AccountUsage
     ) throws(AWSError) {
         let (called, input) = try RequestReader(request: exchange.request, service: service).read(exchange.route.wire)
+        clock.turns.name(called.name)
         let isUncounted = exchange.request.prepared?.input != nil
         let reservation =
             isUncounted ? nil : try inputs.admit(input, of: caller.account, throttling: service.model.throttling)
@@ -369,9 +376,11 @@ public final class APIFront: HTTPRequestHandler {
         called.operation.run(call) { [self] result in
             withExtendedLifetime(reservation) { usage.endCall() }
             if let pass { usage.precedence.end(pass) }
-            switch result {
-            case .success(let output): respond(to: exchange, with: output, of: called, service, usage)
-            case .failure(let error): refuse(exchange, operation: called.name, error)
+            clock.turns.run(for: .account(usage.account), as: called.name) {
+                switch result {
+                case .success(let output): respond(to: exchange, with: output, of: called, service)
+                case .failure(let error): refuse(exchange, operation: called.name, error)
+                }
             }
         }
     }
@@ -380,18 +389,15 @@ public final class APIFront: HTTPRequestHandler {
         to exchange: Exchange,
         with output: JSONObject?,
         of called: NamedOperation,
-        _ service: ServedService,
-        _ usage: AccountUsage
+        _ service: ServedService
     ) {
         let id = exchange.requestID
         if let deferred = exchange.deferredOutput.take(), let version = exchange.route.wire.jsonVersion {
             observer(service.model.name, called.name, 200, nil)
-            turns.noteResponse(bytes: deferred.estimatedBytes, of: usage)
             return exchange.reply.send(deferred: WireProtocol.response(deferred, jsonVersion: version, requestID: id))
         }
         let response = exchange.route.wire.response(output, of: called, to: exchange.request, requestID: id)
         observer(service.model.name, called.name, response.status, nil)
-        turns.noteResponse(bytes: response.body.count, of: usage)
         send(response, to: exchange, .success(output))
     }
 

@@ -43,6 +43,7 @@ extension APIFront {
         region: String,
         _ usage: AccountUsage
     ) {
+        clock.turns.name("PutEvents")
         let request = exchange.request
         // The body is not kept until the answer.
         exchange.request.body = []

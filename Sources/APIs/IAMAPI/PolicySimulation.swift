@@ -116,7 +116,7 @@ struct PolicySimulation {
         }
         let end = min(total, start + page.limit)
         var results: [JSONValue] = []
-        request.router.clock.inPieces(ArraySlice(start..<end), of: 1) { index in
+        request.router.clock.inPieces(ArraySlice(start..<end), for: .account(request.account), of: 1) { index in
             guard results.isEmpty || !request.call.work.isRunningLow else { return }
             results.append(evaluate(actions[index / resources.count], on: resources[index % resources.count]))
         } then: {

@@ -51,7 +51,7 @@ extension InspectionService {
         let end = router.deadLetters.end
         router.deadLetters.queues(of: account, isForOwner: true) { [self] found in
             var queues: [JSONValue] = []
-            router.clock.inPieces(found.prefix(DeadLetters.mostQueues), of: 64) { [self] in
+            router.clock.inPieces(found.prefix(DeadLetters.mostQueues), for: .account(account), of: 64) { [self] in
                 if $0.queue.region == call.region { queues.append(size(of: $0.queue, access)) }
             } then: {
                 let isCut = found.count > DeadLetters.mostQueues

@@ -29,7 +29,7 @@ extension InspectionService {
             return respond(.success(["problem": .string(error.message)]))
         }
         var results: [JSONValue] = []
-        router.clock.inPieces(events[...], of: 1) {
+        router.clock.inPieces(events[...], for: .account(request.address), of: 1) {
             results.append(.object(Self.compare(Array($0.utf8), with: pattern, call.work)))
         } then: {
             respond(.success(["results": .array(results)]))

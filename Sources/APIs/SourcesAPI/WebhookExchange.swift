@@ -36,7 +36,9 @@ final class WebhookExchange {
         do throws(WebhookRefusal) {
             let source = try sources.source(at: exchange.request.target)
             self.source = source
-            let webhook = try sources.verify(exchange.request, for: source, digest: front.digest)
+            let webhook = try front.clock.turns.run(for: .account(source.key.account), as: "webhook") {
+                () throws(WebhookRefusal) in try sources.verify(exchange.request, for: source, digest: front.digest)
+            }
             if let result = sources.settledResult(of: webhook) { return respond(result, challenge: webhook.challenge) }
             let usage = try admit(source)
             front.takeTurn(exchange, usage, putsEvents: true) { [self] in accept(webhook, usage) }
@@ -57,6 +59,7 @@ final class WebhookExchange {
     }
 
     private func accept(_ webhook: VerifiedWebhook, _ usage: AccountUsage) {
+        front.clock.turns.name("webhook")
         exchange.request.body = []
         let pass = front.goFirst(usage)
         sources.accept(webhook) { [self] result in

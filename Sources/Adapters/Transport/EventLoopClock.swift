@@ -27,6 +27,11 @@ public final class EventLoopClock: ClockPort {
         self.eventLoop = eventLoop
     }
 
+    /// The turns that accounts take on the loop.
+    public private(set) lazy var turns: ShardTurns = ShardTurns(clock: self) {
+        Int64(NIODeadline.now().uptimeNanoseconds)
+    }
+
     /// The system's wall-clock time, which an administrator can set back.
     public var now: Timestamp { .system() }
 
@@ -42,7 +47,7 @@ public final class EventLoopClock: ClockPort {
         let amount = TimeAmount.nanoseconds(nanoseconds.overflow ? Int64.max / 2 : nanoseconds.partialValue)
         timers[number] = eventLoop.assumeIsolated().scheduleTask(in: amount) { [self] in
             timers[number] = nil
-            action()
+            turns.run(for: .node, as: "timer", action)
         }
         return TimerToken(number: number)
     }
@@ -55,7 +60,7 @@ public final class EventLoopClock: ClockPort {
 
     /// Runs `action` when the loop has read from its sockets. The loop does that only after everything that is due, however long
     /// that takes.
-    public func yield(then action: @escaping () -> Void) {
+    public func afterReading(_ action: @escaping () -> Void) {
         yielded.append(Yielded(rounds: LoopRounds.ended, action: action))
         if yielded.count == 1 { lookSoon() }
     }
@@ -65,12 +70,14 @@ public final class EventLoopClock: ClockPort {
     /// Results may come all the time, and each can bring more work that is due at once, so the loop would not read from its sockets for
     /// long. If the loop is shared, it handles results for two milliseconds, and the next one waits until the loop has read.
     public func take(_ result: @escaping () -> Void) {
-        guard isShared else { return result() }
+        guard isShared else { return turns.run(for: .node, as: "store result", result) }
         let round = LoopRounds.ended
         let now = NIODeadline.now()
         if taking.round != round { taking = (round, now) }
-        guard round != nil, now - taking.since >= Self.longestTaking else { return result() }
-        yield(then: { [self] in take(result) })
+        guard round != nil, now - taking.since >= Self.longestTaking else {
+            return turns.run(for: .node, as: "store result", result)
+        }
+        afterReading { [self] in take(result) }
     }
 
     private static let longestTaking = TimeAmount.milliseconds(2)

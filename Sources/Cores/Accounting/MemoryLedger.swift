@@ -60,7 +60,7 @@ public final class MemoryLedger {
     func wakeWaiting() {
         guard !waiting.isEmpty, !isWakeScheduled else { return }
         isWakeScheduled = true
-        clock.yield { [weak self] in self?.resumeNext() }
+        clock.afterReading { [weak self] in self?.resumeNext() }
     }
 
     private func resumeNext() {

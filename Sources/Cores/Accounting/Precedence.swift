@@ -46,7 +46,7 @@ public final class Precedence {
         guard pass.pause == pause else { return }
         calls -= 1
         guard calls == 0 else { return }
-        clock.yield { [weak self] in
+        clock.afterReading { [weak self] in
             guard let self, pass.pause == pause, calls == 0 else { return }
             endPause()
         }

@@ -63,9 +63,9 @@ public struct MetricFigures: Sendable {
                 if more == 0 { rest.removeLast() }
                 removed += more
             }
-            if !rest.isEmpty { clock.yield(then: goOn) }
+            if !rest.isEmpty { clock.yield(for: .node, then: goOn) }
         }
         // The caller lets go of the figures first.
-        clock.yield(then: goOn)
+        clock.yield(for: .node, then: goOn)
     }
 }

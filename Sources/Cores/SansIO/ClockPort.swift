@@ -27,9 +27,12 @@ public protocol ClockPort: AnyObject {
     /// Cancels a timer. A token whose timer has run or was cancelled is ignored.
     func cancel(_ token: TimerToken)
 
-    /// Runs `action` on a later turn, when this shard has taken in what came from outside meanwhile. Work that takes long does
-    /// a part of it in each such turn.
-    func yield(then action: @escaping () -> Void)
+    /// Runs `action` on a later turn, when this shard has taken in what came from outside meanwhile. It is charged to nobody,
+    /// so work that takes time uses ``yield(for:as:then:)``.
+    func afterReading(_ action: @escaping () -> Void)
+
+    /// The turns that accounts take on this shard.
+    var turns: ShardTurns { get }
 }
 
 extension ClockPort {
@@ -40,7 +43,7 @@ extension ClockPort {
     public func wallTime(of time: Timestamp) -> Timestamp { time }
 
     /// Runs `action` on a later turn.
-    public func yield(then action: @escaping () -> Void) { _ = schedule(after: .zero, action) }
+    public func afterReading(_ action: @escaping () -> Void) { _ = schedule(after: .zero, action) }
 }
 
 /// A reading of a clock that nobody can set.

@@ -38,8 +38,10 @@ public final class SerialChanges {
     private var isRunning = false
     private var isStarting = false
 
-    /// Creates an empty queue.
-    public init() {}
+    private let clock: (any ClockPort)?
+
+    /// Creates an empty queue. With a clock, makers other than 0 and `.max` are accounts, and each is charged for starting its changes.
+    public init(charging clock: (any ClockPort)? = nil) { self.clock = clock }
 
     /// The number of changes that have not started.
     public private(set) var waitingCount = 0
@@ -59,11 +61,11 @@ public final class SerialChanges {
         startNext()
     }
 
-    private func takeNext() -> Change? {
+    private func takeNext() -> (maker: UInt64, change: Change)? {
         guard let maker = turns.next(), let change = waiting[maker]?.next() else { return nil }
         waitingCount -= 1
         if waitingCount(of: maker) > 0 { turns.append(maker) } else { waiting[maker] = nil }
-        return change
+        return (maker, change)
     }
 
     private func startNext() {
@@ -72,13 +74,23 @@ public final class SerialChanges {
         guard !isStarting else { return }
         isStarting = true
         defer { isStarting = false }
-        while !isRunning, let change = takeNext() {
+        while !isRunning, let (maker, change) = takeNext() {
             isRunning = true
-            change({ [self] report in
-                report()
-                isRunning = false
-                startNext()
-            })
+            let start = { [self] in
+                change({ [self] report in
+                    report()
+                    isRunning = false
+                    startNext()
+                })
+            }
+            guard let clock, maker != 0, maker != .max else {
+                start()
+                continue
+            }
+            let owner = WorkOwner(accountNumber: maker)
+            let charged = { clock.turns.run(for: owner, as: "change", start) }
+            // All accounts wait for this change, so it must not wait behind the other work of its own.
+            if waitingCount == 0 || clock.turns.mayRun(owner) { charged() } else { clock.afterReading(charged) }
         }
     }
 }

@@ -106,5 +106,8 @@ public final class SteadyClock: ClockPort {
     public func cancel(_ token: TimerToken) { port.cancel(token) }
 
     /// Runs `action` when this shard has taken in what came from outside meanwhile.
-    public func yield(then action: @escaping () -> Void) { port.yield(then: action) }
+    public func afterReading(_ action: @escaping () -> Void) { port.afterReading(action) }
+
+    /// The turns that accounts take on this shard.
+    public var turns: ShardTurns { port.turns }
 }

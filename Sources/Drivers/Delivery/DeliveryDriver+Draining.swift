@@ -15,16 +15,17 @@ extension DeliveryDriver {
     /// Reads the queues that are due, as far as breaker, budget and ramp let them.
     func drainDue() {
         guard !isStopped else { return }
+        var ready: [TargetQueue] = []
         for target in due.takeDue(at: clock.now) {
             let queue = queue(target)
             if queue.backlog.isFree {
                 queue.isDue = true
-                turns.enter(queue)
+                ready.append(queue)
             } else {
                 goOn(queue)
             }
         }
-        takeTurns()
+        takeTurns(ready)
         armTimer()
     }
 
@@ -137,7 +138,9 @@ extension DeliveryDriver {
             let timely = buryOld(parked, on: queue)
             if !pass.isProbe { queue.health.giveBackRetries(limit - timely.count) }
             guard !timely.isEmpty else { return queue.health.cancel(pass) }
-            dispatch(timely.map(DeliveryAttempt.init(parked:)), pass: pass, growth: growth, on: queue)
+            clock.turns.run(for: queue.line.owner, as: "retries") {
+                dispatch(timely.map(DeliveryAttempt.init(parked:)), pass: pass, growth: growth, on: queue)
+            }
         }
     }
 

@@ -10,7 +10,7 @@ extension DeliveryDriver {
         let now = clock.now
         due.bringForward(dueAfter: now + settings.longestWait, to: now)
         armTimer()
-        clock.inPieces(queues.keys.sorted()[...], of: 128, pause: .milliseconds(10)) { [weak self] target in
+        clock.inPieces(queues.keys.sorted()[...], for: .node, of: 128, pause: .milliseconds(10)) { [weak self] target in
             self?.sweep(target)
         } then: { [weak self] in
             guard let self else { return }

@@ -24,14 +24,10 @@ public final class DeliveryDriver {
     private var isFlushScheduled = false
     /// Whether the targets in ``dirty`` get their turn when the shard has taken in what came from outside.
     private var isLateFlushScheduled = false
-    var turns: DeliveryTurns
     var lines: [AccountID?: AccountLine] = [:]
     let memorySharers = MemorySharers()
-    var isTakingTurns = false
-    /// Whether the turns go on when the shard has taken in what came from outside.
-    var isYielding = false
-    /// Bytes of the deliveries that began since then.
-    var begunBytes = 0
+    /// The accounts that wait for room on the way to the disk.
+    var crowdedOut: [AccountLine] = []
     private var timer: (token: TimerToken, due: Timestamp)?
     /// Bytes of first attempts that wait in memory or are under way.
     public internal(set) var pendingBytes = 0
@@ -57,7 +53,6 @@ public final class DeliveryDriver {
         self.clock = clock
         self.dispatcher = dispatcher
         self.settings = settings
-        turns = DeliveryTurns(turnBytes: settings.turnBytes)
         generator = SeededGenerator(seed: seed)
     }
 
@@ -203,7 +198,7 @@ public final class DeliveryDriver {
     private func scheduleLateFlush() {
         guard !isFlushScheduled, !isLateFlushScheduled else { return }
         isLateFlushScheduled = true
-        clock.yield { [weak self] in
+        clock.afterReading { [weak self] in
             self?.isLateFlushScheduled = false
             self?.flush()
         }
@@ -214,11 +209,8 @@ public final class DeliveryDriver {
         guard !isStopped else { return }
         let arrived = dirty
         dirty = []
-        for queue in arrived {
-            queue.isDirty = false
-            turns.enter(queue)
-        }
-        takeTurns()
+        for queue in arrived { queue.isDirty = false }
+        takeTurns(arrived)
         // What has to wait longer must not fill the memory.
         for queue in arrived where queue.isWaiting { spill(queue, now: clock.now) }
     }
@@ -253,9 +245,7 @@ public final class DeliveryDriver {
             let limit = growth.count(upTo: pass.isProbe ? probes(of: queue) : settings.batch, within: allowance)
             let allowed = max(growth.eventBytes(within: allowance), next.size.bytes)
             let batch = queue.fresh.begin(min(room.slots, limit), bytes: min(room.bytes, allowed))
-            let bytes = max(growth.cost(of: batch), batch.count << 10)
-            queue.spend(bytes)
-            begunBytes += bytes
+            queue.spend(max(growth.cost(of: batch), batch.count << 10))
             queue.health.beginFresh(batch.count, now: now)
             dispatch(batch, pass: pass, growth: growth, on: queue)
             return queue.fresh.count > 0
@@ -280,8 +270,8 @@ public final class DeliveryDriver {
         // An account makes room for the others only with what it has beyond its share of the memory.
         let share = settings.pendingBytes / max(1, memorySharers.count)
         let surplus = min(pendingBytes - settings.pendingBytes, queue.line.freshBytes - share)
-        // What waits only for the next part of the turns is about to begin.
-        let limit = settings.pendingPerTarget + (isYielding || queue.line.isPaused ? settings.inFlightPerTarget : 0)
+        // What waits only for the next turn is about to begin.
+        let limit = settings.pendingPerTarget + (queue.line.state == .next ? settings.inFlightPerTarget : 0)
         let excess = max(queue.fresh.number(worth: surplus), queue.fresh.count - limit)
         if excess > 0 { parkFresh(queue.fresh.take(excess), of: queue, due: now) }
     }
@@ -313,7 +303,7 @@ public final class DeliveryDriver {
         }
         watchLongAttempts(of: batch, on: queue)
         dispatcher.dispatch(attempts, target: queue.target) { [self] results in
-            settle(results, of: batch, on: queue)
+            clock.turns.run(for: queue.line.owner, as: "deliveries") { settle(results, of: batch, on: queue) }
         }
     }
 

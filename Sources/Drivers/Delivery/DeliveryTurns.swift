@@ -1,4 +1,5 @@
 import Accounting
+import EventModel
 import SansIO
 
 /// The accounts that have first attempts in memory, and so share it.
@@ -7,18 +8,24 @@ final class MemorySharers {
 }
 
 /// The targets of one account.
-final class AccountLine: TurnTaker {
+final class AccountLine {
+    enum State {
+        case idle
+        case running
+        /// Waits for its next turn, or for a short write of another account. What waits is about to begin.
+        case next
+        /// Waits for room on the way to the disk.
+        case crowdedOut
+    }
+
     /// What the account uses; nil for targets that are no longer known.
     let usage: AccountUsage?
-    var credit = 0
+    let owner: WorkOwner
     /// The account's part of ``DeliveryDriver/outboundBytes``.
     var outboundBytes: Int = 0
     /// Those that wait for a turn.
     var queues: TurnRing<TargetQueue>
-    /// Whether the account waits for a turn.
-    var isWaiting = false
-    /// Whether the account waits outside of the ring, for a short write of another one.
-    var isPaused = false
+    var state: State = .idle
     /// Bytes of first attempts that wait in memory or are under way.
     var freshBytes = 0 {
         didSet {
@@ -32,6 +39,7 @@ final class AccountLine: TurnTaker {
 
     init(_ usage: AccountUsage?, _ sharers: MemorySharers, turnBytes: Int) {
         self.usage = usage
+        owner = .account(usage?.account)
         self.sharers = sharers
         queues = TurnRing(turnBytes: turnBytes)
     }
@@ -66,107 +74,59 @@ extension TargetQueue {
     }
 }
 
-/// Whose deliveries begin next: accounts take turns by bytes, and so do the targets of each account.
-struct DeliveryTurns {
-    private var lines: TurnRing<AccountLine>
-
-    init(turnBytes: Int) { lines = TurnRing(turnBytes: turnBytes) }
-
-    /// Accounts that wait for a turn.
-    var accounts: Int { lines.count }
-
-    /// Lets a target wait for a turn.
-    mutating func enter(_ queue: TargetQueue) {
-        guard !queue.isWaiting else { return }
-        queue.isWaiting = true
-        queue.line.queues.enter(queue)
-        guard !queue.line.isWaiting else { return }
-        queue.line.isWaiting = true
-        lines.enter(queue.line)
-    }
-
-    /// The target whose turn it is.
-    mutating func next() -> TargetQueue? {
-        while let line = lines.next() {
-            if let queue = line.queues.next() { return queue }
-            line.isWaiting = false
-            lines.leave()
-        }
-        return nil
-    }
-
-    /// Ends the wait of the target whose turn it is.
-    func leave(_ queue: TargetQueue) {
-        queue.isWaiting = false
-        queue.line.queues.leave()
-    }
-
-    /// Takes the account whose turn it is out of the ring until ``resume(_:)``. Its targets keep their places.
-    mutating func pause(_ line: AccountLine) {
-        line.isPaused = true
-        lines.leave()
-    }
-
-    mutating func resume(_ line: AccountLine) {
-        line.isPaused = false
-        lines.enter(line)
-    }
-
-    /// The bytes that the target whose turn it is may use; any number if no other target waits.
-    func allowance(of queue: TargetQueue) -> Int {
-        guard lines.count > 1 || queue.line.queues.count > 1 else { return .max }
-        return min(queue.credit, queue.line.credit)
-    }
-}
-
+/// Whose deliveries begin next: accounts take turns by time (`ShardTurns`), and the targets of each account by bytes.
 extension DeliveryDriver {
+    /// Lets targets wait for a turn, and begins the deliveries of the accounts that have time.
+    func takeTurns(_ queues: [TargetQueue]) {
+        for queue in queues where !queue.isWaiting {
+            queue.isWaiting = true
+            queue.line.queues.enter(queue)
+        }
+        for queue in queues where queue.line.state == .idle && queue.line.queues.count > 0 { askForTurn(queue.line) }
+    }
+
+    private func askForTurn(_ line: AccountLine) {
+        line.state = .next
+        clock.runOrYield(for: line.owner, as: "deliveries") { [weak self] in self?.takeTurn(line) }
+    }
+
     /// Begins deliveries, new ones and those of retry queues that are due, while there is room for them on the way to the disk.
-    ///
-    /// After some of them the shard takes in what came meanwhile, so that the calls of others do not wait for a flood of
-    /// events.
-    func takeTurns() {
-        guard !isYielding else { return }
-        isTakingTurns = true
-        begunBytes = 0
-        while !isStopped, busyBytes < settings.busyBytes, let queue = turns.next(), begunBytes < partBytes(of: queue) {
-            if let usage = queue.line.usage, usage.givesWay {
-                giveWay(queue.line, usage.precedence)
-            } else if queue.isDue {
+    private func takeTurn(_ line: AccountLine) {
+        line.state = .running
+        var hasBegun = false
+        while !isStopped, let queue = line.queues.next() {
+            if busyBytes >= settings.busyBytes {
+                line.state = .crowdedOut
+                return crowdedOut.append(line)
+            } else if let usage = line.usage, usage.givesWay {
+                line.state = .next
+                return usage.precedence.afterPause { [weak self] in self?.yieldTurn(line) }
+            } else if hasBegun, !clock.turns.hasTimeLeft {
+                return yieldTurn(line)
+            }
+            hasBegun = hasBegun || queue.isDue || queue.fresh.count > 0
+            if queue.isDue {
                 queue.isDue = false
                 drainNow(queue)
             } else if !pumpOnce(queue) {
-                turns.leave(queue)
+                queue.isWaiting = false
+                line.queues.leave()
             }
         }
-        isTakingTurns = false
-        guard begunBytes >= settings.turnBytes, turns.accounts > 0 else { return }
-        isYielding = true
-        clock.yield { [weak self] in
-            self?.isYielding = false
-            self?.takeTurns()
-        }
+        line.state = .idle
     }
 
-    /// Lets the deliveries of a flood wait for a short write of another account. Those of all other accounts go on.
-    private func giveWay(_ line: AccountLine, _ precedence: Precedence) {
-        turns.pause(line)
-        precedence.afterPause { [weak self] in
-            self?.turns.resume(line)
-            self?.scheduleFlush()
-        }
+    private func yieldTurn(_ line: AccountLine) {
+        line.state = .next
+        clock.yield(for: line.owner, as: "deliveries") { [weak self] in self?.takeTurn(line) }
     }
 
-    /// Lets further deliveries begin when there is room again.
+    /// Lets further deliveries begin when there is room again. The accounts that have used the least time get it first.
     func resumeTurns() {
-        guard !isTakingTurns, !isYielding, turns.accounts > 0, busyBytes < settings.busyBytes else { return }
-        scheduleFlush()
-    }
-
-    /// Bytes of deliveries that may begin before the shard takes in what came from outside. An account that is alone gets more, to
-    /// keep up with its calls.
-    private func partBytes(of queue: TargetQueue) -> Int {
-        let isAlone = turns.accounts == 1 && queue.line.usage?.hasNeighbours == false
-        return isAlone ? 4 * settings.turnBytes : settings.turnBytes
+        guard !crowdedOut.isEmpty, busyBytes < settings.busyBytes else { return }
+        let lines = crowdedOut
+        crowdedOut = []
+        for line in lines { yieldTurn(line) }
     }
 
     /// Bytes of deliveries to targets of this cell that are under way, and of events that the store was asked for.
@@ -174,8 +134,10 @@ extension DeliveryDriver {
 
     /// The bytes of new deliveries that the target whose turn it is may begin.
     func allowance(of queue: TargetQueue) -> UInt64 {
-        let room = min(settings.busyBytes - busyBytes, partBytes(of: queue) - begunBytes)
-        return UInt64(max(0, min(turns.allowance(of: queue), room)))
+        // A batch cannot be interrupted. An account that is alone gets larger ones, which cost less for each event.
+        let batch = clock.turns.isShared ? settings.turnBytes : 4 * settings.turnBytes
+        let credit = queue.line.queues.count > 1 ? queue.credit : .max
+        return UInt64(max(0, min(credit, batch, settings.busyBytes - busyBytes)))
     }
 
     func line(of target: UInt64) -> AccountLine {

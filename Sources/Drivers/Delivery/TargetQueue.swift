@@ -62,10 +62,7 @@ final class TargetQueue: TurnTaker {
     var inFlight: Int { Int(clamping: (fresh.attempted + fresh.leaving + backlog.underWay).count) }
 
     /// Uses bytes of the present turn, or gives some back.
-    func spend(_ bytes: Int) {
-        credit -= bytes
-        line.credit -= bytes
-    }
+    func spend(_ bytes: Int) { credit -= bytes }
 
     /// Tells the account what changed. Runs with each change, so that nobody has to add up queues.
     private func tellAccount() {

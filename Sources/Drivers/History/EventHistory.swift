@@ -68,6 +68,7 @@ public final class EventHistory {
     package func find(
         _ question: HistoryQuestion,
         in part: HistoryPart,
+        for owner: WorkOwner,
         completion: @escaping ([HistoryFact], HistoryFindings) -> Void
     ) {
         flush()
@@ -75,7 +76,7 @@ public final class EventHistory {
             var rest = findings
             rest.blocks = []
             var facts: [HistoryFact] = []
-            clock.inPieces(findings.blocks[...], of: 1) { block in
+            clock.inPieces(findings.blocks[...], for: owner, of: 1) { block in
                 facts += question.facts(in: block)
             } then: {
                 completion(facts, rest)

@@ -59,7 +59,7 @@ final class KeyLifecycle: DurableService {
                         ["key": address.kmsARN, "reason": "\(error)"]
                     )
                 }
-                clock.yield { next(.success(())) }
+                clock.yield(for: .node) { next(.success(())) }
             }
         } completion: { [self] (_: Result<Void, StoreError>) in
             isArmed = false

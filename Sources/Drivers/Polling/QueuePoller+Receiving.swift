@@ -72,7 +72,7 @@ extension QueuePoller {
             advance()
         }
         receiveIfUseful(input, isWatched: isWatched) { [self] result in
-            clock.yield { [self] in take(result, then: end) }
+            clock.yield(for: owner, as: definition.arn) { [self] in take(result, then: end) }
         }
     }
 
@@ -130,7 +130,12 @@ extension QueuePoller {
         }
         let bytes = values.reduce(0) { $0 + ($1.object?["Body"]?.string?.utf8.count ?? 0) }
         var judged: [(PolledMessage, MessageFilter.Verdict)] = []
-        clock.inPieces(values[...], of: bytes > Self.bytesPerTurn ? 1 : Self.messagesPerCall) { [self] value in
+        clock.inPieces(
+            values[...],
+            for: owner,
+            as: definition.arn,
+            of: bytes > Self.bytesPerTurn ? 1 : Self.messagesPerCall
+        ) { [self] value in
             guard let message = PolledMessage(value, from: definition.queue) else { return }
             judged.append((message, definition.filter?.verdict(on: message, work: share.work.budget()) ?? .passes))
         } then: { [self] in

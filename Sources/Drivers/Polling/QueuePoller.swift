@@ -1,5 +1,6 @@
 import Delivery
 import DequeModule
+import EventModel
 import Queues
 import RetryControl
 import SansIO
@@ -53,6 +54,7 @@ package final class QueuePoller: QueueWatcher {
     private var timer: (token: TimerToken, due: Timestamp)?
 
     var clock: any ClockPort { share.environment.clock }
+    var owner: WorkOwner { .account(definition.account) }
 
     init(_ definition: PollerDefinition, source: any QueueSource, handler: any BatchHandler, share: PollerShare) {
         self.definition = definition
@@ -89,7 +91,7 @@ package final class QueuePoller: QueueWatcher {
     func scheduleAdvance() {
         guard !isScheduled else { return }
         isScheduled = true
-        clock.yield { [self] in
+        clock.yield(for: owner, as: definition.arn) { [self] in
             isScheduled = false
             advance()
         }
@@ -177,7 +179,7 @@ package final class QueuePoller: QueueWatcher {
         timer = due.map { due in
             let token = clock.schedule(after: due - clock.now) { [weak self] in
                 self?.timer = nil
-                self?.advance()
+                self?.scheduleAdvance()
             }
             return (token, due)
         }

@@ -45,7 +45,7 @@ extension QueueDriver {
                 guard let key = keys.next() else { return completion(found) }
                 if let state = queues[key], isWanted(key, state.size) { found.append(key) }
             }
-            clock.yield(then: goOn)
+            clock.yield(for: .account(account), then: goOn)
         }
         goOn()
     }

@@ -35,7 +35,7 @@ extension QueueDriver {
     public func measureQueues(then: @escaping () -> Void) {
         guard let due = measured else {
             measured = []
-            return clock.inPieces(numbers[...]) { [self] number in
+            return clock.inPieces(numbers[...], for: .node) { [self] number in
                 if let state = queuesByNumber[number], state.size.count > 0, !state.isMeasured { measure(state) }
             } then: { [self] in
                 measureQueues(then: then)

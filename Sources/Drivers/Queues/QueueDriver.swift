@@ -32,7 +32,7 @@ public final class QueueDriver {
     var largest = LargestQueues()
 
     /// Catalog changes run one after the other, so that each one sees the result of the one before. Accounts take turns.
-    let changes = SerialChanges()
+    let changes: SerialChanges
 
     var waiting: [UInt64: QueueWaiter] = [:]
     var lastWaiter: UInt64 = 0
@@ -85,6 +85,7 @@ public final class QueueDriver {
     ) {
         self.store = store
         self.clock = clock
+        changes = SerialChanges(charging: clock)
         self.quotas = quotas
         self.limits = limits
         self.accounts = accounts ?? AccountLedger(clock: clock)
@@ -101,7 +102,7 @@ public final class QueueDriver {
             case .failure(let error): completion(.failure(error))
             case .success(let entries):
                 var faults: [String] = []
-                clock.inPieces(entries[...]) { [self] entry in
+                clock.inPieces(entries[...], for: .node) { [self] entry in
                     if let queue = Queue(entry) {
                         // The number of messages in flight is unknown after a restart, until the first receive counts them.
                         install(queue, inFlight: limits.inFlightPerQueue)

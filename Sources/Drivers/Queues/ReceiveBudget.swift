@@ -1,5 +1,6 @@
 import Accounting
 import DequeModule
+import EventModel
 import SansIO
 import StorePorts
 
@@ -8,17 +9,15 @@ final class ReceiveBudget {
     private static let maximumBytes: Int = 128 << 20
     /// A result of this size takes about a millisecond to hash and encode.
     private static let largeBytes: Int = 256 << 10
-    /// Enough for another client to be accepted, read, and answered by the store.
-    private static let yieldsAfterLargeResult: Int = 3
 
     private let clock: any ClockPort
+    private let owner: WorkOwner
     private var reservedBytes: Int = 0
     private var reads: Deque<(bytes: Int, run: (Bool) -> Void)> = Deque()
     private var results: Deque<() -> Void> = Deque()
     private var isStarting: Bool = false
-    private var isPausing: Bool = false
 
-    init(clock: any ClockPort) { self.clock = clock }
+    init(clock: any ClockPort, owner: WorkOwner) { (self.clock, self.owner) = (clock, owner) }
 
     /// Starts a read when there is room. It must end with ``release(_:resultBytes:after:)``.
     func reserve(_ bytes: Int, _ run: @escaping (_ hasWaited: Bool) -> Void) {
@@ -27,14 +26,13 @@ final class ReceiveBudget {
         run(false)
     }
 
-    /// Handles the result of a read, a large one in a turn of its own, and then frees its reservation.
+    /// Handles the result of a read, a large one when its account has time, and then frees its reservation.
     func release(_ bytes: Int, resultBytes: Int = 0, after handle: @escaping () -> Void) {
         guard resultBytes < Self.largeBytes else {
             results.append { [weak self] in self?.release(bytes, after: handle) }
-            if !isPausing { handleLargeResult(afterYields: 0) }
-            return
+            return clock.runOrYield(for: owner, as: "ReceiveMessage") { [weak self] in self?.results.popFirst()?() }
         }
-        handle()
+        clock.turns.run(for: owner, as: "ReceiveMessage", handle)
         reservedBytes -= bytes
         guard !isStarting else { return }
         isStarting = true
@@ -43,20 +41,6 @@ final class ReceiveBudget {
             read.run(true)
         }
         isStarting = false
-    }
-
-    private func handleLargeResult(afterYields yields: Int) {
-        guard yields == 0 else {
-            return clock.yield { [weak self] in self?.handleLargeResult(afterYields: yields - 1) }
-        }
-        isPausing = results.count > 0
-        guard let handle = results.popFirst() else { return }
-        let began = clock.uptime.milliseconds
-        handle()
-        // Yields alone are not enough: the shard accepts only a few new connections in each round.
-        _ = clock.schedule(after: .milliseconds((clock.uptime.milliseconds - began) / 8)) { [weak self] in
-            self?.handleLargeResult(afterYields: Self.yieldsAfterLargeResult)
-        }
     }
 
     /// Drops the reads that wait, and handles the results while the store is still open.
@@ -71,7 +55,7 @@ extension QueueDriver {
     func budget(reading count: Int, from state: QueueState) -> (budget: ReceiveBudget, bytes: Int) {
         let bytes = min(min(count, 1 << 20) << 20, Int(state.size.bytes) + state.usage.unwrittenBytes)
         if let budget = receiveBudgets[state.usage.account] { return (budget, bytes) }
-        let budget = ReceiveBudget(clock: clock)
+        let budget = ReceiveBudget(clock: clock, owner: .account(state.usage.account))
         receiveBudgets[state.usage.account] = budget
         return (budget, bytes)
     }

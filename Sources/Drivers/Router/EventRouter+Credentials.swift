@@ -36,7 +36,8 @@ extension EventRouter {
             guard case .success = result else { return completion(result) }
             catalog.afterChanges(of: account) { [self] in
                 for role in roleSources.flatMap({ $0(account) }) { visit(role) }
-                clock.inPieces(Array(catalog.state.index.revisions(of: account))[...]) { [self] key in
+                clock.inPieces(Array(catalog.state.index.revisions(of: account))[...], for: .account(account)) {
+                    [self] key in
                     guard let revision = catalog.state.revision(key) else { return }
                     revision.target.definition["RoleArn"]?.string.map(visit)
                     (try? catalog.state.existingRule(revision.rule, on: revision.bus))?.roleARN.map(visit)

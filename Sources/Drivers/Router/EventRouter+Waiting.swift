@@ -30,7 +30,7 @@ extension EventRouter {
     /// Counts the same with a part of the targets in each turn.
     public func countWaitingBytes(then: @escaping (_ byBus: [BusAddress: UInt64], _ fullest: Int) -> Void) {
         var sum = WaitingBytes()
-        context.clock.inPieces(targets.delivery.targets[...], of: 1_024) { [self] target in
+        context.clock.inPieces(targets.delivery.targets[...], for: .node, of: 1_024) { [self] target in
             add(target, to: &sum)
         } then: {
             then(sum.byBus, sum.fullest)

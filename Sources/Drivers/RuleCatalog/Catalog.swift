@@ -17,7 +17,7 @@ public final class Catalog {
     public private(set) var state: CatalogState
     private let store: any StorePort
     private let clock: any ClockPort
-    package let changes: SerialChanges = SerialChanges()
+    package let changes: SerialChanges
     /// The memory of each account's resources, its queues and replays included.
     package let budget: MemoryLedger
     /// The keys of records that could not be decoded, until they are written again.
@@ -51,6 +51,7 @@ public final class Catalog {
         memory: MemoryLedger? = nil
     ) {
         budget = memory ?? MemoryLedger(clock: clock)
+        changes = SerialChanges(charging: clock)
         declared = accounts
         self.beginsWithNewAccounts = beginsWithNewAccounts
         state = CatalogState(accounts: accounts, quotas: quotas, regions: regions)
@@ -78,7 +79,7 @@ public final class Catalog {
                 }
                 let ordered = entries.filter { !isRule($0) } + entries.filter(isRule)
                 var unreadable: [String] = []
-                clock.inPieces(ordered[...]) { [self] entry in
+                clock.inPieces(ordered[...], for: .node) { [self] entry in
                     if !adopt(entry) { unreadable.append(entry.key) }
                 } then: { [self] in
                     isLoaded = true

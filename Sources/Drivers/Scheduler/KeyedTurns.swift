@@ -39,7 +39,7 @@ final class KeyedTurns {
             return
         }
         lines[key]?.removeFirst()
-        clock.yield { next(nil) }
+        clock.yield(for: .node) { next(nil) }
     }
 
     /// Tells those who wait for a turn that the store has failed. The present turn goes on.

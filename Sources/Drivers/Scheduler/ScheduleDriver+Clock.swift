@@ -83,7 +83,7 @@ extension ScheduleDriver {
                 guard seen == Self.reviewLimit || seen < entries.count else { return endReview() }
                 watch.review?.cursor = ScheduleKeys.successor(of: entries[seen - 1].key)
             }
-            clock.yield { [weak self] in self?.reviewNext() }
+            clock.yield(for: .node) { [weak self] in self?.reviewNext() }
         }
         if entriesToRun.isEmpty { goOn() } else { run(entriesToRun, then: goOn) }
     }

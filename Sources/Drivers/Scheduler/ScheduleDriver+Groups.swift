@@ -127,7 +127,7 @@ extension ScheduleDriver {
             store.configuration(prefix: ScheduleKeys.counts) { [self] result in
                 guard case .success(let counts) = result else { return completion(result.map { _ in [] }) }
                 let reading = ScheduleGroups.Reading()
-                clock.inPieces((rows + counts)[...]) { entry in
+                clock.inPieces((rows + counts)[...], for: .node) { entry in
                     reading.add(entry)
                 } then: { [groups] in
                     groups.adopt(reading)

@@ -11,7 +11,7 @@ extension ScheduleDriver {
                 guard case .success(let (entries, mayFollow)) = result else {
                     return completion(result.map { _ in [] })
                 }
-                clock.inPieces(entries[...], of: 64) { entry in
+                clock.inPieces(entries[...], for: .node, of: 64) { entry in
                     guard ScheduleRow(entry.value)?.schedule.members["KmsKeyArn"]?.string?.isEmpty == false,
                         let path = SchedulePath(entry.key.dropFirst(ScheduleKeys.schedules.count))
                     else { return }

@@ -128,7 +128,7 @@ extension ScheduleDriver {
         index.endPart(isLast: entries.count < Self.readLimit, due)
         runDue()
         guard entries.count < Self.readLimit, !index.isStale, !due.hasRest else {
-            return clock.yield { [weak self] in self?.readIndex() }
+            return clock.yield(for: .node) { [weak self] in self?.readIndex() }
         }
         due.removeEmpty()
         if due.isEmpty, clock.wall > takenUntil { taken = [] }

@@ -76,7 +76,7 @@ extension ScheduleDriver {
             case .failure(let error): completion(.failure(error))
             case .success(let (entries, next)):
                 let found = Found()
-                clock.inPieces(entries[...], of: Self.pieceLimit) { [self] entry in
+                clock.inPieces(entries[...], for: .account(account), of: Self.pieceLimit) { [self] entry in
                     guard let path = SchedulePath(key: entry.key), let row = ScheduleRow(entry.value) else {
                         found.unreadable = entry.key
                         return
@@ -104,7 +104,7 @@ extension ScheduleDriver {
     ) {
         read(account, from: position) { [self] result in
             guard case .success(let page) = result else { return completion(result.map { _ in }) }
-            clock.inPieces(page.entries[...], of: Self.pieceLimit) { entry in
+            clock.inPieces(page.entries[...], for: .account(account), of: Self.pieceLimit) { entry in
                 if let row = ScheduleRow(entry.value) { body(row.schedule) }
             } then: { [self] in
                 guard let next = page.next else { return completion(.success(())) }
@@ -183,7 +183,9 @@ extension ScheduleDriver {
         store.configuration(keys: entries.map(\.key)) { [self] result in
             guard case .success(let present) = result else { return completion(result.map { _ in 0 }) }
             let found = Found()
-            clock.inPieces(Array(zip(entries, present))[...], of: Self.pieceLimit) { entry, former in
+            clock.inPieces(Array(zip(entries, present))[...], for: .account(account), of: Self.pieceLimit) {
+                entry,
+                former in
                 if !found.add(entry, insteadOf: former, of: account) { found.unreadable = entry.key }
             } then: { [self] in
                 if let fault = found.fault { return completion(.failure(fault)) }
@@ -221,7 +223,7 @@ extension ScheduleDriver {
             case .failure(let error): completion(.failure(error))
             case .success(let (entries, next)):
                 let found = Found()
-                clock.inPieces(entries[...], of: Self.pieceLimit) { entry in
+                clock.inPieces(entries[...], for: .account(account), of: Self.pieceLimit) { entry in
                     if let path = SchedulePath(key: entry.key), let row = ScheduleRow(entry.value) {
                         found.write.add(path, from: row, revision: entry.revision, to: nil)
                     } else {

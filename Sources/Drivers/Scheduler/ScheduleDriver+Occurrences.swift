@@ -1,3 +1,4 @@
+import EventModel
 import SansIO
 import StorePorts
 
@@ -37,8 +38,10 @@ extension ScheduleDriver {
             }
             let batch = Batch(then: then)
             let plan = OccurrencePlan(now: clock.wall, policy: settings.missed, taken: taken)
-            clock.inPieces(Array(zip(mine, found))[...], of: Self.pieceLimit) { [self] pair in
-                if let item = examine(pair.0, pair.1, plan) { batch.cases.append(item) }
+            clock.inPieces(Array(zip(mine, found))[...], for: .node, of: Self.pieceLimit) { [self] pair in
+                clock.turns.run(for: .account(pair.0.key.path.account), as: "schedules") {
+                    if let item = examine(pair.0, pair.1, plan) { batch.cases.append(item) }
+                }
             } then: { [self] in
                 handOver(batch)
             }

@@ -127,7 +127,7 @@ public final class ScheduleDriver {
     /// Looks at all schedules anew, because the wall clock was set, accounts came or went, or a move ended.
     public func recheck() {
         // The clock may call this while it is being read.
-        clock.yield { [weak self] in self?.lookAtAll() }
+        clock.yield(for: .node) { [weak self] in self?.lookAtAll() }
     }
 
     /// The number of schedules of an account in all regions, scheduled rules aside.

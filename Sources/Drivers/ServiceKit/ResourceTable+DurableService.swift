@@ -13,7 +13,7 @@ extension ResourceTable: DurableService {
         storage.store.configuration(prefix: prefix) { [self] result in
             guard case .success(let entries) = result else { return completion(result.map { _ in [] }) }
             var skipped: [String] = []
-            storage.clock.inPieces(entries[...]) { [self] entry in
+            storage.clock.inPieces(entries[...], for: .node) { [self] entry in
                 let key = ResourceKey(text: entry.key)
                 if let key, let row = ResourceRow<Record>(decoding: entry.value) { return apply(row, at: key) }
                 if let key { undecodable.insert(key) }
@@ -46,7 +46,7 @@ extension ResourceTable: DurableService {
         storage.store.removeRows(of: account, under: prefix) { [self] result in
             guard case .success = result else { return completion(result) }
             undecodable = undecodable.filter { $0.account != account }
-            storage.clock.inPieces(keys(of: account)[...]) { [self] key in
+            storage.clock.inPieces(keys(of: account)[...], for: .account(account)) { [self] key in
                 apply(nil, at: key)
             } then: {
                 completion(result)

@@ -47,7 +47,9 @@ final class LocalFunctions: FunctionPort {
         completion: @escaping (FunctionResult) -> Void
     ) {
         guard let reference = resolve(arn) else {
-            return context.clock.yield { completion(.unserved("Function not found: \(arn)")) }
+            return context.clock.yield(for: context.clock.turns.owner) {
+                completion(.unserved("Function not found: \(arn)"))
+            }
         }
         var invocation = Invocation(reference, requestID: requestID, payload: payload[...])
         invocation.traceHeader = traceHeader
@@ -56,7 +58,7 @@ final class LocalFunctions: FunctionPort {
             completion(FunctionResult(outcome, of: reference, workers))
         }
         guard let refusal = workers.invoke(invocation, completion: finish) else { return }
-        context.clock.yield { finish(.returned(refusal)) }
+        context.clock.yield(for: context.clock.turns.owner) { finish(.returned(refusal)) }
     }
 
     func observe(_ observer: @escaping (String) -> Void) { workers.observers.append(observer) }

@@ -14,8 +14,13 @@ public final class VirtualShard: ClockPort {
     private var time: Timestamp
     /// How far the clock was set forward.
     private var lead = Duration.zero
-    private var turns: [() -> Void] = []
+    private var posted: [() -> Void] = []
     private var timers = TimedQueue<() -> Void>()
+
+    /// What ``turns`` measure with.
+    public let stopwatch: VirtualStopwatch = VirtualStopwatch()
+    /// The turns that accounts take on this shard.
+    public private(set) lazy var turns: ShardTurns = ShardTurns(clock: self, stopwatch: stopwatch.read)
 
     /// Creates a shard whose clock shows `now`.
     public init(now: Timestamp = Timestamp(milliseconds: 1_768_480_496_000)) {
@@ -29,7 +34,7 @@ public final class VirtualShard: ClockPort {
 
     /// Runs `action` on a later turn.
     public func post(_ action: @escaping () -> Void) {
-        turns.append(action)
+        posted.append(action)
     }
 
     /// Runs `action` once when `delay` has passed.
@@ -51,9 +56,9 @@ public final class VirtualShard: ClockPort {
     public func advance(by duration: Duration) {
         let end = time + duration
         while true {
-            while !turns.isEmpty {
-                let batch = turns
-                turns = []
+            while !posted.isEmpty {
+                let batch = posted
+                posted = []
                 for action in batch { action() }
             }
             guard let timer = timers.take(until: end.milliseconds) else { break }
@@ -65,8 +70,8 @@ public final class VirtualShard: ClockPort {
 
     /// Runs the next turn or due timer, so that a test can crash in the middle of something; false when there is none.
     public func step() -> Bool {
-        if !turns.isEmpty {
-            turns.removeFirst()()
+        if !posted.isEmpty {
+            posted.removeFirst()()
             return true
         }
         guard let timer = timers.take(until: time.milliseconds) else { return false }
@@ -76,7 +81,8 @@ public final class VirtualShard: ClockPort {
 
     /// Drops all turns and timers, as a crash does.
     public func crash() {
-        turns = []
+        posted = []
         timers.removeAll()
+        turns.removeAll()
     }
 }

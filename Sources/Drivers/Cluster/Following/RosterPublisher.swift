@@ -68,7 +68,7 @@ public final class RosterPublisher: HTTPRequestHandler {
         published = current
         let waiting = polls.values.joined().sorted { $0.timer.number < $1.timer.number }
         polls = [:]
-        clock.inPieces(waiting[...]) { [self] poll in
+        clock.inPieces(waiting[...], for: .node) { [self] poll in
             clock.cancel(poll.timer)
             respond(poll.reply)
         } then: {

@@ -66,6 +66,6 @@ final class KeyIndex {
         let end = min(keys.count, start + Self.entriesPerTurn)
         for index in start..<end { keys[index].map(body) }
         guard end < keys.count else { return completion() }
-        clock.yield { [self] in visit(keys, from: end, body: body, completion: completion) }
+        clock.yield(for: .node) { [self] in visit(keys, from: end, body: body, completion: completion) }
     }
 }

@@ -39,5 +39,7 @@ package final class LeaderClock: ClockPort {
 
     package func cancel(_ token: TimerToken) { base.cancel(token) }
 
-    package func yield(then action: @escaping () -> Void) { base.yield(then: action) }
+    package func afterReading(_ action: @escaping () -> Void) { base.afterReading(action) }
+
+    package var turns: ShardTurns { base.turns }
 }

@@ -46,7 +46,7 @@ public final class DeadLetters {
     ) {
         var named: Set<QueueKey> = []
         let state = context.catalog.state
-        context.clock.inPieces(Array(state.revisions.keys)[...]) { key in
+        context.clock.inPieces(Array(state.revisions.keys)[...], for: .account(isForOwner ? account : nil)) { key in
             guard !isForOwner || state.revision(key)?.bus.account == account else { return }
             let letters = state.revision(key)?.target.definition["DeadLetterConfig"]?.object?["Arn"]?.string
             guard let queue = letters.flatMap({ ARN($0) }).flatMap({ QueueKey($0) }) else { return }

@@ -82,7 +82,7 @@ extension MetricStore {
                 return (minute.accounts[account]?.pieces ?? []).map { (entries: $0, hour: hour) }
             }
             var fresh = MetricDirectory()
-            context.clock.inPieces(pieces[...], of: 2) { piece in
+            context.clock.inPieces(pieces[...], for: .account(account), of: 2) { piece in
                 for entry in piece.entries { _ = fresh.number(of: entry, hour: piece.hour) }
             } then: {
                 then(fresh)

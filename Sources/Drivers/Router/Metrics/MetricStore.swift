@@ -101,7 +101,7 @@ public final class MetricStore {
             unwritten[place].accounts[tally.subject.account, default: MetricFigures()].add(tally)
         }
         guard tallies.isEmpty else {
-            return context.clock.yield { [self] in collect(tallies, into: minute, then: then) }
+            return context.clock.yield(for: .node) { [self] in collect(tallies, into: minute, then: then) }
         }
         if unwritten.count > Self.waitingMinutes { release(unwritten.removeFirst()) }
         then()

@@ -64,7 +64,7 @@ final class MetricWrite {
                 return then(nil)
             }
             var groups: [Int: [(place: Int, values: [Metric: MetricValue])]] = [:]
-            metrics.context.clock.inPieces(figures.pieces[...], of: 1) { [self] piece in
+            metrics.context.clock.inPieces(figures.pieces[...], for: .account(account), of: 1) { [self] piece in
                 for entry in piece {
                     guard let number = directory.number(of: entry, hour: hour) else {
                         metrics.leftOut += 1

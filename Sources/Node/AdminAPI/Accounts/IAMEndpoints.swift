@@ -23,7 +23,7 @@ struct IAMEndpoints {
             return reply.refuse("this cell does not host account \(account)", status: 404)
         }
         var identities: [IdentitiesView.Identity] = []
-        router.clock.inPieces(ids[...]) { id in
+        router.clock.inPieces(ids[...], for: .node) { id in
             guard let identity = store.identity(id: id, in: account) else { return }
             let keys = store.keys(of: identity, in: account).map { key -> IdentitiesView.Key in
                 let used = store.lastUse(of: key).map { CivilTime(seconds: $0.time).iso8601 }

@@ -35,7 +35,7 @@ package final class UnreadableValueCheck {
             guard let account = accounts.popLast() else { return completion(findings) }
             pending = node.iam.namedPolicies(of: account)
         }
-        router.context.clock.yield { [self] in run(completion: completion) }
+        router.context.clock.yield(for: .node) { [self] in run(completion: completion) }
     }
 
     private static func policy(of arn: String, _ text: String) -> NamedPolicy {

@@ -111,7 +111,7 @@ public final class Archives {
         guard !isStopped else { return }
         for number in state.deletedArchives.sorted() { empty(number) }
         let archives = state.archives.values.sorted { $0.number < $1.number }
-        context.clock.inPieces(archives[...], of: 16, pause: .milliseconds(10)) { [weak self] archive in
+        context.clock.inPieces(archives[...], for: .node, of: 16, pause: .milliseconds(10)) { [weak self] archive in
             self?.expire(archive)
         } then: { [weak self] in
             guard let self else { return }
@@ -155,7 +155,7 @@ public final class Archives {
         if stoppedSince != nil { lookAtDisk() }
         let numbers = changed.sorted()
         changed = []
-        context.clock.inPieces(numbers[...], of: 16, pause: .milliseconds(10)) { [weak self] number in
+        context.clock.inPieces(numbers[...], for: .node, of: 16, pause: .milliseconds(10)) { [weak self] number in
             self?.measure(number)
         } then: { [weak self] in
             _ = self?.context.clock.schedule(after: Self.sizeInterval) { [weak self] in self?.measure() }

@@ -1,4 +1,5 @@
 import DequeModule
+import EventModel
 import Router
 import SansIO
 import StorePorts
@@ -123,7 +124,7 @@ final class ReplayRun {
                 open = ReplayPage(page, after: former)
                 former = nil
                 guard canGoOn() else { return end() }
-                feed(end: end)
+                context.clock.turns.run(for: .account(address.account), as: "replay") { feed(end: end) }
             }
         }
     }
@@ -192,9 +193,9 @@ final class ReplayRun {
             open = nil
             isAtEnd = cursor == nil
             replays.enter(self)
-            return hasLiveEvents ? replays.rest(then: end) : end()
+            return hasLiveEvents ? replays.rest(of: address.account, then: end) : end()
         }
-        replays.rest { [self] in canGoOn() ? feed(end: end) : end() }
+        replays.rest(of: address.account) { [self] in canGoOn() ? feed(end: end) : end() }
     }
 
     /// Tells the owner why the replay waits.

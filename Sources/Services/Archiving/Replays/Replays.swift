@@ -83,7 +83,7 @@ public final class Replays {
         context.store.configuration(prefix: ReplayAddress.keyPrefix) { [self] result in
             guard case .success(let entries) = result else { return completion(result.map { _ in [] }) }
             var unreadable: [String] = []
-            context.clock.inPieces(entries[...]) { [self] entry in
+            context.clock.inPieces(entries[...], for: .node) { [self] entry in
                 guard let address = ReplayAddress(key: entry.key), let replay = ReplayCoding.decode(entry.value) else {
                     return unreadable.append(entry.key)
                 }
@@ -339,10 +339,14 @@ extension Replays {
     }
 
     /// Lets a replay go on, beside live events only some time after its last write.
-    func rest(then goOn: @escaping () -> Void) {
+    func rest(of account: AccountID, then goOn: @escaping () -> Void) {
         let pause = pace.pause
-        guard pause > .zero else { return context.clock.yield(then: goOn) }
-        let wait = { [context] in _ = context.clock.schedule(after: pause, goOn) }
+        guard pause > .zero else { return context.clock.yield(for: .account(account), as: "replay", then: goOn) }
+        let wait = { [context] in
+            _ = context.clock.schedule(after: pause) {
+                context.clock.yield(for: .account(account), as: "replay", then: goOn)
+            }
+        }
         if waitingWrites.isEmpty { wait() } else { waitingWrites.append(wait) }
     }
 
@@ -368,7 +372,7 @@ extension Replays {
             ring.enter(line)
         }
         line.runs.append(run)
-        context.clock.yield { [weak self] in self?.work() }
+        context.clock.yield(for: .node) { [weak self] in self?.work() }
     }
 
     private func work() {
@@ -379,9 +383,11 @@ extension Replays {
             lines[line.account] = nil
         }
         isWorking = true
-        run.takeTurn { [self] in
-            isWorking = false
-            context.clock.yield { [weak self] in self?.work() }
+        context.clock.turns.run(for: .account(line.account), as: "replay") {
+            run.takeTurn { [self] in
+                isWorking = false
+                context.clock.yield(for: .node) { [weak self] in self?.work() }
+            }
         }
     }
 }

@@ -101,6 +101,8 @@ final class OverviewRun {
 
     private let router: EventRouter
     private let account: AccountID?
+    /// Who asks.
+    private let owner: WorkOwner
     private var accounts: [AccountID: AccountOverview] = [:]
     /// The targets that were looked at.
     private var seen: Set<UInt64> = []
@@ -116,6 +118,7 @@ final class OverviewRun {
     init(_ router: EventRouter, _ account: AccountID?) {
         self.router = router
         self.account = account
+        owner = router.clock.turns.owner
     }
 
     /// Those that fail come first, and then those that most waits for.
@@ -126,13 +129,13 @@ final class OverviewRun {
 
     func start(completion: @escaping (Overview) -> Void) {
         let clock = context.clock
-        clock.inPieces(Array(context.books.keys)[...]) { [self] bus in
+        clock.inPieces(Array(context.books.keys)[...], for: owner) { [self] bus in
             if account == nil || bus.account == account { add(context.books[bus] ?? BusBook(), of: bus.account) }
         } then: { [self] in
-            clock.inPieces(delivery.targets[...], of: 512) { [self] in
+            clock.inPieces(delivery.targets[...], for: owner, of: 512) { [self] in
                 see($0)
             } then: { [self] in
-                clock.inPieces(Array(context.troubles.all.keys)[...], of: 512) { [self] in
+                clock.inPieces(Array(context.troubles.all.keys)[...], for: owner, of: 512) { [self] in
                     see($0)
                 } then: { [self] in
                     let (targets, others) = worst.take()
@@ -198,7 +201,7 @@ final class OverviewRun {
             if one.waiting != other.waiting { return one.waiting > other.waiting }
             return one.accepted == other.accepted ? left.account < right.account : one.accepted > other.accepted
         }
-        context.clock.inPieces(Array(accounts.keys)[...], of: 512) { [self] account in
+        context.clock.inPieces(Array(accounts.keys)[...], for: owner, of: 512) { [self] account in
             if let overview = accounts[account] { busiest.add(overview) }
         } then: { [self] in
             (overview.accounts, overview.otherAccounts) = busiest.take()

@@ -33,7 +33,7 @@ extension MetricStore {
             var busiest = FirstInOrder<(subject: MetricSubject, count: UInt64)>(limit) {
                 ($1.count, $0.subject.bus, $0.subject.name) < ($0.count, $1.subject.bus, $1.subject.name)
             }
-            context.clock.inPieces(figures.pieces[...], of: 2) { piece in
+            context.clock.inPieces(figures.pieces[...], for: .account(account), of: 2) { piece in
                 for entry in piece where entry.subject.kind == .rule && entry.subject.region == region {
                     guard bus == nil || bus == entry.subject.bus else { continue }
                     busiest.add((entry.subject, entry.values[.triggeredRules]?.sum ?? 0))

@@ -34,12 +34,20 @@ struct LocalStory {
         completion: @escaping (LocalStory) -> Void
     ) {
         LocalStory(story: EventStory(id: id, cause: .init(kind: .unknown, text: "")))
-            .adding([(id, scope)], from: 0, in: router, work: work, completion: completion)
+            .adding(
+                [(id, scope)],
+                from: 0,
+                for: router.clock.turns.owner,
+                in: router,
+                work: work,
+                completion: completion
+            )
     }
 
     private func adding(
         _ searches: [Search],
         from index: Int,
+        for owner: WorkOwner,
         in router: EventRouter,
         work: WorkBudget,
         completion: @escaping (LocalStory) -> Void
@@ -50,17 +58,24 @@ struct LocalStory {
             return MessageCheck(router: router).complete(story) { completion(LocalStory(story: $0, limits: limits)) }
         }
         let (id, scope) = searches[index]
-        StorySearch(history: history, id: id).run(after: limits) { facts, limits in
+        StorySearch(history: history, id: id, owner: owner).run(after: limits) { facts, limits in
             var facts = facts
             if let scope { facts.keep(scope) }
             let following = facts.renamings.map { one -> Search in
                 (one.id, scope.map { StoryScope(place: one.bus, sender: one.sender, shows: $0.shows) })
             }
-            let writer = StoryWriter(router: router, id: id, facts: facts, work: work) { part in
+            let writer = StoryWriter(router: router, id: id, facts: facts, work: work, owner: owner) { part in
                 var next = LocalStory(story: story, limits: limits)
                 next.story.arrivals += part.arrivals
                 next.story.notes += part.notes
-                next.adding(searches + following, from: index + 1, in: router, work: work, completion: completion)
+                next.adding(
+                    searches + following,
+                    from: index + 1,
+                    for: owner,
+                    in: router,
+                    work: work,
+                    completion: completion
+                )
             }
             writer.run()
         }

@@ -92,6 +92,8 @@ struct StorySearch {
     let history: EventHistory
     let id: String
 
+    let owner: WorkOwner
+
     /// What limits the search.
     struct Limits {
         /// When the oldest facts on events were written.
@@ -127,11 +129,11 @@ struct StorySearch {
         completion: @escaping (StoryFacts, Limits) -> Void
     ) {
         guard !question.keys.isEmpty else { return completion(facts, limits) }
-        history.find(question, in: .events) { events, findings in
+        history.find(question, in: .events, for: owner) { events, findings in
             var limits = limits
             limits.since = findings.since.map(Timestamp.init(milliseconds:)) ?? limits.since
             limits.add(findings)
-            history.find(question, in: .troubles) { troubles, findings in
+            history.find(question, in: .troubles, for: owner) { troubles, findings in
                 limits.add(findings)
                 var facts = facts
                 for fact in events + troubles { facts.add(fact) }
@@ -147,7 +149,7 @@ struct StorySearch {
     ) {
         guard !facts.events.isEmpty else { return completion(facts, limits) }
         let question = HistoryQuestion(fingerprints: Set(facts.events.map { HistoryKey.fingerprint($0.bus) }))
-        history.find(question, in: .troubles) { changes, findings in
+        history.find(question, in: .troubles, for: owner) { changes, findings in
             var (facts, limits) = (facts, limits)
             limits.lacksRuleChanges = limits.lacksRuleChanges || findings.isCut
             var others = findings

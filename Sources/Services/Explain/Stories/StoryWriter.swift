@@ -11,6 +11,7 @@ final class StoryWriter {
     private let facts: StoryFacts
     /// For comparing the event with rules. It bounds the size of their reasons too.
     private let work: WorkBudget
+    private let owner: WorkOwner
     /// Receives the story without its cause.
     private let completion: (EventStory) -> Void
     private var story: EventStory
@@ -24,11 +25,13 @@ final class StoryWriter {
         id: String,
         facts: StoryFacts,
         work: WorkBudget,
+        owner: WorkOwner,
         completion: @escaping (EventStory) -> Void
     ) {
         self.router = router
         self.facts = facts
         self.work = work
+        self.owner = owner
         self.completion = completion
         story = EventStory(id: id, cause: .init(kind: .unknown, text: ""))
     }
@@ -61,7 +64,7 @@ final class StoryWriter {
         let then = BusAddress(arn: event.bus).map { RulesThen($0, at: event.at, facts.ruleChanges, state) }
         if then?.isCut == true { story.notes.append("Only the first rules of \(event.bus) were looked at.") }
         var left = Set(event.targets)
-        router.clock.inPieces((then?.rules ?? [])[...], of: 32) { [self] rule in
+        router.clock.inPieces((then?.rules ?? [])[...], for: owner, of: 32) { [self] rule in
             let keys = rule.targets.map(\.key).filter { left.remove($0) != nil }
             var part =
                 keys.isEmpty

@@ -22,7 +22,7 @@ extension CodeStore: DurableService {
             FunctionAddress(region: $0.region, account: account, name: String($0.name.prefix { $0 != "/" }))
         }
         guard !functions.isEmpty else { return }
-        context.clock.inPieces(Set(functions).sorted()[...]) { [weak self] in
+        context.clock.inPieces(Set(functions).sorted()[...], for: .account(account)) { [weak self] in
             self?.collect($0)
         } then: {
         }

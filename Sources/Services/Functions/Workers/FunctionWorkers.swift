@@ -79,7 +79,7 @@ public final class FunctionWorkers {
 
     /// Tells the observers on a later turn.
     func announce(_ function: FunctionAddress) {
-        for observer in observers { clock.yield { observer(function.arn) } }
+        for observer in observers { clock.yield(for: .node) { observer(function.arn) } }
     }
 
     /// Why nobody runs a function, and what to do.
@@ -126,7 +126,7 @@ extension FunctionWorkers {
     ) -> InvocationRefusal? {
         let now = clock.now
         if isFinished(invocation) {
-            clock.yield { completion(.succeeded([])) }
+            clock.yield(for: clock.turns.owner) { completion(.succeeded([])) }
             return nil
         }
         guard let line = lines[invocation.function.function], line.isServed(now: now, patience: settings.patience)
@@ -300,7 +300,7 @@ extension FunctionWorkers {
         while let waiting = line.takeOldest() {
             guard isFinished(waiting.invocation) else { return waiting }
             line.count(-waiting.invocation.size)
-            clock.yield { waiting.completion(.succeeded([])) }
+            clock.yield(for: clock.turns.owner) { waiting.completion(.succeeded([])) }
         }
         return nil
     }

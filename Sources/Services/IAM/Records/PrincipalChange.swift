@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 
 /// The deletion or renaming of a user or role, as an edit of the resource policies that name it.
 struct PrincipalChange: Equatable {
@@ -9,6 +10,8 @@ struct PrincipalChange: Equatable {
     /// How the resource part of a role's sessions begins.
     private let sessionPrefix: String?
     let isDeletion: Bool
+
+    var owner: WorkOwner { .account(AccountID(account)) }
 
     /// `renamed` is nil for a deletion. The result is nil if no policy can be affected.
     init?(_ identity: IAMIdentity, to renamed: IAMIdentity?, in account: AccountID) {

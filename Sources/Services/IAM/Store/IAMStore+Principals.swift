@@ -70,7 +70,7 @@ extension IAMStore: PrincipalStore {
         let affected = indexes.keys.filter { account in
             PrincipalDeclaration.Kind.allCases.contains { !directory.principals($0, of: account).isEmpty }
         }
-        router.clock.inPieces(affected.sorted()[...], of: 1) { [weak self] account in
+        router.clock.inPieces(affected.sorted()[...], for: .node, of: 1) { [weak self] account in
             self?.identities.accountChanged(account)
         } then: {
         }

@@ -235,7 +235,9 @@ extension IAMStore {
         router.credentialStorage.changes.run(for: account.number) { [self, router] end in
             // A rename edits policies between two turns. Another change must not take either name meanwhile.
             if applied?.isDeletion == false {
-                for resume in awaitingRename.removeValue(forKey: account) ?? [] { router.clock.yield(then: resume) }
+                for resume in awaitingRename.removeValue(forKey: account) ?? [] {
+                    router.clock.yield(for: .account(account), then: resume)
+                }
             } else if awaitingRename[account] != nil {
                 awaitingRename[account]?.append { [self] in
                     change(account, remoteIDs: remoteIDs, after: applied, body, completion: completion)

@@ -51,7 +51,14 @@ final class ActivePipe: BatchHandler {
         guard let router, let (enrichment, target) = preparedStages(router) else {
             return completion(.failed(.unreadableParameters))
         }
-        PipeRun(batch, enrichment: enrichment, target: target, router: router, completion: completion).proceed()
+        PipeRun(
+            batch,
+            enrichment: enrichment,
+            target: target,
+            router: router,
+            owner: .account(key.account),
+            completion: completion
+        ).proceed()
     }
 
     private func preparedStages(_ router: EventRouter) -> Stages? {

@@ -12,6 +12,7 @@ final class PipeRun {
     private static let timeLimit: Duration = .seconds(300)
 
     private let router: EventRouter
+    private let owner: WorkOwner
     private let batch: [PolledMessage]
     private let target: PipeStage
     private let deadline: Timestamp
@@ -29,9 +30,11 @@ final class PipeRun {
         enrichment: PipeStage?,
         target: PipeStage,
         router: EventRouter,
+        owner: WorkOwner,
         completion: @escaping (BatchOutcome) -> Void
     ) {
         self.router = router
+        self.owner = owner
         self.batch = batch
         self.target = target
         self.completion = completion
@@ -61,7 +64,7 @@ final class PipeRun {
         }
     }
 
-    private func proceedLater() { router.clock.yield { [self] in proceed() } }
+    private func proceedLater() { router.clock.yield(for: owner, as: "pipe") { [self] in proceed() } }
 
     private func nextCall() -> (items: [PipeItem], records: [PipedRecord]) {
         let (destination, now) = (stage.destination, router.now)

@@ -81,7 +81,7 @@ final class SessionKeys {
     func sweep() {
         guard router.isServing else { return }
         let keys = router.catalog.state.accounts.sorted().flatMap(table.keys)
-        router.clock.inPieces(keys[...]) { [weak self] in
+        router.clock.inPieces(keys[...], for: .node) { [weak self] in
             self?.deleteIfObsolete($0)
         } then: {
         }

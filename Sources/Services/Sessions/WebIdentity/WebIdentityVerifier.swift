@@ -21,7 +21,6 @@ package final class WebIdentityVerifier {
     /// The client addresses of the open calls.
     private var open: [AccountID: [String]] = [:]
     private var openCount: Int = 0
-    private var turns: [() -> Void] = []
 
     private static let maximumPerAddress: Int = 64
     private static let maximumPerAccount: Int = 256
@@ -42,7 +41,7 @@ package final class WebIdentityVerifier {
         }
         guard begin(account, address) else { return completion(.failure(.throttled)) }
         let check: KeySetCache.Completion = { [weak self] keys in
-            self?.takeTurn { [weak self] in
+            self?.router.clock.yield(for: .account(account), as: "AssumeRoleWithWebIdentity") { [weak self] in
                 guard let self else { return }
                 end(account, address)
                 completion(Result { () throws(WebIdentityFailure) in try identity(of: token, in: account, keys) })
@@ -92,20 +91,6 @@ package final class WebIdentityVerifier {
         if let index = open[account]?.firstIndex(of: address) { open[account]?.remove(at: index) }
         if open[account]?.isEmpty == true { open[account] = nil }
         openCount -= 1
-    }
-
-    private func takeTurn(_ work: @escaping () -> Void) {
-        turns.append(work)
-        if turns.count == 1 { scheduleTurn() }
-    }
-
-    private func scheduleTurn() {
-        router.clock.yield { [weak self] in
-            guard let self, !turns.isEmpty else { return }
-            let work = turns.removeFirst()
-            if !turns.isEmpty { scheduleTurn() }
-            work()
-        }
     }
 
     private func makeCache() -> KeySetCache {

@@ -92,7 +92,7 @@ final class ReceiptStore {
             guard let self, !isStopped else { return }
             isExpiryScheduled = false
             let now = context.clock.now
-            context.clock.inPieces(index.sources[...], of: 8) { [weak self] in
+            context.clock.inPieces(index.sources[...], for: .node, of: 8) { [weak self] in
                 self?.index.expire($0, now: now)
             } then: { [weak self] in
                 self?.scheduleExpiry()
@@ -109,7 +109,7 @@ extension ReceiptStore: DurableService {
         context.store.configuration(prefix: ReceiptBlock.keyPrefix) { [self] result in
             guard case .success(let rows) = result else { return completion(result.map { _ in [] }) }
             var undecodable: [String] = []
-            context.clock.inPieces(rows[...], of: Self.blocksPerStep) { [self] row in
+            context.clock.inPieces(rows[...], for: .node, of: Self.blocksPerStep) { [self] row in
                 guard let block = ReceiptBlock(decoding: row.value) else { return undecodable.append(row.key) }
                 index.restore(block)
             } then: {

@@ -24,4 +24,6 @@ final class MemberClock: ClockPort {
     }
 
     func cancel(_ token: TimerToken) { machine.cancel(token) }
+
+    var turns: ShardTurns { machine.turns }
 }

@@ -60,6 +60,8 @@ public final class Machine: ClockPort {
     public private(set) lazy var links = SimulatedLinks(machine: self)
     /// The disk of the machine, which survives the process.
     public private(set) lazy var store = MemoryStore { [unowned self] action in diskFinished(action) }
+    /// The turns that accounts take in the process.
+    public private(set) lazy var turns: ShardTurns = ShardTurns(clock: self, stopwatch: VirtualStopwatch().read)
     /// The random numbers of the process; the next process continues with them.
     public var generator: SeededGenerator
 
@@ -167,6 +169,7 @@ public final class Machine: ClockPort {
         inbox = MachineInbox()
         onAnswering = []
         busyUntil = 0
+        turns.removeAll()
         store.crash()
         world.network.ended(self)
     }
@@ -193,6 +196,7 @@ public final class Machine: ClockPort {
         channelAcceptor = nil
         datagrams.onReceive = nil
         inbox = MachineInbox()
+        turns.removeAll()
         links.dispose()
     }
 

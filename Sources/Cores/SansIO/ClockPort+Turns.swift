@@ -1,0 +1,51 @@
+extension ClockPort {
+    /// Runs `action` in a later turn of its owner, never inside this call. Work that takes long does a part of it in each turn.
+    ///
+    /// - Parameters:
+    ///   - owner: whose work it is.
+    ///   - work: what the log calls it if it takes long.
+    ///   - action: what to run.
+    public func yield(for owner: WorkOwner, as work: String = #fileID, then action: @escaping () -> Void) {
+        turns.add(for: owner, as: work, action)
+    }
+
+    /// Runs `action` inside this call if its owner has used little, and otherwise in a later turn.
+    public func runOrYield(for owner: WorkOwner, as work: String, _ action: @escaping () -> Void) {
+        let turns = turns
+        if turns.mayRun(owner) {
+            turns.run(for: owner, as: work, action)
+        } else {
+            turns.add(for: owner, as: work, action)
+        }
+    }
+
+    /// Calls `body` for each element in order, a few in each turn, so that long lists do not keep the shard from other work.
+    /// The first ones run inside this call, and few elements need no further turn.
+    ///
+    /// - Parameters:
+    ///   - elements: the elements. They are kept until the end.
+    ///   - owner: whose work it is.
+    ///   - work: what the log calls it if it takes long, unless it continues work of the same account.
+    ///   - count: how many elements a turn handles.
+    ///   - pause: the time between two turns, so that the store can handle what `body` asks of it.
+    ///   - body: handles one element.
+    ///   - then: runs after the last element.
+    public func inPieces<Element>(
+        _ elements: ArraySlice<Element>,
+        for owner: WorkOwner,
+        as work: String = #fileID,
+        of count: Int = 256,
+        pause: Duration = .zero,
+        _ body: @escaping (Element) -> Void,
+        then: @escaping () -> Void
+    ) {
+        let work = turns.work(of: owner) ?? work
+        turns.run(for: owner, as: work) {
+            for element in elements.prefix(count) { body(element) }
+            let rest = elements.dropFirst(count)
+            guard !rest.isEmpty else { return then() }
+            let goOn = { [self] in inPieces(rest, for: owner, as: work, of: count, pause: pause, body, then: then) }
+            if pause > .zero { _ = schedule(after: pause, goOn) } else { yield(for: owner, as: work, then: goOn) }
+        }
+    }
+}
