@@ -62,6 +62,29 @@ import Testing
         #expect(story.cause.kind == .inQueue)
     }
 
+    /// Each rule has 100 branches that all fail on a long list of values.
+    @Test func largeRulesBoundTheWorkAndTheSizeOfAStory() throws {
+        let values = (0..<200).map { #""value-\#($0)""# }.joined(separator: ",")
+        let choices = (0..<10).map { #"{"x\#($0)":[1]}"# }.joined(separator: ",")
+        let pattern = #"{"a":[\#(values)],"b":{"$or":[\#(choices)]},"c":{"$or":[\#(choices)]}}"#
+        for number in 100..<325 { scene.putRule("r\(number)", pattern: pattern, on: scene.bus(), targets: []) }
+        scene.putRule(
+            "wanted",
+            pattern: #"{"source":["shop"]}"#,
+            on: scene.bus(),
+            targets: [(scene.createQueue("q"), [:])]
+        )
+        let story = try story(try put("shop"))
+        let rules = try #require(story.arrivals.first).rules
+        #expect(rules.count == 226 && JSONValue.object(story.json).bytes.count < 3 << 20)
+        #expect(
+            rules[0].failures.count == 2
+                && rules[0].reasons.last == "98 more branches of the pattern do not match either"
+        )
+        #expect(rules[224].reasons == [WorkBudget.excess("comparing the event with all rules")])
+        #expect(rules[225].targets.map(\.outcome) == [.delivered])
+    }
+
     @Test func aFieldBeyondTheExcerptIsNotCalledMissing() throws {
         let pattern = #"{"detail":{"long":[{"prefix":"x"}],"n":[5]}}"#
         scene.putRule("miss", pattern: pattern, on: scene.bus(), targets: [(scene.createQueue("q"), [:])])
