@@ -1,6 +1,8 @@
 import AWSWire
 import EventModel
 import MemoryPorts
+import Polling
+import Queues
 import SansIO
 import Testing
 
@@ -47,6 +49,14 @@ import Testing
             "'Source':'\(scene.arn(service, resource))','SourceParameters':{'\(kind)Parameters':{'StartingPosition':'LATEST'}}"
         let fields = "'Name':'p',\(source),'Target':'\(scene.arn("sqs", "K"))','RoleArn':'\(scene.role)'"
         #expect(scene.error("pipes:CreatePipe", fields).contains("must be the ARN of an SQS queue"))
+    }
+
+    @Test func aRecordWithoutAttributesHasNullAsTheirDigest() throws {
+        let queue = QueueKey(region: "us-east-1", account: scene.api.accounts[0], name: "q")
+        let message = try #require(
+            PolledMessage(.object(["MessageId": "m", "ReceiptHandle": "h", "Body": "b"]), from: queue)
+        )
+        #expect(message.record["md5OfMessageAttributes"]?.isNull == true)
     }
 
     @Test func errorsHaveTheCodesOfAWS() {

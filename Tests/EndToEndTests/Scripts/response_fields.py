@@ -21,14 +21,14 @@ node = cluster.Node("west", "west-1", [A], extra={"partners": [{"domain": "examp
 node.extra["issuers"] = [{"url": issuer.url, "authorities": issuer.authority, "allowedNetworks": ["127.0.0.1/32"]}]
 node.extra["accounts"] = [node.configuration["accounts"][0] | {"organization": {"id": "o-a1b2c3d4e5"}}]
 node.start()
-returned = set()
+returned = collections.defaultdict(list)
 
 
 def note(service, shape, value):
-    """Adds the fields of a response to `returned`, as SERVICE:SHAPE.FIELD."""
+    """Adds the values in a response to `returned`, under SERVICE:SHAPE.FIELD."""
     if shape.type_name == "structure":
         for name in shape.members.keys() & value.keys():
-            returned.add(f"{service}:{shape.name}.{name}")
+            returned[f"{service}:{shape.name}.{name}"].append(value[name])
             note(service, shape.members[name], value[name])
     elif shape.type_name in ("list", "map"):
         for each in value if shape.type_name == "list" else value.values():
@@ -123,7 +123,8 @@ until("the event is archived", lambda: events("DescribeArchive")["EventCount"])
 destination = {"Arn": bus_arn(A, "default"), "FilterArns": [events("DescribeRule")["Arn"]]}
 period = {f"Event{name}": value for name, value in PERIOD.items()}
 events("StartReplay", ReplayName="r", EventSourceArn=archive, Destination=destination, **period)
-until("the replay ends", lambda: events("ListReplays DescribeReplay", ReplayName="r")["State"] == "COMPLETED")
+until("the replay ends", lambda: events("DescribeReplay", ReplayName="r")["State"] == "COMPLETED")
+events("ListReplays")
 lists = {f"{kind}Parameters": [{"Key": "k", "Value": "v"}] for kind in ("Header", "QueryString", "Body")}
 oauth = {"ClientParameters": {"ClientID": "i", "ClientSecret": "s"}, "AuthorizationEndpoint": issuer.url, "HttpMethod": "GET"}
 for kind, parameters in (
@@ -156,18 +157,19 @@ pipes("UpdatePipe StartPipe StopPipe DescribePipe ListPipes ListTagsForResource 
 part("lambda")
 functions = Service("lambda", FunctionName="f", Name="live", Description="d", Role=role, Runtime="python3.11", Handler="app.handler")
 code = scene.zipped({"app.py": "def handler(event, context): raise SystemError"})
-settings = {"Environment": {"Variables": {"k": "v"}}, "DeadLetterConfig": {"TargetArn": letters["Arn"]}, "Tags": {"k": "v"}}
-function = functions("CreateFunction", Code={"ZipFile": code}, Environment=settings["Environment"], Tags=settings["Tags"])["FunctionArn"]
+function = functions("CreateFunction", Code={"ZipFile": code}, Environment={"Variables": {"k": "v"}}, Tags={"k": "v"})["FunctionArn"]
 functions("PublishVersion UpdateFunctionCode UpdateFunctionConfiguration", ZipFile=code, Description="other")
 functions("PublishVersion ListVersionsByFunction PutFunctionConcurrency GetFunctionConcurrency", ReservedConcurrentExecutions=1)
 functions("CreateAlias UpdateAlias GetAlias ListAliases", FunctionVersion="1", RoutingConfig={"AdditionalVersionWeights": {"2": 0.5}})
 functions("AddPermission GetPolicy", StatementId="s", Action="lambda:InvokeFunction", Principal=A)
+functions("UpdateFunctionConfiguration", LoggingConfig={"LogFormat": "JSON", "ApplicationLogLevel": "INFO", "SystemLogLevel": "INFO"})
 functions("GetFunction GetFunctionConfiguration GetFunctionCodeSigningConfig ListFunctions ListTags", Resource=function)
 scene.start_worker(functions.client, "f")
 functions("Invoke")
 mapping = {
-    "EventSourceArn": queue_arn(A, "q"), "FilterCriteria": {"Filters": [{"Pattern": pattern}]}, "KMSKeyArn": key,
+    "EventSourceArn": queue_arn(A, "q"), "FilterCriteria": {"Filters": [{"Pattern": pattern}]},
     "ScalingConfig": {"MaximumConcurrency": 2}, "FunctionResponseTypes": ["ReportBatchItemFailures"], "Enabled": False,
+    "MetricsConfig": {"Metrics": ["EventCount"]},
 }
 mapping["UUID"] = functions("CreateEventSourceMapping", **mapping)["UUID"]
 functions("UpdateEventSourceMapping GetEventSourceMapping ListEventSourceMappings DeleteEventSourceMapping DeleteFunction", **mapping)
@@ -176,13 +178,14 @@ part("cloudwatch")
 metrics = Service("cloudwatch", **PERIOD, Period=60, Statistics=["Sum", "Average", "Minimum", "Maximum", "SampleCount"])
 metric = next(each for each in metrics("ListMetrics", MetricName="MatchedEvents")["Metrics"] if each["Dimensions"])
 metrics("GetMetricStatistics", **metric)
+metrics("GetMetricStatistics", **metric, Statistics=None, ExtendedStatistics=["p50"])
 metrics("GetMetricData", MetricDataQueries=[{"Id": "q", "MetricStat": {"Metric": metric, "Period": 60, "Stat": "Sum"}}])
 
 part("the inventory")
 HERE = pathlib.Path(__file__).resolve().parent
 marks = {}
 for line in (HERE / "response_fields.txt").read_text().splitlines():
-    if not line.startswith("#"):
+    if line and not line.startswith("#"):
         shape, *words = line.split()
         marks |= {f"{shape}.{word[1:]}": word[0] for word in words}
 modelled = collections.defaultdict(set)
@@ -204,9 +207,10 @@ for service, operation in set(re.findall(r"^(\w+):(\w+)", (HERE / "request_field
     if shape := node.client(service, A).meta.service_model.operation_model(operation).output_shape:
         classify(service, shape)
 faults = {
-    "neither returned nor in response_fields.txt": modelled[None] - returned,
-    "marked as returned, and not returned": (modelled["="] | modelled["0"]) - returned,
-    "marked as absent, and returned": modelled["-"] & returned,
+    "neither returned nor in response_fields.txt": modelled[None] - returned.keys(),
+    "marked as returned, and not returned": (modelled["="] | modelled["0"]) - returned.keys(),
+    "marked as empty, and not empty": {field for field in modelled["0"] if any(returned.get(field, []))},
+    "marked as absent, and returned": modelled["-"] & returned.keys(),
     "not in the models": {field for field in marks if field[0] != "*"}.difference(*modelled.values()),
 }
 equal({fault: sorted(fields) for fault, fields in faults.items() if fields}, {})
