@@ -21,12 +21,12 @@ extension RouterContext {
                 account: revision.bus.account,
                 name: isOnBus ? revision.bus.name : ""
             )
-        default: return catalog.state.storageOwners[place]
+        default: return catalog.state.storageOwners[place] ?? storageOwners[place]
         }
     }
 
     /// Whether a bus is bound to a customer key.
-    func hasCustomerKey(_ bus: BusAddress) -> Bool {
+    package func hasCustomerKey(_ bus: BusAddress) -> Bool {
         guard keyRing.hasBindings else { return false }
         return keyRing.customerKey(of: KeyedResource(.bus, region: bus.region, account: bus.account, name: bus.name))
             != nil

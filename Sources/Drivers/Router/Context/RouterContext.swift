@@ -74,6 +74,12 @@ package final class RouterContext {
     )
     /// Whether an archive exists; set by the service that has them.
     package var hasArchive: (KeyedResource) -> Bool = { _ in false }
+    /// The owners of storage that services assign outside the catalog.
+    package var storageOwners: [StorePlace: KeyedResource] = [:]
+    /// Set by the service that has log groups.
+    package weak var logs: (any LogPort)?
+    /// The buses from which a log group gets a delivery.
+    package var loggedBuses: Set<BusAddress> = []
     /// The randomness of secrets.
     package var secretGenerator: any RandomNumberGenerator
     /// What is counted for CloudWatch.
@@ -192,7 +198,7 @@ extension RouterContext {
         switch place {
         case .queue(let number): queues.owner(of: number)
         case .target(let key): catalog.state.revision(key)?.bus.account
-        default: catalog.state.storageOwners[place]?.account
+        default: resource(of: place)?.account
         }
     }
 }

@@ -23,6 +23,9 @@ extension TargetDispatcher {
             }
             let queue = self.target(target)?.target.deadLetterQueue
             context.history?.note(outcomes, of: redacted(letters, of: target), to: queue) { place(target) }
+            if let logged = loggedTarget(target) {
+                context.logs?.note(outcomes, of: redacted(letters, of: target), to: logged)
+            }
             completion(outcomes)
         }
         if intact.isEmpty { finish([]) } else { deadLetter(intact, target: target, limit: nil, completion: finish) }

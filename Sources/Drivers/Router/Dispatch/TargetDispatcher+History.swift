@@ -8,6 +8,15 @@ extension TargetDispatcher {
         guard let target = attempts.first?.ref.target else { return }
         notePauses(in: results, of: target)
         context.history?.note(redacted(results, of: target), of: attempts, to: { place(target) }, began: began)
+        if let logged = loggedTarget(target) {
+            context.logs?.note(redacted(results, of: target), of: attempts, to: logged, began: began)
+        }
+    }
+
+    /// The target, if it is that of a rule whose bus is logged.
+    func loggedTarget(_ key: UInt64) -> RuleTarget? {
+        guard !context.loggedBuses.isEmpty, let target = target(key)?.target, target.keyedBus != nil else { return nil }
+        return context.loggedBuses.contains(target.revision.bus) ? target : nil
     }
 
     package func note(_ ref: DeliveryRef, postponedUntil due: Timestamp) {

@@ -41,6 +41,7 @@ package struct IntakeBatch {
     var spans: [Span] = []
     /// The events that somebody watches.
     fileprivate var watched: [WatchedEvent] = []
+    fileprivate var logged: [LoggedEvent] = []
     /// The events that a quota refused, and the last reason.
     private(set) var overQuota: (count: Int, excess: QuotaExcess)?
     /// The dead letters of the records, if these are deliveries that are made again.
@@ -167,6 +168,10 @@ package final class BusIntake {
                 context.history?.note(event, by: path, at: batch.now)
                 if let renamed { note(renamed, at: batch.now) }
                 if let watched { batch.steps += show([watched]) }
+                context.logs(of: path.destination)?.note(
+                    LoggedEvent(event: event, path: path, targets: []),
+                    refusal: nil
+                )
                 remember(event, path)
             }
             return .unmatched
@@ -236,6 +241,9 @@ package final class BusIntake {
         into batch: inout IntakeBatch
     ) {
         batch.enter(outcome, by: path)
+        if context.logs(of: path.destination) != nil {
+            batch.logged.append(LoggedEvent(event: event, path: path, targets: outcome.targets))
+        }
         if let history = context.history { batch.noted.append(event, history.latest) }
     }
 
@@ -317,6 +325,7 @@ package final class BusIntake {
             rest = rest[runs.endIndex...]
         }
         if !batch.watched.isEmpty { _ = show(batch.watched) }
+        for event in batch.logged { context.logs?.note(event, refusal: nil) }
         guard !batch.remembered.isEmpty else { return }
         let now = context.clock.now
         for one in batch.remembered {
@@ -403,6 +412,9 @@ package final class BusIntake {
         case .queueFull(let target): context.notice(.queueFull(target: target))
         case .key(let fault): context.keys.note(fault, holding: path.bus)
         case .notHosted, .underWay, .later, .overQuota, .unreadable, .tooComplex: break
+        }
+        if let logs = context.logs(of: path.destination), let reason = refusal.loggedReason {
+            logs.note(LoggedEvent(event: event, path: path, targets: []), refusal: reason)
         }
         return .refused(refusal)
     }

@@ -64,44 +64,6 @@ struct ServiceEvent {
         return text?.isEmpty == false ? text : nil
     }
 
-    /// The log stream of the target.
-    var logStream: String { Self.logStream(of: target) }
-
-    static func logStream(of target: RuleTarget) -> String {
-        let revision = target.revision
-        if target.isPiped { return revision.target.definition["LogStreamName"]?.string ?? revision.target.id }
-        return "\(revision.bus.name)/\(revision.rule)/\(revision.target.id)"
-    }
-
-    /// The entry for PutLogEvents. A transformer makes an object with `timestamp` and `message` (spec: patterns §4.9).
-    var logEvent: Result<JSONObject, DeliveryFailure> {
-        if let record = payload.piped {
-            return .success(["timestamp": .integer(record.time.milliseconds), "message": .string(text)])
-        }
-        let made = target.input == .event ? nil : (try? JSONValue(parsing: Array(payload.body)))?.object
-        let message: String
-        let time: JSONValue?
-        if target.input == .event {
-            message = text
-            time = (try? JSONValue(parsing: Array(payload.envelope)))?.object?["time"]
-        } else if let made, let value = made["message"] {
-            message = value.string ?? value.text
-            time = made["timestamp"]
-        } else {
-            return .failure(.logForm)
-        }
-        guard let milliseconds = Self.milliseconds(time) else { return .failure(.logForm) }
-        return .success(["timestamp": .integer(milliseconds), "message": .string(message)])
-    }
-
-    /// A time in milliseconds: a number, or an RFC 3339 text.
-    private static func milliseconds(_ value: JSONValue?) -> Int? {
-        if let number = value?.integer { return number }
-        guard let text = value?.string else { return nil }
-        if let number = Int(text) { return number }
-        return Timestamp(rfc3339: text).map { Int($0.milliseconds) }
-    }
-
     /// The entry for PutEvents: the event keeps everything but its id, account and region.
     var busEntry: Result<JSONObject, DeliveryFailure> {
         if let occurrence { return .success(busEntry(of: occurrence)) }
@@ -114,7 +76,9 @@ struct ServiceEvent {
         entry["Source"] = event["source"]
         entry["DetailType"] = event["detail-type"]
         entry["Resources"] = event["resources"]
-        if let milliseconds = Self.milliseconds(event["time"]) { entry["Time"] = .integer(milliseconds / 1_000) }
+        if let time = event["time"].flatMap(Timestamp.init(field:)) {
+            entry["Time"] = .integer(time.milliseconds / 1_000)
+        }
         if !payload.traceHeader.isEmpty { entry["TraceHeader"] = .string(payload.traceHeader) }
         return .success(entry)
     }
@@ -138,13 +102,4 @@ struct ServiceEvent {
             "Resources": .array([.string(occurrence.schedule)]),
         ]
     }
-}
-
-extension DeliveryFailure {
-    /// The payload for a log group has another form than the service takes.
-    fileprivate static let logForm = permanent(
-        "INVALID_PARAMETER",
-        "The input for a log group must be {\"timestamp\": TIME, \"message\": TEXT}; "
-            + "the time is in milliseconds or in ISO 8601."
-    )
 }

@@ -206,7 +206,7 @@ final class ServiceTarget: HTTPTarget {
         }
         let members: JSONObject = [
             "logGroupName": .string(ServiceEvent.name(in: way.arn, of: way.service)),
-            "logStreamName": .string(ServiceEvent.logStream(of: target)),
+            "logStreamName": .string(target.logStream),
         ]
         guard var call = way.requests.call("CreateLogStream", members, at: host.clock.wall) else {
             return finish(.failed(.invalidURL(way.requests.url)))
@@ -266,7 +266,7 @@ extension ServiceTarget {
         switch service.name {
         case "sqs": try checkQueue(request)
         case "kinesis": try checkStream(request)
-        case "logs" where !request.isPiped: try checkLogGroup(request)
+        case "logs" where !request.isPiped: try request.checkLogGroupFields()
         case "events": try request.checkBusFields()
         default: break
         }
@@ -322,14 +322,5 @@ extension ServiceTarget {
         guard let path = request.definition["KinesisParameters"]?.object?["PartitionKeyPath"]?.string else { return }
         guard (try? InputPath(path)) == nil else { return }
         throw .invalid("Parameter KinesisParameters.PartitionKeyPath is not valid. Reason: Invalid JSONPath: \(path).")
-    }
-
-    private static func checkLogGroup(_ request: TargetRequest) throws(TargetFault) {
-        guard request.definition["RoleArn"] == nil else {
-            throw .invalid("RoleArn is not supported for target \(request.arn).")
-        }
-        guard request.definition["Input"] == nil, request.definition["InputPath"] == nil else {
-            throw .invalid(TargetInputError(.onlyTransformer).message(targetID: request.id))
-        }
     }
 }

@@ -190,8 +190,11 @@ struct TargetService: Sendable {
             maximumBytes: 1 << 20
         )
     ) { event in
-        event.logEvent.map { entry in
-            .members(entry, of: ["logGroupName": .string(event.name), "logStreamName": .string(event.logStream)])
+        event.target.logEvent(of: event.payload).map { time, message in
+            .members(
+                ["timestamp": .integer(time.milliseconds), "message": .string(message)],
+                of: ["logGroupName": .string(event.name), "logStreamName": .string(event.target.logStream)]
+            )
         }
     }
 
