@@ -1,0 +1,136 @@
+"""The judgements of the soak test. Each returns its violations as a list of texts, and knows nothing of processes."""
+
+import hashlib
+import re
+import threading
+from collections import Counter, defaultdict
+from dataclasses import dataclass
+
+MARK = re.compile(r"soak:([\w-]+):(\d+):(\w*)")
+# Enough bytes that payloads which are never released show in memory and on disk.
+PADDING = 4_000
+MEGABYTE = 1 << 20
+# By how much a figure may rise from the second quarter of its samples to the last.
+SLACK = {"memory": 24 * MEGABYTE, "descriptors": 8, "disk": 32 * MEGABYTE}
+
+
+def mark(flow, number):
+    """The text that identifies an event in any envelope."""
+    return f"soak:{flow}:{number}:{hashlib.shake_128(f'{flow}{number}'.encode()).hexdigest(PADDING // 2)}"
+
+
+@dataclass
+class Event:
+    offered: float
+    acknowledged: float | None = None
+    # The position of its first delivery among all deliveries.
+    rank: int | None = None
+    is_dead: bool = False
+    is_excused: bool = False
+
+    @property
+    def is_owed(self):
+        return self.acknowledged is not None and self.rank is None and not (self.is_dead or self.is_excused)
+
+
+class Ledger:
+    """What became of each event. A flow has a `name`, an `origin` and a `destination` account, a `sink`, and `is_ordered`."""
+
+    def __init__(self):
+        self._lock = threading.Lock()
+        self._flows, self._events, self._wrong, self._deliveries = {}, defaultdict(list), [], 0
+
+    def offer(self, flow, now):
+        """Returns the new event and its mark."""
+        with self._lock:
+            self._flows[flow.name] = flow
+            events = self._events[flow.name]
+            events.append(Event(now))
+            return events[-1], mark(flow.name, len(events) - 1)
+
+    def receive(self, place, body):
+        """`place` is an account and the name of a sink, or of its queue `dead`."""
+        found = MARK.search(body)
+        with self._lock:
+            if not found or int(found[2]) >= len(self._events.get(found[1], [])) or found[0] != mark(found[1], int(found[2])):
+                self._wrong.append(f"{place} got what nobody sent: {body[:300]}")
+                return
+            flow, event = self._flows[found[1]], self._events[found[1]][int(found[2])]
+            if place == (flow.destination, flow.sink):
+                self._deliveries += 1
+                event.rank = event.rank or self._deliveries
+            elif place in ((flow.origin, "dead"), (flow.destination, "dead")):
+                event.is_dead = True
+            else:
+                self._wrong.append(f"{place} got event {found[2]} of {flow.name}")
+
+    def _all(self):
+        with self._lock:
+            return [(self._flows[name], list(events)) for name, events in self._events.items()]
+
+    def excuse(self, accounts, backup, stop):
+        """The cell of `accounts` ran until `stop`, and is restored from a backup that began at `backup`.
+
+        Events from other cells may have reached it after the backup, whenever they were acknowledged.
+        """
+        for flow, events in self._all():
+            for event in events:
+                if flow.origin in accounts:
+                    event.is_excused |= event.offered < stop and (event.acknowledged is None or event.acknowledged > backup)
+                elif flow.destination in accounts:
+                    event.is_excused |= event.offered < stop
+
+    def missing(self, before):
+        owed = {flow.name: [n for n, e in enumerate(events) if e.is_owed and e.offered < before] for flow, events in self._all()}
+        return [
+            f"{name}: {len(numbers)} acknowledged events are neither delivered nor dead-lettered: {numbers[:20]}"
+            for name, numbers in owed.items() if numbers
+        ]
+
+    def stalled(self, since):
+        """The names of the flows that have delivered no event that was offered since then."""
+        return [flow.name for flow, events in self._all() if not any(e.rank and e.offered >= since for e in reversed(events))]
+
+    def wrong(self):
+        """Deliveries that were altered, invented, misdirected or out of order."""
+        found = list(self._wrong)
+        for flow, events in self._all():
+            ranks = [e.rank for e in events if e.rank and e.acknowledged is not None]
+            if flow.is_ordered and ranks != sorted(ranks):
+                found.append(f"{flow.name}: messages arrived out of order")
+        return found
+
+    def totals(self):
+        return Counter(
+            "delivered" if e.rank else "dead-lettered" if e.is_dead else "lost by a restore" if e.is_excused else "in flight"
+            for _, events in self._all() for e in events if e.acknowledged is not None
+        )
+
+
+def wrong_hosts(expected, hosted):
+    """`expected` has the site of each account, and `hosted` the accounts of each site."""
+    found = []
+    for account in sorted(set(expected).union(*hosted.values())):
+        sites = [site for site, accounts in hosted.items() if account in accounts]
+        if sites != ([expected[account]] if account in expected else []):
+            found.append(f"account {account} is hosted by {sites or 'no cell'}, instead of {expected.get(account, 'none')}")
+    return found
+
+
+def working(outcomes):
+    """`outcomes` has `accepted`, `refused` or an error for each use of something revoked. An error proves nothing."""
+    return [f"{what} is revoked, but the response is: {outcome}" for what, outcome in outcomes.items() if outcome != "refused"]
+
+
+def wrong_diagnosis(stalled, findings):
+    """The doctor must speak while a flow is stalled. Otherwise it must be silent, or the first rule would prove nothing."""
+    if stalled:
+        return [] if findings else [f"doctor is silent, but these flows are stalled: {', '.join(stalled)}"]
+    return [f"all traffic flows, but doctor reports {finding}" for finding in findings]
+
+
+def growing(name, figure, samples):
+    """Compactions make a sawtooth, so a figure grows only if its last quarter stays above the peak of the second."""
+    quarter = len(samples) // 4
+    peak, floor = max(samples[quarter:2 * quarter]), min(samples[-quarter:])
+    return [f"{figure} of {name} does not level off: from at most {peak} to at least {floor}"] if floor > peak + SLACK[figure] else []

@@ -1,0 +1,301 @@
+"""The traffic of the soak test. A flow creates its resources, and sends a text that must reach a sink of its destination.
+
+To add a flow, write a subclass of `Flow` and list it in `all_flows`.
+"""
+
+import io
+import json
+import time
+import urllib.request
+import uuid
+import zipfile
+from datetime import UTC, datetime
+
+import harness
+import namespaces
+import session_tools as tools
+import webhook
+from harness import REGION, bus_arn, check, equal, queue_arn
+from soak_machines import API, WORK, succeeded, wait
+from soak_world import ACCOUNTS
+
+COLLECTOR = f"http://{namespaces.HUB}:8000"
+SERVICES = [f"{name}.amazonaws.com" for name in ("events", "scheduler", "pipes", "lambda")]
+HANDLER = f"""
+import json, urllib.request
+
+def handler(event, context):
+    for each in event.get("Records", [event]):
+        urllib.request.urlopen("{COLLECTOR}/{ACCOUNTS['rover']}/function", json.dumps(each).encode(), 10).close()
+"""
+
+
+def role_arn(account):
+    return f"arn:aws:iam::{account}:role/hooks"
+
+
+def make_queue(sqs, account, name, **attributes):
+    """The rules of all accounts may send to it. A message whose receipt is lost returns soon."""
+    statement = {
+        "Principal": {"Service": "events.amazonaws.com"}, "Action": "sqs:SendMessage", "Resource": "*",
+        "Condition": {"StringEquals": {"aws:SourceAccount": list(ACCOUNTS.values())}},
+    }
+    sqs.create_queue(QueueName=name, Attributes={"Policy": tools.policy(statement), "VisibilityTimeout": "10", **attributes})
+
+
+def route(events, account, bus, rule, target, **pattern):
+    events.put_rule(Name=rule, EventBusName=bus, EventPattern=json.dumps(pattern or {"source": [rule]}))
+    targets = [{"Id": "t", "Arn": target, "DeadLetterConfig": {"Arn": queue_arn(account, "dead")}}]
+    equal(events.put_targets(Rule=rule, EventBusName=bus, Targets=targets)["FailedEntryCount"], 0)
+
+
+def open_bus(events, account):
+    """The bus for events of other accounts. Its policy comes last, because it drops what no rule matches."""
+    events.create_event_bus(Name="in")
+    route(events, account, "in", "all", queue_arn(account, "inbox"), source=[{"prefix": ""}])
+    statement = {"Sid": "all", "Principal": {"AWS": list(ACCOUNTS.values())}, "Action": "events:PutEvents", "Resource": bus_arn(account, "in")}
+    events.put_permission(EventBusName="in", Policy=tools.policy(statement))
+
+
+def furnish(world, account):
+    """What every account with traffic has."""
+    tools.make_role(world.client(account, "iam"), "hooks", account, {"Principal": {"Service": SERVICES}})
+    for name in ("inbox", "dead"):
+        make_queue(world.client(account, "sqs"), account, name)
+    open_bus(world.client(account, "events"), account)
+
+
+class Flow:
+    """By default, an event on the default bus of the origin, which a rule sends to `target`."""
+
+    # A queue of the destination, or a path of the collector.
+    sink, has_queue = "inbox", True
+    is_ordered = False
+    seconds_between = 2
+    # Whether the last release lacks the service.
+    is_new = False
+
+    def __init__(self, world, origin, destination=None):
+        self.world, self.origin, self.destination = world, ACCOUNTS[origin], ACCOUNTS[destination or origin]
+        self.name = "-".join(filter(None, (type(self).__name__.lower(), origin, destination)))
+        self.inbox = queue_arn(self.destination, self.sink)
+
+    def client(self, service):
+        return self.world.client(self.origin, service)
+
+    def entry(self, text, bus="default"):
+        return harness.entry(0, bus, self.name, text=text)
+
+    def enqueue(self, queue, text, **options):
+        self.client("sqs").send_message(QueueUrl=f"/{self.origin}/{queue}", MessageBody=text, **options)
+
+    def create(self):
+        route(self.client("events"), self.origin, "default", self.name, self.target())
+
+    def target(self):
+        return self.inbox
+
+    def send(self, text):
+        """Returns only if the event is acknowledged."""
+        harness.put(self.client("events"), self.entry(text))
+
+
+class Rule(Flow):
+    """Straight to a queue, also of another account."""
+
+
+class Forward(Flow):
+    def target(self):
+        return bus_arn(self.destination, "in")
+
+
+class Put(Flow):
+    """PutEvents to the bus of another account."""
+
+    def create(self):
+        pass
+
+    def send(self, text):
+        harness.put(self.client("events"), self.entry(text, bus_arn(self.destination, "in")))
+
+
+class Fifo(Flow):
+    sink, is_ordered = "inbox.fifo", True
+
+    def create(self):
+        make_queue(self.client("sqs"), self.origin, self.sink, FifoQueue="true", ContentBasedDeduplication="true")
+
+    def send(self, text):
+        self.enqueue(self.sink, text, MessageGroupId="all")
+
+
+class Schedule(Flow):
+    def create(self):
+        pass
+
+    def send(self, text):
+        target = {"Arn": self.inbox, "RoleArn": role_arn(self.origin), "Input": text}
+        self.client("scheduler").create_schedule(
+            Name=str(uuid.uuid4()), ScheduleExpression=f"at({datetime.fromtimestamp(time.time() + 2, UTC):%Y-%m-%dT%H:%M:%S})",
+            FlexibleTimeWindow={"Mode": "OFF"}, ActionAfterCompletion="DELETE",
+            Target=target | {"DeadLetterConfig": {"Arn": queue_arn(self.origin, "dead")}},
+        )
+
+
+class Replay(Flow):
+    """Only the replay of an event reaches the queue."""
+
+    seconds_between = 10
+
+    def create(self):
+        events = self.client("events")
+        bus = events.create_event_bus(Name=self.name)["EventBusArn"]
+        self.archive = events.create_archive(ArchiveName=self.name, EventSourceArn=bus)["ArchiveArn"]
+        route(events, self.origin, self.name, "again", self.inbox, **{"replay-name": [{"exists": True}]})
+
+    def send(self, text):
+        now, events = int(time.time()), self.client("events")
+        harness.put(events, self.entry(text, self.name) | {"Time": now})
+        events.start_replay(
+            ReplayName=str(uuid.uuid4()), EventSourceArn=self.archive, EventStartTime=now, EventEndTime=now + 1,
+            Destination={"Arn": bus_arn(self.origin, self.name)},
+        )
+
+
+class Pipe(Flow):
+    def create(self):
+        make_queue(self.client("sqs"), self.origin, self.name)
+        self.client("pipes").create_pipe(
+            Name=self.name, RoleArn=role_arn(self.origin), Source=queue_arn(self.origin, self.name), Target=self.inbox,
+        )
+
+    def delete(self):
+        self.client("pipes").delete_pipe(Name=self.name)
+        wait("the pipe is gone", lambda: not self.client("pipes").list_pipes()["Pipes"])
+
+    def send(self, text):
+        self.enqueue(self.name, text)
+
+
+class Function(Flow):
+    sink, has_queue = "function", False
+
+    def create(self):
+        archive = io.BytesIO()
+        with zipfile.ZipFile(archive, "w") as files:
+            files.writestr("app.py", HANDLER)
+        self.arn = self.client("lambda").create_function(
+            FunctionName="note", Runtime="python3.11", Handler="app.handler", Role=role_arn(self.origin), Timeout=10,
+            Code={"ZipFile": archive.getvalue()},
+        )["FunctionArn"]
+        super().create()
+        self.key = tools.make_user(self.client("iam"), "worker", "*")
+        self.start_worker()
+
+    def start_worker(self):
+        door = self.world.entrance(self.origin)
+        variables = tools.environment(API, AWS_ACCESS_KEY_ID=self.key["AccessKeyId"], AWS_SECRET_ACCESS_KEY=self.key["SecretAccessKey"])
+        with door.place, (WORK / "worker.log").open("a") as log:
+            self.worker = webhook.spawn([door.program, "function", "run", "--name", "note"], env=variables, cwd=WORK, stdout=log, stderr=log)
+
+    def target(self):
+        return self.arn
+
+
+class Mapping(Flow):
+    """Uses the function of the flow `Function`."""
+
+    sink, has_queue = "function", False
+
+    def create(self):
+        make_queue(self.client("sqs"), self.origin, self.name)
+        made = self.client("lambda").create_event_source_mapping(FunctionName="note", EventSourceArn=queue_arn(self.origin, self.name))
+        self.id = made["UUID"]
+
+    def delete(self):
+        self.client("lambda").delete_event_source_mapping(UUID=self.id)
+        wait("the mapping is gone", lambda: not self.client("lambda").list_event_source_mappings()["EventSourceMappings"])
+
+    def send(self, text):
+        self.enqueue(self.name, text)
+
+
+class Destination(Flow):
+    sink, has_queue = "endpoint", False
+
+    def create(self):
+        webhook.route(self.client("events"), self.origin, self.name, f"{COLLECTOR}/{self.origin}/{self.sink}")
+
+    def delete(self):
+        self.client("events").delete_api_destination(Name=self.name)
+        self.client("events").delete_connection(Name=self.name)
+
+
+class Source(Flow):
+    """An incoming webhook."""
+
+    def create(self):
+        super().create()
+        made = self.command("create", "hook", "--kind", "bearer", "--source", self.name, "--detail-type", "hook")
+        self.url, self.secret = made["Url"], made["Secret"]
+
+    def command(self, *arguments):
+        key = dict(zip(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), self.world.keys[self.origin]))
+        result = self.world.entrance(self.origin).attempt("source", *arguments, "--endpoint", API, "--region", REGION, "--json", **key)
+        return json.loads(succeeded(result))
+
+    def send(self, text, secret=None):
+        request = urllib.request.Request(self.url, json.dumps({"text": text}).encode(), {"Authorization": f"Bearer {secret or self.secret}"})
+        with self.world.entrance(self.origin).place:
+            urllib.request.urlopen(request, timeout=40).close()
+
+
+class Session(Flow):
+    """An IAM user assumes a role, and sends with sessions of up to a minute of age."""
+
+    def create(self):
+        super().create()
+        key = tools.make_user(self.client("iam"), "sender", "sts:AssumeRole")
+        self.key, self.renewal = (key["AccessKeyId"], key["SecretAccessKey"]), 0
+
+    def send(self, text):
+        if time.monotonic() > self.renewal:
+            made = tools.assume(self.world.client(self.origin, "sts", self.key), role_arn(self.origin))
+            self.session, self.renewal = (made["AccessKeyId"], made["SecretAccessKey"], made["SessionToken"]), time.monotonic() + 60
+        harness.put(self.world.client(self.origin, "events", self.session), self.entry(text))
+
+
+class Encrypted(Flow):
+    """A bus under a key of the tenant."""
+
+    def create(self):
+        self.key = self.client("kms").create_key()["KeyMetadata"]["Arn"]
+        self.client("events").create_event_bus(Name=self.name, KmsKeyIdentifier=self.key)
+        route(self.client("events"), self.origin, self.name, self.name, self.inbox)
+
+    def send(self, text):
+        harness.put(self.client("events"), self.entry(text, self.name))
+
+
+class Partner(Flow):
+    SOURCE = "aws.partner/example.com/orders"
+
+    def create(self):
+        customer = self.world.client(self.destination, "events")
+        self.client("events").create_partner_event_source(Name=self.SOURCE, Account=self.destination)
+        wait("the customer sees the source", lambda: customer.list_event_sources()["EventSources"])
+        customer.create_event_bus(Name=self.SOURCE, EventSourceName=self.SOURCE)
+        route(customer, self.destination, self.SOURCE, self.name, self.inbox, source=[self.SOURCE])
+
+    def send(self, text):
+        response = self.client("events").put_partner_events(Entries=[self.entry(text, None) | {"Source": self.SOURCE}])
+        check(not response["FailedEntryCount"], response["Entries"])
+
+
+def all_flows(world):
+    """`rover` has nothing that a release would refuse to move to a cell with other settings; `nomad` has the rest."""
+    pairs = ["west rover", "rover east", "east west", "west shop", "shop nomad", "shop mill", "mill west"]
+    flows = [Forward(world, *pair.split()) for pair in pairs]
+    flows += [Rule(world, "east", "rover"), Put(world, "nomad", "west"), Partner(world, "west", "nomad")]
+    flows += [kind(world, "rover") for kind in (Fifo, Function, Mapping, Destination, Source, Session)]
+    return flows + [kind(world, "nomad") for kind in (Schedule, Replay, Pipe, Encrypted)]
