@@ -245,7 +245,8 @@ public final class Replica {
             guard time < timer.time else { return }
             clock.cancel(timer.token)
         }
-        let delay = time > self.time() ? time - self.time() : 1
+        let now = self.time()
+        let delay = time > now ? time - now : 1
         let token = clock.schedule(after: .milliseconds(Int64(clamping: delay))) { [weak self] in self?.timerFired() }
         timer = (token, time)
     }
