@@ -86,17 +86,15 @@ import Testing
         #expect(log.accounts == ["b", "a"])
     }
 
-    @Test func aLargeResponseEndsTheTurnOfItsAccount() throws {
-        let create = #"{"QueueName":"q","Attributes":{"KmsMasterKeyId":"\#(String(repeating: "k", count: 200_000))"}}"#
-        let url = try #require(scene.queues("CreateQueue", create, as: "a").body["QueueUrl"]?.string)
+    @Test func anAccountWhoseCallsTakeLongWaitsBehindTheOthers() {
         makeBothActive()
-        let body = #"{"QueueUrl":"\#(url)","AttributeNames":["KmsMasterKeyId"]}"#
-        let large = scene.request("AmazonSQS.GetQueueAttributes", body, service: "sqs", as: "a")
-        for _ in 0..<20 { scene.front.handle(large, Reply("a", log)) }
+        let stopwatch = scene.shard.stopwatch
+        stopwatch.extraNanoseconds = { [log] in Int64(log.accounts.count { $0 == "a" }) * 5_000_000 }
+        flood(20)
+        #expect(log.accounts == ["a"], "one call has used the time")
         for _ in 0..<40 { scene.front.handle(request(as: "b"), Reply("b", log)) }
         scene.shard.run()
-        #expect(log.accounts.count == 60)
-        #expect(log.accounts.suffix(5) == Array("aaaaa"))
+        #expect(log.accounts.count == 60 && log.accounts.suffix(15).allSatisfy { $0 == "a" }, "\(log.accounts)")
     }
 
     @Test func othersGetATurnBetweenLargeReceives() throws {
@@ -110,6 +108,7 @@ import Testing
             let body = #"{"QueueUrl":"\#(url)","VisibilityTimeout":0}"#
             receives[account] = scene.request("AmazonSQS.ReceiveMessage", body, service: "sqs", as: account)
         }
+        scene.shard.stopwatch.extraNanoseconds = { [log] in Int64(log.accounts.count { $0 == "a" }) * 2_000_000 }
         for account in "aaab" { scene.front.handle(try #require(receives[account]), Reply(account, log)) }
         scene.shard.run()
         #expect(log.accounts.count == 4 && log.accounts.suffix(2) == ["a", "a"])
@@ -126,28 +125,6 @@ import Testing
         #expect(usage.givesWay)
         scene.shard.run()
         #expect(log.accounts.count == 501 && !usage.givesWay)
-    }
-
-    @Test func aFloodRunsInSmallerPartsForASecondAfterAShortWrite() {
-        /// The calls of a new flood that run between two other things that the shard does.
-        func part() -> Int {
-            flood(100)
-            var answered: [Int] = []
-            func look() {
-                answered.append(log.accounts.count)
-                if answered.count < 5 { _ = scene.shard.schedule(after: .zero, look) }
-            }
-            _ = scene.shard.schedule(after: .zero, look)
-            scene.shard.run()
-            return answered[4] - answered[3]
-        }
-        makeBothActive()
-        #expect(part() == 8)
-        scene.events("PutEvents", #"{"Entries":[{"Source":"s","DetailType":"d","Detail":"{}"}]}"#, as: "b")
-        #expect(part() == 4)
-        scene.shard.advance(by: .seconds(1))
-        makeBothActive()
-        #expect(part() == 8)
     }
 
     @Test func theCallsOfAFloodWaitForTheEndOfAPause() throws {

@@ -61,7 +61,9 @@ import Testing
     }
 
     @Test func metricsNameAHundredAccountsAndAddUpTheOthers() throws {
-        let ledger = AccountLedger(clock: VirtualShard())
+        let shard = VirtualShard()
+        let ledger = AccountLedger(clock: shard)
+        var reservations: [MemoryReservation] = []
         ledger.capacity.queues = 0
         for number in 1...150 as ClosedRange<UInt64> {
             let usage = ledger[try #require(AccountID(number: number))]
@@ -69,13 +71,28 @@ import Testing
             usage.addQueues(1)
             _ = usage.beginCall(bytes: 0)
             _ = usage.excessForQueue()
+            usage.work.budget(limit: 148).spend(Int(number))
+            reservations.append(usage.memory.charge(151 - Int(number), for: .rendered))
+            shard.turns.run(for: .account(usage.account), as: "work") {
+                shard.stopwatch.spend(milliseconds: Int64(number))
+            }
         }
+        defer { withExtendedLifetime(reservations) {} }
         var page = MetricsPage()
         page.add(ledger)
         let lines = page.text.split(separator: "\n")
         #expect(lines.filter { $0.hasPrefix("busbar_account_stored_bytes{") }.count == 101)
         #expect(lines.contains("busbar_account_stored_bytes{account=\"000000000150\"} 150"))
         #expect(lines.contains("busbar_account_stored_bytes{account=\"other\"} \((1...50).reduce(0, +))"))
+        let costs = [
+            #"busbar_account_cpu_milliseconds_total{account="000000000150"} 150"#,
+            #"busbar_account_cpu_milliseconds_total{account="other"} 1275"#,
+            #"busbar_account_memory_bytes{account="000000000001"} 150"#,
+            #"busbar_account_steps_total{account="000000000051"} 51"#,
+            #"busbar_account_step_limits_total{account="000000000149"} 1"#,
+            "busbar_long_turns_total 101", "busbar_longest_turn_milliseconds 150",
+        ]
+        #expect(costs.filter { !lines.contains($0[...]) } == [])
         #expect(lines.contains("busbar_account_queues{account=\"other\"} 50"))
         #expect(lines.contains("busbar_quota_refusals_total{account=\"000000000002\",quota=\"queues\"} 1"))
         #expect(lines.contains("busbar_quota_refusals_total{account=\"other\",quota=\"queues\"} 49"))

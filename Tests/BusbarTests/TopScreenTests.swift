@@ -31,6 +31,24 @@ import Testing
         #expect(restarted.lines.first?.hasPrefix("accepted -") == true)
     }
 
+    @Test func theAccountThatUsesTheMostTimeNowComesFirst() {
+        func view(_ seconds: Int, _ microseconds: [Int]) -> JSONObject {
+            let accounts = zip(["111122223333", "444455556666"], microseconds).map { account, time in
+                JSONValue.object([
+                    "account": .string(account), "cpuMicroseconds": .integer(time), "memoryBytes": .integer(time * 20),
+                ])
+            }
+            return ["time": .integer(seconds * 1_000), "accounts": .array(accounts)]
+        }
+        let screen = TopScreen(view: view(12, [9_020_000, 500_000]), former: view(10, [9_000_000, 0]))
+        let rows = screen.lines.suffix(3).map { $0.split(separator: " ") }
+        #expect(rows[0].suffix(2) == ["CPU", "MEMORY"])
+        #expect(rows[1].first == "444455556666" && rows[1].suffix(3) == ["25%", "9765", "KB"])
+        #expect(rows[2].suffix(3) == ["1%", "172", "MB"])
+        let rates = screen.json["accounts"]?.array?.last?.object?["perSecond"]?.object
+        #expect(rates?["cpuMicroseconds"]?.integer == 250_000)
+    }
+
     @Test func thePictureFitsItsTerminal() {
         var screen = TopScreen(view: view(1_004, accepted: 90), former: nil, width: 80, height: 6)
         #expect(screen.lines.count <= 6 && screen.lines.allSatisfy { $0.count <= 80 })

@@ -1,4 +1,5 @@
 import AWSWire
+import Accounting
 import Authorization
 import EventModel
 import Explain
@@ -83,7 +84,7 @@ private struct TenantMap {
             "hasMoreProblems": .bool(hasMore), "paused": .array(shown),
             "problems": .array(problems.map { .object($0.json(router)) }),
             "pollers": .array(pollers.first.filter(access.shows).map(\.json)),
-            "hasMorePollers": .bool(pollers.others > 0),
+            "hasMorePollers": .bool(pollers.others > 0), "usage": .object(router.ledger.cost(of: account).json),
         ]
     }
 

@@ -3,7 +3,7 @@ import SansIO
 
 /// What each account uses of a node, and its quotas. It belongs to one shard.
 public final class AccountLedger {
-    private let node: NodeUsage
+    let node: NodeUsage
     private var usages: [AccountID: AccountUsage] = [:]
     private var quotas: [AccountID: [Quota: Int]] = [:]
 

@@ -103,6 +103,28 @@ public struct DashboardPanel: Sendable {
             ]
         ),
         .init(
+            "CPU time by account",
+            unit: "percentunit",
+            [
+                "{{account}}":
+                    "topk(10, sum by (account) (rate(busbar_account_cpu_milliseconds_total\(node)[$__rate_interval]))) / 1000"
+            ]
+        ),
+        .init(
+            "Memory by account",
+            unit: "bytes",
+            ["{{account}}": largest("busbar_account_memory_bytes", by: "account")]
+        ),
+        .init("Longest turn", unit: "ms", ["{{instance}}": "busbar_longest_turn_milliseconds\(node)"]),
+        .init(
+            "Work that ran out of steps",
+            unit: "ops",
+            [
+                "{{account}}":
+                    "topk(10, sum by (account) (rate(busbar_account_step_limits_total\(node)[$__rate_interval])))"
+            ]
+        ),
+        .init(
             "Events for other cells",
             unit: "ops",
             [

@@ -31,6 +31,40 @@ extension SeriesDeclaration {
             "An account's API calls in flight."
         ),
         .init("busbar_account_connections", .gauge, labels: ["account"], "Connections of an account."),
+        .init(
+            "busbar_account_cpu_milliseconds_total",
+            .counter,
+            unit: .milliseconds,
+            labels: ["account"],
+            "Time of the main thread that an account has used."
+        ),
+        .init(
+            "busbar_account_memory_bytes",
+            .gauge,
+            unit: .bytes,
+            labels: ["account"],
+            "Memory that an account has reserved."
+        ),
+        .init("busbar_account_steps_total", .counter, labels: ["account"], "Counted steps of an account's work."),
+        .init(
+            "busbar_account_step_limits_total",
+            .counter,
+            labels: ["account"],
+            "Calls and background work of an account that ran out of steps."
+        ),
+        .init(
+            "busbar_unowned_cpu_milliseconds_total",
+            .counter,
+            unit: .milliseconds,
+            "Time of the main thread for work of no single account."
+        ),
+        .init("busbar_long_turns_total", .counter, "Turns that held up the main thread for 50 ms or more."),
+        .init(
+            "busbar_longest_turn_milliseconds",
+            .gauge,
+            unit: .milliseconds,
+            "The longest turn of the last one to two minutes."
+        ),
         .init("busbar_webhook_requests_total", .counter, labels: ["outcome"], "Requests to webhook sources."),
         .init("busbar_webhook_receipts", .gauge, "Webhook delivery ids kept for deduplication."),
         .init("busbar_webhook_receipts_evicted_total", .counter, "Webhook delivery ids evicted early."),

@@ -113,6 +113,9 @@ public final class ShardTurns {
 
     private var sliceTime: Int64 { isShared ? Self.sharedSlice : Self.wholeSlice }
 
+    /// The accounts that have had work, in no order.
+    public var owners: some Collection<WorkOwner> { lines.keys }
+
     /// The time that an owner has used.
     public func nanoseconds(of owner: WorkOwner) -> Int64 { (owner == .node ? node : lines[owner])?.used ?? 0 }
 

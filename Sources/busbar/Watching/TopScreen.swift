@@ -30,7 +30,7 @@ struct TopScreen {
     var json: JSONObject {
         let adding = { (object: JSONObject, old: JSONObject?) in
             var object = object
-            let found = Self.rates.compactMap { name in
+            let found = (Self.rates + ["cpuMicroseconds"]).compactMap { name in
                 rate(name, object, old).map { JSONObject.Member(key: name, value: .integer($0)) }
             }
             object["perSecond"] = .object(JSONObject(found))
@@ -95,17 +95,32 @@ struct TopScreen {
     }
 
     private var accountLines: [String] {
-        let rows = (view["accounts"]?.array ?? []).compactMap(\.object).map { account in
-            let old = formerAccount(account)
-            return [account["account"]?.string ?? ""]
-                + Self.rates.map { rate($0, account, old).map(String.init) ?? "-" }
-                + ["\(account["waiting"]?.integer ?? 0)", ShortText.age(account["oldest"]?.integer, now: now)]
+        let accounts = (view["accounts"]?.array ?? []).compactMap(\.object).map { account in
+            (fields: account, cpu: rate("cpuMicroseconds", account, formerAccount(account)))
         }
-        guard !rows.isEmpty else { return ["No bus has had an event since the node started."] }
-        let head = ["ACCOUNT", "ACCEPTED/s", "DELIVERED/s", "FAILED/s", "DEAD/s", "LOST/s", "WAITING", "OLDEST"]
+        // The node knows only the totals, so the accounts that are busy now come first here.
+        let ordered = accounts.sorted {
+            ($0.fields["waiting"]?.integer ?? 0, $0.cpu ?? 0) > ($1.fields["waiting"]?.integer ?? 0, $1.cpu ?? 0)
+        }
+        let rows = ordered.map { account, cpu -> [String] in
+            let old = formerAccount(account)
+            let rates = Self.rates.map { rate($0, account, old).map(String.init) ?? "-" }
+            let waiting = ["\(account["waiting"]?.integer ?? 0)", ShortText.age(account["oldest"]?.integer, now: now)]
+            let cost = [
+                cpu.map { "\(($0 + 5_000) / 10_000)%" } ?? "-", account["memoryBytes"]?.integer.map(Self.size) ?? "-",
+            ]
+            return [account["account"]?.string ?? ""] + rates + waiting + cost
+        }
+        guard !rows.isEmpty else { return ["No account has been active since the node started."] }
+        let head = [
+            "ACCOUNT", "ACCEPTED/s", "DELIVERED/s", "FAILED/s", "DEAD/s", "LOST/s", "WAITING", "OLDEST", "CPU",
+            "MEMORY",
+        ]
         let others = view["otherAccounts"]?.integer ?? 0
         return TextTable.lines([head] + rows) + (others > 0 ? ["… and \(others) further accounts"] : [])
     }
+
+    private static func size(_ bytes: Int) -> String { bytes < 10 << 20 ? "\(bytes >> 10) KB" : "\(bytes >> 20) MB" }
 
     private func coloured(_ line: String) -> String {
         guard hasColour else { return line }

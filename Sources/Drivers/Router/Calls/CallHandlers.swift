@@ -2,6 +2,7 @@ import Authorization
 import EventModel
 import Membership
 import PeerProtocol
+import SansIO
 
 /// A call from another cell, with what its certificate proves. The body is untrusted.
 package struct IncomingCall {
@@ -76,13 +77,14 @@ package final class CallHandlers {
             body: frame.body
         )
         if let source { context.statedOrganizations.note(call.organization, of: source) }
-        handler(call) { [self] response in
+        let end = { [self] (response: CallResponse) -> Void in
             count(-1, of: source, payer)
             guard case .success(let body) = response, body.count > CallFrame.maximumBodyBytes else {
                 return respond(response)
             }
             respond(.rejected("A response to another cell can have at most \(CallFrame.maximumBodyBytes) bytes."))
         }
+        context.clock.turns.run(for: .account(frame.account), as: frame.method) { handler(call, end) }
     }
 
     private func count(_ change: Int, of source: AccountID?, _ payer: CellIdentity) {

@@ -57,7 +57,7 @@ extension MetricStore {
         unwrittenSubjects(of: account) { [self] fresh in
             let today = presentMinute / Self.minutesPerDay
             let days = Array((today - Self.days...today).reversed())
-            context.store.configuration(keys: days.map { Self.directoryKey(account, day: $0) }) { result in
+            readRows(days.map { Self.directoryKey(account, day: $0) }, for: account) { result in
                 completion(
                     result.map { rows in
                         var found = ActiveSubjects(region: region)
@@ -71,6 +71,17 @@ extension MetricStore {
                     }
                 )
             }
+        }
+    }
+
+    /// Reads rows, and decodes them in a turn of the account.
+    fileprivate func readRows(
+        _ keys: [String],
+        for account: AccountID,
+        completion: @escaping StoreCompletion<[ConfigurationEntry?]>
+    ) {
+        context.store.configuration(keys: keys) { [clock = context.clock] result in
+            clock.runOrYield(for: .account(account), as: "metrics query") { completion(result) }
         }
     }
 
@@ -138,7 +149,7 @@ private final class MetricReading {
         let (first, last) = (minutes.lowerBound, minutes.upperBound)
         let days = Array(first / MetricStore.minutesPerDay...last / MetricStore.minutesPerDay)
         let keys = days.map { MetricStore.directoryKey(subject.account, day: $0) }
-        metrics.context.store.configuration(keys: keys) { [self] result in
+        metrics.readRows(keys, for: subject.account) { [self] result in
             switch result {
             case .failure(let error): completion(.failure(error))
             case .success(let rows):
@@ -159,7 +170,7 @@ private final class MetricReading {
             minutes.overlaps(hour * 60...hour * 60 + 59)
         }
         let keys = hours.map { MetricStore.rowKey(subject.account, day: day, hour: Int($0 - day * 24), group: group) }
-        metrics.context.store.configuration(keys: keys) { [self] result in
+        metrics.readRows(keys, for: subject.account) { [self] result in
             switch result {
             case .failure(let error): completion(.failure(error))
             case .success(let rows):

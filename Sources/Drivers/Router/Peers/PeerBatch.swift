@@ -10,6 +10,10 @@ import StorePorts
 /// One frame in the receiver, answered when every entry has its verdict. For a question, the verdicts tell what would happen to
 /// the events, and no event is taken in.
 final class PeerBatch {
+    /// Consecutive entries for one account.
+    typealias Run = (owner: WorkOwner, first: Int, count: Int)
+    static let work: String = "events of another cell"
+
     /// An entry whose event is being written.
     private struct Taken {
         var index: Int
@@ -79,7 +83,7 @@ final class PeerBatch {
     }
 
     /// Judges the entries. Afterwards only the events that are being written stay in memory, because the answer may take long.
-    func run(_ items: [ForwardFrame.Item]) {
+    func run(_ items: [ForwardFrame.Item], in runs: [Run]) {
         if !isQuestion {
             context.statistics.peers.entries += UInt64(items.count)
             context.lastLiveEvent = now
@@ -87,8 +91,8 @@ final class PeerBatch {
         taken.reserveCapacity(items.count)
         var decided: [(Int, PeerVerdict)] = []
         var messages: [TargetReceiver.Entry] = []
-        for (index, item) in items.enumerated() {
-            switch item {
+        func take(_ index: Int) {
+            switch items[index] {
             case .faulty(let error):
                 let isLarge = error.code == .tooLarge
                 report(error.message, account: "")
@@ -97,6 +101,9 @@ final class PeerBatch {
             case .entry(let entry):
                 if let verdict = judge(entry, index) { decided.append((index, verdict)) }
             }
+        }
+        for (owner, first, count) in runs {
+            context.clock.turns.run(for: owner, as: Self.work) { for index in first..<first + count { take(index) } }
         }
         checked = nil
         // After the loop, because the last verdict answers the frame.

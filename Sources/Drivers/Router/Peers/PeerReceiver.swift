@@ -36,6 +36,9 @@ public final class PeerReceiver: PeerFrameHandler {
     )
     private let held: HeldAnswers
     private var scopes: AccountScopes
+    /// Bytes of the frames that wait for a turn of their account. Further ones run at once, so that they do not fill the memory.
+    private var deferredBytes: Int = 0
+    private static let maximumDeferredBytes: Int = 32 << 20
 
     /// The least number of bytes that a waiting repeat counts, its answer included.
     static let waitingBytes = 1_024
@@ -179,11 +182,57 @@ public final class PeerReceiver: PeerFrameHandler {
             let refusal = VerdictFrame(refusing: FrameError(.tooLarge, text), pressure: pressure)
             return refuse(refusal, peer: node.uri, isQuestion, completion)
         }
+        let runs = runs(of: frame.items)
+        let take = { [self] in
+            run(frame, in: runs, from: node, scope: scopes.scope(of: identity), isQuestion, completion)
+        }
+        // A frame for several accounts must not wait for the turn of one of them.
+        guard let owner = runs.first?.owner, runs.allSatisfy({ $0.owner == owner }) else { return take() }
+        let turns = router.clock.turns
+        guard turns.isShared, owner != .node, !turns.mayRun(owner), deferredBytes < Self.maximumDeferredBytes else {
+            return turns.run(for: owner, as: PeerBatch.work, take)
+        }
+        let size = frame.items.reduce(0) { sum, item in
+            guard case .entry(let entry) = item else { return sum + Self.waitingBytes }
+            return sum + max(entry.content.count, Self.waitingBytes)
+        }
+        deferredBytes += size
+        router.clock.yield(for: owner, as: PeerBatch.work) { [self] in
+            deferredBytes -= size
+            guard !router.isServing || (router.isDraining && !isQuestion) else { return take() }
+            refuse(VerdictFrame(status: .notServing, message: "stopping or draining"), peer: "", isQuestion, completion)
+        }
+    }
+
+    /// Divides the entries of a frame by the accounts that they are for. Those for no account of this cell are the node's work.
+    private func runs(of items: [ForwardFrame.Item]) -> [PeerBatch.Run] {
+        var runs: [PeerBatch.Run] = []
+        var destination: String?
+        for (index, item) in items.enumerated() {
+            var owner = runs.last?.owner ?? .node
+            if case .entry(let entry) = item, entry.bus != destination {
+                destination = entry.bus
+                let account = ARN(entry.bus).flatMap { AccountID($0.account) }
+                owner = .account(account.flatMap { router.context.hosts($0) ? $0 : nil })
+            }
+            if runs.last?.owner == owner { runs[runs.count - 1].count += 1 } else { runs.append((owner, index, 1)) }
+        }
+        return runs
+    }
+
+    private func run(
+        _ frame: ForwardFrame,
+        in runs: [PeerBatch.Run],
+        from node: NodeIdentity,
+        scope: AccountScope,
+        _ isQuestion: Bool,
+        _ completion: @escaping (VerdictFrame) -> Void
+    ) {
         let batch = PeerBatch(
             receiver: self,
             authority: PeerAuthority(
                 node: node,
-                scope: scopes.scope(of: identity),
+                scope: scope,
                 organizations: frame.organizations,
                 trustDomain: settings.trustDomain
             ),
@@ -192,7 +241,7 @@ public final class PeerReceiver: PeerFrameHandler {
             isQuestion: isQuestion,
             completion: completion
         )
-        batch.run(frame.items)
+        batch.run(frame.items, in: runs)
     }
 
     /// Answers a frame, with a delay if a target of its events is behind.

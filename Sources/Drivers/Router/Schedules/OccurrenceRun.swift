@@ -91,7 +91,11 @@ final class OccurrenceRun {
         var batch = IntakeBatch(now: context.clock.now, capacity: indices.count)
         var taken: [Int] = []
         for index in indices {
-            switch put(occurrences[index], into: &batch) {
+            let occurrence = occurrences[index]
+            let verdict = context.clock.turns.run(for: .account(occurrence.address.account), as: "schedules") {
+                put(occurrence, into: &batch)
+            }
+            switch verdict {
             case .taken: taken.append(index)
             case .unmatched, .duplicate: break
             case .refused(let refusal): outcomes[index] = Self.outcome(of: refusal)

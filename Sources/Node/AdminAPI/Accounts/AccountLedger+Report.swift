@@ -14,13 +14,14 @@ extension AccountLedger {
                 )
             }
         return [
-            "accounts": .array(ranked.prefix(Self.maximumReported).map(\.usage.json)), "hosted": .integer(hosted.count),
+            "accounts": .array(ranked.prefix(Self.maximumReported).map { $0.usage.json(cost(of: $0.usage.account)) }),
+            "hosted": .integer(hosted.count),
         ]
     }
 }
 
 extension AccountUsage {
-    fileprivate var json: JSONValue {
+    fileprivate func json(_ cost: AccountCost) -> JSONValue {
         var (limits, refused) = (JSONObject(), JSONObject())
         for quota in Quota.allCases {
             limits[quota.rawValue] = quotas[quota].map { .integer($0) }
@@ -29,7 +30,7 @@ extension AccountUsage {
         return .object([
             "account": .string(account.description), "storedBytes": .integer(storedBytes),
             "archivedBytes": .integer(archivedBytes), "queues": .integer(queues), "connections": .integer(connections),
-            "limits": .object(limits), "refusals": .object(refused),
+            "limits": .object(limits), "refusals": .object(refused), "usage": .object(cost.json),
         ])
     }
 }

@@ -45,6 +45,26 @@ extension MetricsPage {
         add("busbar_account_calls_under_way", \.callsUnderWay)
         add("busbar_account_connections", \.connections)
         addRefusals(ledger.refused)
+        addLargest("busbar_account_steps_total", largest.map { ($0.account, $0.work.steps) })
+        addLargest("busbar_account_step_limits_total", largest.map { ($0.account, $0.work.exhaustions) })
+        let costs = ledger.costlyAccounts.map { (account: $0, cost: ledger.cost(of: $0)) }
+        addLargest("busbar_account_cpu_milliseconds_total", costs.map { ($0.account, $0.cost.milliseconds) })
+        addLargest("busbar_account_memory_bytes", costs.map { ($0.account, $0.cost.memoryBytes) })
+        let turns = ledger.turns
+        single("busbar_unowned_cpu_milliseconds_total", turns.nanoseconds(of: .node) / 1_000_000)
+        single("busbar_long_turns_total", turns.longTurns)
+        single("busbar_longest_turn_milliseconds", turns.longestTurn / 1_000_000)
+    }
+
+    /// Names the accounts with the highest values. If these are counters, the sum of the others never decreases either.
+    private mutating func addLargest<Value: BinaryInteger>(_ name: String, _ values: [(AccountID, Value)]) {
+        family(name)
+        let ranked = values.sorted { $0.1 == $1.1 ? $0.0 < $1.0 : $0.1 > $1.1 }
+        for (account, value) in ranked.prefix(Self.namedAccounts) {
+            sample(name, [("account", account.description)], value)
+        }
+        guard ranked.count > Self.namedAccounts else { return }
+        sample(name, [("account", "other")], ranked.dropFirst(Self.namedAccounts).reduce(0) { $0 + $1.1 })
     }
 
     /// The accounts come in the order of their first refusals, so that a counter always has the same name.

@@ -1,3 +1,4 @@
+import Accounting
 import Assembly
 import EventModel
 import Explain
@@ -83,7 +84,7 @@ extension Overview {
         members["accounts"] = .array(
             accounts.map { account in
                 var members: JSONObject = ["account": .string(account.account.description)]
-                members.members += account.work.json.members
+                members.members += account.work.json.members + account.cost.json.members
                 members["oldest"] = account.oldest.map { .integer($0.milliseconds) }
                 return .object(members)
             }

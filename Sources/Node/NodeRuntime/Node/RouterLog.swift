@@ -1,4 +1,5 @@
 import Delivery
+import EventModel
 import Logging
 import Router
 import SansIO
@@ -41,12 +42,26 @@ final class RouterLog {
         self.log = log
         self.clock = clock
         swept = clock.now
+        clock.turns.onLongTurn = { [weak self] in self?.write($0) }
     }
 
     /// Writes a notice, unless there were too many of its kind.
     func write(_ notice: RouterNotice) {
         warnOfLostTarget(notice)
         write(notice.kind) { Self.write(notice, to: $0) }
+    }
+
+    /// Reports a turn that held up all accounts.
+    private func write(_ turn: ShardTurns.Turn) {
+        write("longTurn") { log in
+            log.notice(
+                "a turn took long",
+                metadata: [
+                    "account": "\(turn.owner.account?.description ?? "none")", "operation": "\(turn.work)",
+                    "milliseconds": "\(turn.nanoseconds / 1_000_000)",
+                ]
+            )
+        }
     }
 
     /// Returns whether the line was written.

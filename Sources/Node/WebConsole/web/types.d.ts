@@ -89,6 +89,11 @@ interface MapRule {
   targets: { id: string; arn: string }[];
 }
 
+interface Usage {
+  cpuMicroseconds: number;
+  memoryBytes: number;
+}
+
 interface TenantMap {
   time: number;
   countedSince: number;
@@ -99,6 +104,7 @@ interface TenantMap {
   paused: { resource: string; key: string; reason: string }[];
   hasMoreProblems: boolean;
   pollers?: Fields[];
+  usage?: Usage;
 }
 
 interface QueueSize {

@@ -1,3 +1,4 @@
+import Accounting
 import Delivery
 import EventModel
 import Polling
@@ -49,6 +50,7 @@ public struct AccountOverview: Sendable, Equatable {
     public var work = Workload()
     /// When the oldest event was accepted that waits, by the wall clock. Of the account's targets, the ten worst count.
     public var oldest: Timestamp?
+    package var cost: AccountCost = AccountCost()
 }
 
 /// A target that fails, or that deliveries wait for.
@@ -74,7 +76,7 @@ public struct TargetOverview: Sendable, Equatable {
 public struct Overview: Sendable, Equatable {
     /// The sum of all accounts.
     public var total = Workload()
-    /// The accounts, those first for which most waits.
+    /// The accounts, those first for which most waits, and then those that have used the most time.
     public var accounts: [AccountOverview] = []
     /// Further accounts, which count in the total.
     public var otherAccounts = 0
@@ -199,10 +201,17 @@ final class OverviewRun {
         var busiest = FirstInOrder<AccountOverview>(Overview.mostAccounts) { left, right in
             let (one, other) = (left.work, right.work)
             if one.waiting != other.waiting { return one.waiting > other.waiting }
+            if left.cost.milliseconds != right.cost.milliseconds {
+                return left.cost.milliseconds > right.cost.milliseconds
+            }
             return one.accepted == other.accepted ? left.account < right.account : one.accepted > other.accepted
         }
-        context.clock.inPieces(Array(accounts.keys)[...], for: owner, of: 512) { [self] account in
-            if let overview = accounts[account] { busiest.add(overview) }
+        // An account may have only queues or pipes, and so no counters of a bus.
+        let costly = context.ledger.costlyAccounts.filter { (account ?? $0) == $0 && context.hosts($0) }
+        context.clock.inPieces(Array(Set(costly).union(accounts.keys))[...], for: owner, of: 512) { [self] account in
+            var overview = accounts[account] ?? AccountOverview(account: account)
+            overview.cost = context.ledger.cost(of: account)
+            busiest.add(overview)
         } then: { [self] in
             (overview.accounts, overview.otherAccounts) = busiest.take()
             let targets = overview.accounts.map { worstOfAccounts[$0.account]?.take().first.map(\.key) ?? [] }

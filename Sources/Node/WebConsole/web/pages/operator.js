@@ -6,6 +6,7 @@ import { bytes, count, date, number, relative, sentence } from "../ui/format.js"
 import { lazy, live } from "../ui/live.js";
 import { pager, pageSize, position, prefixFilter, table } from "../ui/table.js";
 import { actions, badge, button, card, empty, heading, meter, muted, notice } from "../ui/widgets.js";
+import { cpuUse, Rates } from "./workload.js";
 
 /**
  * @param {number} fraction
@@ -31,23 +32,27 @@ function refusals(tenant) {
 
 /** @param {View} view */
 export async function tenantsPage({ signal }) {
-  const content = live(
-    signal,
-    async () => {
-      const { accounts, hosted } = await admin("/quotas");
-      const rows = table(accounts, [
-        { title: "Account", cell: (row) => h("strong", "", row.account) },
-        { title: "Stored", cell: (row) => usage(row.storedBytes, row.limits.storedMegabytes * 2 ** 20, bytes) },
-        { title: "Archived", cell: (row) => usage(row.archivedBytes, row.limits.archivedMegabytes * 2 ** 20, bytes) },
-        { title: "Queues", cell: (row) => usage(row.queues, row.limits.queues) },
-        { title: "Connections", cell: (row) => usage(row.connections, row.limits.connections) },
-        { title: "Refusals", cell: refusals },
-      ]);
-      const none = empty("No usage yet", "An account appears once it stores something or makes a call.");
-      return card("Usage", rows ?? none, muted(`${accounts.length} of ${count(hosted, "account")}`));
-    },
-    15,
-  );
+  const rates = new Rates();
+  /** @param {Fields} tenant */
+  function cpu(tenant) {
+    const { share, total } = cpuUse(tenant.account, tenant.usage, rates, now());
+    return [share, h("small", "muted clamp", `${total} in total`)];
+  }
+  const content = live(signal, async () => {
+    const { accounts, hosted } = await admin("/quotas");
+    const rows = table(accounts, [
+      { title: "Account", cell: (row) => h("strong", "", row.account) },
+      { title: "CPU", isNumber: true, cell: cpu },
+      { title: "Memory", isNumber: true, cell: (row) => bytes(row.usage.memoryBytes) },
+      { title: "Stored", cell: (row) => usage(row.storedBytes, row.limits.storedMegabytes * 2 ** 20, bytes) },
+      { title: "Archived", cell: (row) => usage(row.archivedBytes, row.limits.archivedMegabytes * 2 ** 20, bytes) },
+      { title: "Queues", cell: (row) => usage(row.queues, row.limits.queues) },
+      { title: "Connections", cell: (row) => usage(row.connections, row.limits.connections) },
+      { title: "Refusals", cell: refusals },
+    ]);
+    const none = empty("No usage yet", "An account appears once it stores something or makes a call.");
+    return card("Usage", rows ?? none, muted(`${accounts.length} of ${count(hosted, "account")}`));
+  }, [1, 15]);
   return [heading("Tenants", "The accounts of this cell against their quotas, those with refusals first."), content];
 }
 

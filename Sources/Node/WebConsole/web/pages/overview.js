@@ -22,7 +22,7 @@ export async function overviewPage({ query, signal }) {
         ? link("#/buses", "Only 100 buses count here. List all")
         : muted("Each shield shows the policy of its link");
       return [
-        workloadStats(map.buses, rates, map.time),
+        workloadStats(map.buses, rates, map.time, bus ? undefined : map.usage),
         problems,
         pollers,
         card(

@@ -1,7 +1,7 @@
 // Rates and failing targets, which tenants and operators see alike.
 import { dialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
-import { number, relative } from "../ui/format.js";
+import { bytes, duration, number, relative } from "../ui/format.js";
 import { resource } from "../ui/names.js";
 import { table } from "../ui/table.js";
 import { badge, button, card, stat } from "../ui/widgets.js";
@@ -30,11 +30,35 @@ export class Rates {
 }
 
 /**
- * @param {(Workload & { name?: string })[]} parts
+ * An account's share of the node's main thread since the last reading, and its total.
+ * @param {string} account
+ * @param {Usage} usage
  * @param {Rates} rates
  * @param {number} time
  */
-export function workloadStats(parts, rates, time) {
+export function cpuUse(account, { cpuMicroseconds }, rates, time) {
+  const rate = rates.read(`cpu ${account}`, cpuMicroseconds, time);
+  const total =
+    cpuMicroseconds < 1e7 ? `${number(Math.round(cpuMicroseconds / 1e3))} ms` : duration(cpuMicroseconds / 1e6);
+  return { share: rate === undefined ? "–" : `${number(rate / 1e4)} %`, total };
+}
+
+/**
+ * @param {Usage} usage
+ * @param {Rates} rates
+ * @param {number} time
+ */
+function usageStat(usage, rates, time) {
+  return stat("CPU", cpuUse("", usage, rates, time).share, `${bytes(usage.memoryBytes)} of memory`);
+}
+
+/**
+ * @param {(Workload & { name?: string })[]} parts
+ * @param {Rates} rates
+ * @param {number} time
+ * @param {Usage} [usage] Of the tenant's whole account.
+ */
+export function workloadStats(parts, rates, time, usage) {
   /** @param {keyof Workload} name */
   const total = (name) => parts.reduce((sum, part) => sum + part[name], 0);
   /**
@@ -55,6 +79,7 @@ export function workloadStats(parts, rates, time) {
     flow("Delivered", "delivered"),
     flow("Failed attempts", "failed"),
     stat("Waiting", number(total("waiting")), given),
+    usage && usageStat(usage, rates, time),
   );
 }
 
