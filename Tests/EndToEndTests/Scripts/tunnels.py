@@ -57,12 +57,10 @@ def configure(node, **relay):
 
 
 def upgrade(node):
-    if node.program == cluster.BUSBAR:
+    """Only the first release lacks tunnels. A later one remains a relay or an edge to the end."""
+    if not cluster.is_first_release(node.program):
         return
-    if cluster.is_first_release(node.program):
-        until("the old node is named", lambda: f"cell {node.cell} runs a release without tunnels" in attempt(shop, mill))
-    else:
-        until("the tunnel works with the old node", lambda: attempt(shop, mill) == "")
+    until("the old node is named", lambda: f"cell {node.cell} runs a release without tunnels" in attempt(shop, mill))
     equal([attempt(east, mill), attempt(mill, east)], ["", ""])
     node.stop()
     node.program = cluster.BUSBAR
