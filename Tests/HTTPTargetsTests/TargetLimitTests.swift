@@ -48,7 +48,7 @@ import Testing
 
     @Test func payloadsInFlightAreLimitedInBytesAndAllArrive() {
         var settings = RouterSettings()
-        settings.delivery.outboundBytes = 2 << 20
+        settings.memory[.deliveries] = 2 << 20
         let bench = EndpointScene(settings: settings) { _ in .response(HTTPResponse(status: 200), after: .seconds(1)) }
         bench.connect()
         let arn = bench.endpoints.destination(EndpointScene.destination)?.arn(EndpointScene.destination) ?? ""

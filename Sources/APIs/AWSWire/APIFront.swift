@@ -63,7 +63,7 @@ public final class APIFront: HTTPRequestHandler {
     package private(set) var services = ServiceDirectory()
     package let ignoredFields: IgnoredFieldWarnings = IgnoredFieldWarnings()
     private let turns: CallTurns
-    package let inputs: ParsedInputs = ParsedInputs()
+    package var inputs: ParsedInputs { ParsedInputs(memory: ledger.memory) }
     /// Whether calls wait for those of other accounts, or for the disk.
     public var hasWaitingCalls: Bool { turns.hasWaiting }
 
@@ -338,6 +338,7 @@ public final class APIFront: HTTPRequestHandler {
     ) throws(AWSError) {
         let (called, input) = try RequestReader(request: exchange.request, service: service).read(exchange.route.wire)
         clock.turns.name(called.name)
+        try requireMemory(for: called, service)
         let isUncounted = exchange.request.prepared?.input != nil
         let reservation =
             isUncounted ? nil : try inputs.admit(input, of: caller.account, throttling: service.model.throttling)

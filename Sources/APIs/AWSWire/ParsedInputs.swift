@@ -1,44 +1,31 @@
+import Accounting
 import EventModel
 
 /// Limits the parsed form of requests. A value can take one byte on the wire and sixty in memory, so the limits for bodies do
 /// not bound it.
-package final class ParsedInputs {
-    /// Counts the values of a call for its account for as long as it exists.
-    package final class Reservation {
-        private let release: () -> Void
-
-        fileprivate init(release: @escaping () -> Void) { self.release = release }
-
-        deinit { release() }
-    }
-
+package struct ParsedInputs {
     /// Leaves room for the levels that a stored record adds, so that every release can read the record.
     private static let maximumDepth: Int = 1_024
     private static let maximumValues: Int = 500_000
-    private static let maximumValuesPerAccount: Int = 1_000_000
+    private static let valueBytes: Int = 64
     /// Smaller calls are bounded by their number.
     static let uncountedValues: Int = 128
 
-    private var held: [AccountID: Int] = [:]
+    let memory: MemoryLedger
 
     /// Checks the input of a call, which must keep the result until it ends.
     package func admit(_ input: JSONObject, of account: AccountID, throttling: AWSErrorKind) throws(AWSError)
-        -> Reservation?
+        -> MemoryReservation?
     {
         let values = try Self.count(.object(input), depth: 1)
         guard values > Self.uncountedValues else { return nil }
         guard values <= Self.maximumValues else {
             throw .validation("The request exceeds the limit of \(Self.maximumValues) values.")
         }
-        guard held[account, default: 0] + values <= Self.maximumValuesPerAccount else {
-            let limit = Self.maximumValuesPerAccount
-            throw AWSError(throttling, "The open calls of account \(account) exceed the limit of \(limit) values.")
+        guard let reservation = memory[account].reserve(values * Self.valueBytes, for: .requests) else {
+            throw AWSError(throttling, "The open calls of account \(account) have too many values for its memory.")
         }
-        held[account, default: 0] += values
-        return Reservation { [self] in
-            let rest = held[account, default: 0] - values
-            held[account] = rest > 0 ? rest : nil
-        }
+        return reservation
     }
 
     /// Whether an input is so small that it is always admitted, without a reservation.

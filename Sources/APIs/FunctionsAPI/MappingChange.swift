@@ -24,6 +24,8 @@ struct MappingChange {
     private var patterns: [String]?
     private var responseTypes: [String]?
     private var metrics: [String]?
+    /// Why the patterns cannot be new ones.
+    private var patternRefusal: String?
 
     init(_ input: JSONObject, work: WorkBudget) throws(AWSError) {
         var checker = ConstraintChecker(input)
@@ -53,7 +55,7 @@ struct MappingChange {
             throw AWSError(.functionParameter, "Busbar does not support \(field) for event source mappings.")
         }
         do throws(MessageFilter.Fault) {
-            _ = try MessageFilter(newPatterns: patterns ?? [], work: work)
+            patternRefusal = try MessageFilter(newPatterns: patterns ?? [], work: work).refusal
         } catch {
             throw AWSError(.functionParameter, error.message)
         }
@@ -65,6 +67,7 @@ struct MappingChange {
         if let batchSize { mapping.batchSize = batchSize }
         if let windowSeconds { mapping.windowSeconds = windowSeconds }
         if let maximumConcurrency { mapping.maximumConcurrency = maximumConcurrency }
+        if let patternRefusal, patterns != former.patterns { throw AWSError(.functionParameter, patternRefusal) }
         if let patterns { mapping.patterns = patterns }
         if let responseTypes { mapping.reportsItemFailures = !responseTypes.isEmpty }
         if let metrics { mapping.requestsMetrics = !metrics.isEmpty }

@@ -122,9 +122,13 @@ extension PipeService {
         }
         pipe.role = router.resources.role(request.role, in: key.region)?.address.description ?? request.role
         try request.apply(to: &pipe, parameters: &parameters)
-        do throws(TargetFault) { try pipes.check(pipe, at: key, parameters: parameters, work: call.work) } catch {
+        let excess: String?
+        do throws(TargetFault) {
+            excess = try pipes.check(pipe, at: key, parameters: parameters, work: call.work)
+        } catch {
             throw .pipeDefinition(error)
         }
+        if let excess { throw AWSError(.pipeQuota, excess) }
         let (scope, user) = (KeyScope.pipe(key.pipeARN), call.keyUser)
         let wanted = KeyRequest(request.keyIdentifier, former: pipe.keyIdentifier, for: scope, by: user)
         do throws(KeyFault) {

@@ -78,7 +78,7 @@ extension APIFront: OperationPort {
             let text = refusal(of: call.name) ?? ""
             return completion(.failure(DeliveryFailure(code: "INVALID_PARAMETER", message: text, isRetryable: false)))
         }
-        let reservation: ParsedInputs.Reservation?
+        let reservation: MemoryReservation?
         do throws(AWSError) {
             reservation = try inputs.admit(call.input, of: call.account, throttling: service.model.throttling)
         } catch {

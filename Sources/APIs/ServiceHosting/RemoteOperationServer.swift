@@ -1,4 +1,5 @@
 import AWSWire
+import Accounting
 import Authorization
 import EventModel
 import PeerProtocol
@@ -72,7 +73,7 @@ final class RemoteOperationServer {
             let text = "Account \(source) has \(Self.waitsPerAccount) calls that wait in the cell of the resource."
             return answer(.failure(AWSError(throttling, text)))
         }
-        let reservation: ParsedInputs.Reservation?
+        let reservation: MemoryReservation?
         do throws(AWSError) {
             reservation = try front.inputs.admit(call.input, of: source, throttling: throttling)
         } catch {

@@ -1,5 +1,6 @@
 import DequeModule
 import EventModel
+import SansIO
 
 /// One account's part of the ``MemoryLedger``.
 ///
@@ -7,9 +8,6 @@ import EventModel
 /// while the node is below its limit, so that the largest item passes too.
 public final class AccountMemory {
     private typealias Waiter = (bytes: Int, resume: (MemoryReservation) -> Void)
-
-    /// The most that an account holds for a use other than its resources, however large the node is.
-    private static let maximumBytes: Int = 64 << 20
 
     /// The account.
     public let account: AccountID
@@ -29,16 +27,26 @@ public final class AccountMemory {
     /// The bytes of one use.
     public func bytes(for use: MemoryUse) -> Int { held[use.rawValue] }
 
+    /// The most that the account can hold for a use, if no other holds any.
+    public func ceiling(for use: MemoryUse) -> Int { (ledger?.limit(for: use) ?? 0) / 2 }
+
     /// How many bytes more the account can reserve now, apart from the rule for one that holds nothing.
     public func room(for use: MemoryUse) -> Int {
-        guard let ledger, !ledger.isShort else { return 0 }
-        let (own, free) = (bytes(for: use), ledger.limits[use] - ledger.bytes(for: use))
-        return max(0, min(Self.maximumBytes - own, (free - own) / 2))
+        guard let ledger else { return 0 }
+        return max(0, (ledger.limit(for: use) - ledger.bytes(for: use) - bytes(for: use)) / 2)
+    }
+
+    /// Whether the limits allow so many bytes more, for a reservation that already has `own` bytes.
+    public func admits(_ more: Int, for use: MemoryUse, beside own: Int = 0) -> Bool {
+        guard more > room(for: use) else { return true }
+        guard let ledger, bytes(for: use) == own else { return false }
+        return ledger.bytes(for: use) - own < ledger.limit(for: use)
     }
 
     /// Reserves memory for a call; nil if there is none, which the caller reports as an error that clients retry.
     public func reserve(_ bytes: Int, for use: MemoryUse) -> MemoryReservation? {
-        !isWaiting(for: use) && admits(bytes, for: use) ? charge(bytes, for: use) : nil
+        guard !isWaiting(for: use), ledger?.isPromised(use) != true, admits(bytes, for: use) else { return nil }
+        return charge(bytes, for: use)
     }
 
     /// Reserves memory for background work, inside this call or as soon as there is some. Accounts take turns.
@@ -58,11 +66,6 @@ public final class AccountMemory {
     /// Whether work of the account waits for memory of this use.
     public func isWaiting(for use: MemoryUse) -> Bool { waiters[use.rawValue].count > 0 }
 
-    func admits(_ more: Int, for use: MemoryUse) -> Bool {
-        guard let ledger, bytes(for: use) == 0 else { return more <= room(for: use) }
-        return ledger.bytes(for: use) < ledger.limits[use]
-    }
-
     func add(_ change: Int, for use: MemoryUse) {
         held[use.rawValue] += change
         ledger?.totals[use.rawValue] += change
@@ -71,16 +74,16 @@ public final class AccountMemory {
 
     var waitingCount: Int { waiters.reduce(0) { $0 + $1.count } }
 
-    /// Later uses come first, because their work frees the earlier ones.
-    var resumableUse: MemoryUse? {
-        MemoryUse.allCases.last { use in waiters[use.rawValue].first.map { admits($0.bytes, for: use) } ?? false }
-    }
+    func canResume(_ use: MemoryUse) -> Bool { waiters[use.rawValue].first.map { admits($0.bytes, for: use) } ?? false }
 
     /// Resumes one waiter. The ledger has taken the account out of its line.
-    func resumeNext() {
-        guard let use = resumableUse, let waiter = waiters[use.rawValue].popFirst() else { return }
+    func resumeNext(on clock: any ClockPort) {
+        guard let use = MemoryUse.allCases.last(where: canResume), let waiter = waiters[use.rawValue].popFirst() else {
+            return
+        }
         if waitingCount > 0 { ledger?.waiting.append(self) }
-        waiter.resume(charge(waiter.bytes, for: use))
+        let reservation = charge(waiter.bytes, for: use)
+        clock.runOrYield(for: .account(account), as: use.name) { waiter.resume(reservation) }
     }
 }
 
@@ -99,12 +102,16 @@ public final class MemoryReservation {
 
     deinit { owner.add(-bytes, for: use) }
 
-    /// Reserves more; false if the account has no room.
-    public func grow(by more: Int) -> Bool {
-        guard owner.admits(more, for: use) else { return false }
-        resize(to: bytes + more)
+    /// Makes the reservation at least this large; false if the account has no room.
+    public func grow(to size: Int) -> Bool {
+        guard size > bytes else { return true }
+        guard owner.admits(size - bytes, for: use, beside: bytes) else { return false }
+        resize(to: size)
         return true
     }
+
+    /// Reserves more; false if the account has no room.
+    public func grow(by more: Int) -> Bool { grow(to: bytes + more) }
 
     /// Sets the size whatever the limits are, once the real size is known.
     public func resize(to size: Int) {

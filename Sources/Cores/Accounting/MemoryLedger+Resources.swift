@@ -17,10 +17,12 @@ extension MemoryLedger {
             return "The resources of account \(account) would exceed the limit of \(limits.accountResources >> 20) MB "
                 + "(limits.catalogMegabytes). Delete some, or make them smaller."
         }
-        guard wanted > Self.assuredResourceBytes, bytes(for: .resources) + growth > limits.resources else { return nil }
+        guard wanted > Self.assuredResourceBytes, bytes(for: .resources) + growth > limits[.resources] else {
+            return nil
+        }
         return
-            "The resources of all accounts would exceed the \(limits.resources >> 20) MB that this node has for them "
-            + "(limits.memoryMegabytes). Delete some, or give the node more memory."
+            "The resources of all accounts would exceed the \(limits[.resources] >> 20) MB that this node has for them "
+            + "(memoryMegabytes). Delete some, or give the node more memory."
     }
 
     /// Why a record may not be stored with this size; nil if it may.

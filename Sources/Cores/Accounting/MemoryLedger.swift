@@ -5,10 +5,18 @@ import SansIO
 public enum MemoryUse: Int, CaseIterable, Sendable {
     /// Buses, rules, queues, pipes and all other resources, with what is compiled from them.
     case resources
-    /// Messages that pipes and mappings hold, and the responses of enrichments.
+    /// The parsed form of calls with many values.
+    case requests
+    /// Messages that receives are reading from the store.
+    case receives
+    /// Messages that pipes and mappings hold.
     case messages
-    /// The input of targets, from its rendering until the call ends.
+    /// The responses of enrichments, until the target has them.
+    case enriched
+    /// The input that pipes and mappings have rendered, until its call ends.
     case rendered
+    /// The payloads of deliveries that are in flight to targets outside the cell.
+    case deliveries
     /// Explanations and other large responses.
     case responses
 
@@ -22,7 +30,7 @@ public final class MemoryLedger {
     public var limits: MemoryLimits = MemoryLimits() {
         didSet { wakeWaiting() }
     }
-    /// Whether the process is near its limit (``MemoryBrake``). An account then gets one reservation of each use at a time.
+    /// Whether the process is near its limit (``MemoryBrake``). Work then has a quarter of its limits.
     public internal(set) var isShort: Bool = false {
         didSet { wakeWaiting() }
     }
@@ -56,6 +64,12 @@ public final class MemoryLedger {
     /// How many steps of background work wait for memory.
     public var waitingCount: Int { waiting.reduce(0) { $0 + $1.waitingCount } }
 
+    /// The limit that is in force.
+    func limit(for use: MemoryUse) -> Int { isShort ? limits[use] / 4 : limits[use] }
+
+    /// Whether memory that was just released belongs to waiting work, which nobody may overtake.
+    func isPromised(_ use: MemoryUse) -> Bool { isWakeScheduled && waiting.contains { $0.canResume(use) } }
+
     /// Waiting work resumes in a turn of its own, because memory is released in the middle of other work.
     func wakeWaiting() {
         guard !waiting.isEmpty, !isWakeScheduled else { return }
@@ -65,35 +79,10 @@ public final class MemoryLedger {
 
     private func resumeNext() {
         isWakeScheduled = false
-        guard let index = waiting.firstIndex(where: { $0.resumableUse != nil }) else { return }
-        waiting.remove(at: index).resumeNext()
-        wakeWaiting()
-    }
-}
-
-/// The limits of a ``MemoryLedger``, in bytes.
-public struct MemoryLimits: Equatable, Sendable {
-    /// The resources of one account.
-    public var accountResources: Int = 256 << 20
-    /// The resources of all accounts.
-    public var resources: Int = .max
-    /// The messages of all accounts.
-    public var messages: Int = 256 << 20
-    /// The rendered input of all accounts.
-    public var rendered: Int = 256 << 20
-    /// The responses of all accounts.
-    public var responses: Int = 128 << 20
-
-    /// Creates the limits of a large node.
-    public init() {}
-
-    /// The limit for all accounts together.
-    public subscript(use: MemoryUse) -> Int {
-        switch use {
-        case .resources: resources
-        case .messages: messages
-        case .rendered: rendered
-        case .responses: responses
+        guard let index = waiting.firstIndex(where: { MemoryUse.allCases.contains(where: $0.canResume) }) else {
+            return
         }
+        waiting.remove(at: index).resumeNext(on: clock)
+        wakeWaiting()
     }
 }

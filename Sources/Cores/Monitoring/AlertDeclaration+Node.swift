@@ -20,6 +20,15 @@ extension AlertDeclaration {
             page: "reference/configuration.md#disk-space"
         ),
         .init(
+            "BusbarMemoryShort",
+            .critical,
+            when: "busbar_memory_short == 1 or increase(busbar_memory_shortages_total[10m]) > 2",
+            for: "1m",
+            "The node is near its memory limit, and refuses new work.",
+            "Give it more memory, or move accounts. Consumers still work.",
+            page: "operations/sizing.md#memory"
+        ),
+        .init(
             "BusbarStoreCorrupt",
             .critical,
             when: "busbar_store_corrupt_files > 0",

@@ -4,7 +4,7 @@ extension SeriesDeclaration {
     /// All series of `/metrics`.
     public static let declared: [SeriesDeclaration] =
         eventSeries + fleetSeries + encryptionSeries + tenantSeries + storeSeries + listenerSeries + peerSeries
-        + gatewaySeries + pollerSeries
+        + gatewaySeries + pollerSeries + memorySeries
         + membershipSeries
 
     /// The declaration of a series of `/metrics`; nil for an unknown name.

@@ -1,3 +1,4 @@
+import Accounting
 import StorePorts
 
 /// The memory of attempts in flight to targets outside this cell's store, which may take minutes to respond.
@@ -9,8 +10,8 @@ extension DeliveryDriver {
     /// other accounts leave, and a target half of what the account's other targets leave.
     func hasMemory(for queue: TargetQueue, cost: Int) -> Bool {
         if queue.isLocal || (queue.outboundBytes == 0 && cost <= Self.smallAttemptBytes) { return true }
-        let share = (settings.outboundBytes - (outboundBytes - queue.line.outboundBytes)) / 2
-        return queue.outboundBytes < share - queue.line.outboundBytes
+        guard let memory = queue.line.usage?.memory else { return true }
+        return memory.admits(queue.outboundBytes + 1, for: .deliveries)
     }
 
     /// Counts attempts that begin, or with a negative cost those that end.
@@ -19,8 +20,7 @@ extension DeliveryDriver {
             localBytes += cost
             if cost < 0 { resumeTurns() }
         } else {
-            outboundBytes += cost
-            queue.line.outboundBytes += cost
+            if let outbound = queue.line.outbound { outbound.resize(to: outbound.bytes + cost) }
             queue.outboundBytes += cost
         }
     }

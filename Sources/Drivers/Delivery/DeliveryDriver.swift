@@ -37,8 +37,6 @@ public final class DeliveryDriver {
     var readingBytes = 0
     /// Bytes of payloads and dead letters on their way to this cell's store.
     var localBytes = 0
-    /// Bytes of payloads in flight to all other targets.
-    var outboundBytes: Int = 0
     private(set) var isStopped = false
 
     /// Creates a driver. The dispatcher must outlive it.

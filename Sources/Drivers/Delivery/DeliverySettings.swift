@@ -12,8 +12,6 @@ public struct DeliverySettings: Sendable {
     public var turnBytes = 128 << 10
     /// Bytes of events that may be on their way to targets of this cell, or be read of retry queues, at a time. Default 8 MB.
     public var busyBytes = 8 << 20
-    /// Bytes of payloads that may be in flight to all other targets. Default 128 MB.
-    public var outboundBytes: Int = 128 << 20
     /// Attempts of one target that may be under way. Default 4,096.
     public var inFlightPerTarget = 4_096
     /// Attempts handed to the dispatcher at a time. Default 256.

@@ -21,8 +21,8 @@ final class AccountLine {
     /// What the account uses; nil for targets that are no longer known.
     let usage: AccountUsage?
     let owner: WorkOwner
-    /// The account's part of ``DeliveryDriver/outboundBytes``.
-    var outboundBytes: Int = 0
+    /// The payloads in flight to targets outside this cell's store.
+    private(set) lazy var outbound: MemoryReservation? = usage?.memory.charge(0, for: .deliveries)
     /// Those that wait for a turn.
     var queues: TurnRing<TargetQueue>
     var state: State = .idle

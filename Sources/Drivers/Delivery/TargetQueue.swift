@@ -32,7 +32,7 @@ final class TargetQueue: TurnTaker {
     /// True when its retry queue is to be read with the next turn.
     var isDue = false
     var credit = 0
-    /// The target's part of ``DeliveryDriver/outboundBytes``.
+    /// The target's part of ``AccountLine/outbound``.
     var outboundBytes: Int = 0
     /// True when the target is known to be back, until it fails again.
     var isBack = false

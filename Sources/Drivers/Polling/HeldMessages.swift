@@ -7,8 +7,8 @@ struct HeldMessages {
     /// The latest receipt handle of each pending or running message, by its ID.
     private var receipts: [String: String] = [:]
     private var runningGroups: Set<String> = []
-    /// The size of all pending and running records.
-    private(set) var bytes: Int = 0
+    /// The memory of all pending and running messages.
+    private(set) var footprint: Int = 0
 
     var count: Int { receipts.count }
     var pendingCount: Int { pending.count }
@@ -25,7 +25,7 @@ struct HeldMessages {
         receipts[message.id] = message.receiptHandle
         pending.append((message, now))
         pendingBytes += message.size
-        bytes += message.size
+        footprint += message.footprint
     }
 
     func hasFullBatch(for definition: PollerDefinition) -> Bool {
@@ -79,7 +79,7 @@ struct HeldMessages {
 
     private mutating func release(_ message: PolledMessage) {
         receipts[message.id] = nil
-        bytes -= message.size
+        footprint -= message.footprint
         // An idle poller keeps no buffers.
         if receipts.isEmpty { self = HeldMessages() }
     }

@@ -1,5 +1,6 @@
 import EventModel
 import EventPattern
+import Router
 import SansIO
 
 /// The filter criteria of a mapping or a pipe (spec: pipes §4). A message passes if any pattern matches, or if there is none.
@@ -22,7 +23,12 @@ package struct MessageFilter {
 
     /// Whether the patterns are under a tenant's key, so that no reason may quote them.
     package var isEncrypted: Bool = false
+    /// The memory of the compiled patterns.
+    package let footprint: Int
     private let set: PatternSet
+
+    /// Why PutRule would refuse one of the patterns. Stored filters need not pass this check.
+    package var refusal: String? { set.patterns.lazy.compactMap { PatternExpansion($0).refusal }.first }
 
     /// Compiles patterns that were accepted before.
     package init(patterns texts: [String]) throws(Fault) { try self.init(texts, mode: .stored, work: .unlimited) }
@@ -48,6 +54,7 @@ package struct MessageFilter {
             }
         }
         set = PatternSet(patterns)
+        footprint = zip(patterns, texts).reduce(0) { $0 + PatternExpansion.footprint(of: $1.0, text: $1.1) }
     }
 
     func verdict(on message: PolledMessage, work: WorkBudget) -> Verdict {

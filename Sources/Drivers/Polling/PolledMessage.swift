@@ -34,6 +34,9 @@ package struct PolledMessage {
         receiptHandle = handle
     }
 
+    /// Its memory: the record as a tree and as JSON.
+    var footprint: Int { 2 * encoded.count + 1_024 }
+
     package var traceHeader: String? { record["attributes"]?.object?["AWSTraceHeader"]?.string }
 
     /// The record for filters and paths, in which a body that is a JSON object or array is parsed. Each use parses it again.

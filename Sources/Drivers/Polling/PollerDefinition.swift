@@ -8,6 +8,9 @@ package struct PollerDefinition {
         case pipe
     }
 
+    /// The memory of a poller without messages and filters.
+    package static let idleBytes: Int = 2_048
+
     package let kind: Kind
     package let arn: String
     /// The name of the pipe, or the UUID of the mapping.

@@ -8,7 +8,6 @@ final class PollerEnvironment {
     let tallies: Tallies
     var generator: SeededGenerator
     var notice: (ServiceNotice) -> Void = { _ in }
-    var heldBytes: Int = 0
     /// They include pollers that were removed.
     var totals: [PollerDefinition.Kind: PollerCounts] = [:]
 

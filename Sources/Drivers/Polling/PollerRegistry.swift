@@ -45,9 +45,8 @@ package final class PollerRegistry {
             return review(poller)
         }
         remove(definition.arn)
-        let work = context.ledger[definition.account].work
-        var tenant =
-            tenants.removeValue(forKey: definition.account) ?? Tenant(share: PollerShare(environment, work: work))
+        let usage = context.ledger[definition.account]
+        var tenant = tenants.removeValue(forKey: definition.account) ?? Tenant(share: PollerShare(environment, usage))
         tenant.arns.insert(definition.arn, at: tenant.arns.orderedIndex { $0 < definition.arn })
         tenants[definition.account] = tenant
         let poller = QueuePoller(definition, source: source, handler: handler, share: tenant.share)

@@ -1,3 +1,4 @@
+import Accounting
 import Delivery
 import DequeModule
 import EventModel
@@ -14,6 +15,8 @@ extension QueuePoller {
         var hasBacklog: Bool = false
         var awaitsShare: Bool = false
         var isFirst: Bool = true
+        /// The memory to expect for a message: that of the largest one in the last receive.
+        var messageBytes: Int = 512 << 10
         /// The input of a deletion that a policy refused.
         var deniedDeletion: JSONObject?
         /// The queue's own visibility timeout, for a poller with a window.
@@ -44,7 +47,8 @@ extension QueuePoller {
                     self?.advance()
                 }
             }
-            receive(min(Self.messagesPerCall, wanted - receives.requested))
+            let fitting = max(1, share.memory.ceiling(for: .messages) / 4 / receives.messageBytes)
+            receive(min(Self.messagesPerCall, wanted - receives.requested, fitting))
         }
     }
 
@@ -71,9 +75,21 @@ extension QueuePoller {
             if isLongPoll, received == 0 { resumeAt = max(resumeAt, began + Self.reviewInterval) }
             advance()
         }
-        receiveIfUseful(input, isWatched: isWatched) { [self] result in
-            clock.yield(for: owner, as: definition.arn) { [self] in take(result, then: end) }
+        share.memory.reserve(count * receives.messageBytes, for: .messages) { [self] expected in
+            // A long poll must not hold memory while it waits.
+            if isLongPoll { expected.resize(to: 0) }
+            receiveIfUseful(input, isWatched: isWatched) { [self] result in
+                clock.yield(for: owner, as: definition.arn) { [self] in
+                    take(result) { [self] received in
+                        chargeMemory()
+                        expected.resize(to: 0)
+                        end(received)
+                    }
+                }
+            }
         }
+        // What this poller holds for its window may be what the receive waits for.
+        if held.pendingCount > 0, share.memory.isWaiting(for: .messages) { scheduleAdvance() }
     }
 
     private func receiveIfUseful(_ input: JSONObject, isWatched: Bool, completion: @escaping QueueSource.Completion) {
@@ -151,6 +167,7 @@ extension QueuePoller {
 
     private func hold(_ judged: [(PolledMessage, MessageFilter.Verdict)]) {
         mayHaveMessages = true
+        receives.messageBytes = judged.reduce(1) { max($0, $1.0.footprint) }
         var removed: [String: [PolledMessage]] = [:]
         var undecided: [PolledMessage] = []
         for (message, verdict) in judged {

@@ -1,3 +1,4 @@
+import Accounting
 import Delivery
 import DequeModule
 import EventModel
@@ -32,8 +33,7 @@ package final class QueuePoller: QueueWatcher {
     private(set) var mode: Mode = .suspended
 
     var held: HeldMessages = HeldMessages()
-    /// The part of ``PollerShare/bytes`` that is this poller's.
-    private var chargedBytes: Int = 0
+    private let heldMemory: MemoryReservation
     package internal(set) var runningBatches: Int = 0
     /// Grows with successes and with time, and is halved by a failed batch.
     var concurrency: Int = QueuePoller.initialConcurrency
@@ -61,6 +61,7 @@ package final class QueuePoller: QueueWatcher {
         self.source = source
         self.handler = handler
         self.share = share
+        heldMemory = share.memory.charge(0, for: .messages)
     }
 
     /// Running batches end with the former handler.
@@ -165,10 +166,7 @@ package final class QueuePoller: QueueWatcher {
         resumeAt = max(resumeAt, clock.now + delay)
     }
 
-    func chargeMemory() {
-        share.bytes += held.bytes - chargedBytes
-        chargedBytes = held.bytes
-    }
+    func chargeMemory() { heldMemory.resize(to: held.footprint) }
 
     /// A timer that is early stays, because advancing is cheaper than replacing it for every message.
     private func setTimer(_ due: Timestamp?) {

@@ -1,3 +1,4 @@
+import Accounting
 import Metrics
 import SansIO
 import StorePorts
@@ -142,12 +143,12 @@ extension QueueDriver {
     private func repeatAttempt(_ attempt: String, _ receipts: [ReceiveAttempts.Receipt], for waiter: QueueWaiter) {
         let state = waiter.state
         let (budget, bytes) = budget(reading: receipts.count, from: state)
-        budget.reserve(bytes) { [self] hasWaited in
+        budget.reserve(bytes) { [self] reservation, hasWaited in
             if hasWaited, let fault = fault(resuming: waiter) {
-                return budget.release(bytes) { [self] in finish(waiter, .failure(fault)) }
+                return budget.release(reservation) { [self] in finish(waiter, .failure(fault)) }
             }
             repeatReceive(attempt, from: state, hiddenFor: waiter.visibilityTimeout) { [self] messages in
-                budget.release(bytes, resultBytes: messages == nil ? 0 : bytes) { [self] in
+                budget.release(reservation, resultBytes: messages == nil ? 0 : bytes) { [self] in
                     if let messages { return finish(waiter, .success(messages)) }
                     state.attempts.forget(attempt)
                     if !waiter.isDone { begin(waiter) }
@@ -270,14 +271,14 @@ extension QueueDriver {
         state.receiving += 1
         state.pace.claim(waiter.limit)
         let (budget, bytes) = budget(reading: waiter.limit, from: state)
-        let read = { [self] (admission: Result<Int, QueueFault>) -> Void in
+        let read = { [self] (admission: Result<Int, QueueFault>, reservation: MemoryReservation) -> Void in
             let room: Int
             switch admission {
             case .success(let count): room = count
             case .failure(let fault):
                 waiter.isAttempting = false
                 state.receiving -= 1
-                return budget.release(bytes) { [self] in
+                return budget.release(reservation) { [self] in
                     finish(waiter, .failure(fault))
                     then(state.version, true)
                 }
@@ -299,16 +300,16 @@ extension QueueDriver {
                 let count = (try? result.get())?.messages.count ?? 0
                 state.inFlight = max(0, state.inFlight - room + count)
                 let resultBytes = (try? result.get())?.messages.reduce(0) { $0 + $1.content.count } ?? 0
-                budget.release(bytes, resultBytes: resultBytes) { [self] in
+                budget.release(reservation, resultBytes: resultBytes) { [self] in
                     waiter.isAttempting = false
                     state.receiving -= 1
                     settle(waiter, result, receivedAt: now, version: version, then)
                 }
             }
         }
-        budget.reserve(bytes) { [self] hasWaited in
-            if hasWaited, let fault = fault(resuming: waiter) { return read(.failure(fault)) }
-            admit(waiter) { read($0) }
+        budget.reserve(bytes) { [self] reservation, hasWaited in
+            if hasWaited, let fault = fault(resuming: waiter) { return read(.failure(fault), reservation) }
+            admit(waiter) { read($0, reservation) }
         }
     }
 

@@ -6,46 +6,36 @@ import StorePorts
 
 /// Bounds the messages that the receives of one account read at a time, and lets other work run between large results.
 final class ReceiveBudget {
-    private static let maximumBytes: Int = 128 << 20
     /// A result of this size takes about a millisecond to hash and encode.
     private static let largeBytes: Int = 256 << 10
 
     private let clock: any ClockPort
-    private let owner: WorkOwner
-    private var reservedBytes: Int = 0
-    private var reads: Deque<(bytes: Int, run: (Bool) -> Void)> = Deque()
+    private let memory: AccountMemory
     private var results: Deque<() -> Void> = Deque()
-    private var isStarting: Bool = false
+    private var isShutDown: Bool = false
+    private var owner: WorkOwner { .account(memory.account) }
 
-    init(clock: any ClockPort, owner: WorkOwner) { (self.clock, self.owner) = (clock, owner) }
+    init(clock: any ClockPort, memory: AccountMemory) { (self.clock, self.memory) = (clock, memory) }
 
     /// Starts a read when there is room. It must end with ``release(_:resultBytes:after:)``.
-    func reserve(_ bytes: Int, _ run: @escaping (_ hasWaited: Bool) -> Void) {
-        guard reads.count == 0, reservedBytes < Self.maximumBytes else { return reads.append((bytes, run)) }
-        reservedBytes += bytes
-        run(false)
+    func reserve(_ bytes: Int, _ run: @escaping (MemoryReservation, _ hasWaited: Bool) -> Void) {
+        if let reservation = memory.reserve(bytes, for: .receives) { return run(reservation, false) }
+        memory.reserve(bytes, for: .receives) { [weak self] in if self?.isShutDown == false { run($0, true) } }
     }
 
     /// Handles the result of a read, a large one when its account has time, and then frees its reservation.
-    func release(_ bytes: Int, resultBytes: Int = 0, after handle: @escaping () -> Void) {
+    func release(_ reservation: MemoryReservation, resultBytes: Int = 0, after handle: @escaping () -> Void) {
         guard resultBytes < Self.largeBytes else {
-            results.append { [weak self] in self?.release(bytes, after: handle) }
+            results.append { [weak self] in self?.release(reservation, after: handle) }
             return clock.runOrYield(for: owner, as: "ReceiveMessage") { [weak self] in self?.results.popFirst()?() }
         }
         clock.turns.run(for: owner, as: "ReceiveMessage", handle)
-        reservedBytes -= bytes
-        guard !isStarting else { return }
-        isStarting = true
-        while reservedBytes < Self.maximumBytes, let read = reads.popFirst() {
-            reservedBytes += read.bytes
-            read.run(true)
-        }
-        isStarting = false
+        reservation.resize(to: 0)
     }
 
     /// Drops the reads that wait, and handles the results while the store is still open.
     func shutDown() {
-        reads = Deque()
+        isShutDown = true
         while let handle = results.popFirst() { handle() }
     }
 }
@@ -55,7 +45,7 @@ extension QueueDriver {
     func budget(reading count: Int, from state: QueueState) -> (budget: ReceiveBudget, bytes: Int) {
         let bytes = min(min(count, 1 << 20) << 20, Int(state.size.bytes) + state.usage.unwrittenBytes)
         if let budget = receiveBudgets[state.usage.account] { return (budget, bytes) }
-        let budget = ReceiveBudget(clock: clock, owner: .account(state.usage.account))
+        let budget = ReceiveBudget(clock: clock, memory: state.usage.memory)
         receiveBudgets[state.usage.account] = budget
         return (budget, bytes)
     }

@@ -27,7 +27,7 @@ extension EventRouter {
     /// matches leaves no trace, and one that the bus cannot take now is lost.
     public func announce(_ event: AnnouncedEvent, to account: AccountID, region: String) {
         let bus = BusAddress(region: region, account: account, name: BusAddress.defaultName)
-        guard !context.isDraining, intake.hasRoom(), catalog.state.accounts.contains(account),
+        guard !context.isDraining, intake.hasRoomOnWayToDisk(), catalog.state.accounts.contains(account),
             let matcher = catalog.matcher(bus), matcher.hasRules
         else { return }
         let head = StoredEvent.head(traceHeader: "")

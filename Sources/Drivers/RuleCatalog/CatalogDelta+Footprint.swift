@@ -38,13 +38,11 @@ extension CatalogDelta {
         }
     }
 
-    /// The branches, and the tree of paths and operands that they share.
     private static func footprint(ofPattern text: String) -> Int {
         // A short pattern cannot expand much, and is not worth parsing twice.
         guard text.utf8.count > 128, let pattern = try? Pattern.parse(text, mode: .stored, work: .unlimited) else {
             return 8 * text.utf8.count
         }
-        let steps = text.utf8.count { $0 == UInt8(ascii: ".") || $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: "{") }
-        return PatternExpansion(pattern).bytes + steps * stepBytes + pattern.paths.reduce(0) { $0 + 2 * $1.count }
+        return PatternExpansion.footprint(of: pattern, text: text)
     }
 }

@@ -7,6 +7,9 @@ package struct PatternExpansion {
     /// What a part of a path or an operand counts beside its text.
     private static let itemBytes: Int = 32
 
+    /// A step of a compiled path, or a placeholder.
+    private static let stepBytes: Int = 192
+
     let bytes: Int
 
     package init(_ pattern: Pattern) {
@@ -17,6 +20,16 @@ package struct PatternExpansion {
             return path.count + operands.count + items * Self.itemBytes
         }
         bytes = pattern.branches.reduce(0) { sum, branch in branch.conditions.reduce(sum) { $0 + conditions[Int($1)] } }
+    }
+
+    /// The memory of a compiled pattern: its branches, and the tree of paths and operands that they share.
+    package static func footprint(of pattern: Pattern, text: String) -> Int {
+        PatternExpansion(pattern).bytes + footprint(ofPathsIn: text) + pattern.paths.reduce(0) { $0 + 2 * $1.count }
+    }
+
+    /// The memory of what the paths and placeholders in a text compile to.
+    package static func footprint(ofPathsIn text: String) -> Int {
+        stepBytes * text.utf8.count { ".,{[<".utf8.contains($0) }
     }
 
     /// Why a new pattern of this size is refused; nil if it is not.

@@ -20,6 +20,8 @@ package protocol ResourceRecord {
     init?(_ object: JSONObject)
     /// The stored form.
     var object: JSONObject { get }
+    /// The memory of what the record compiles when it is decoded.
+    var compiledBytes: Int { get }
 }
 
 extension ResourceRecord {
@@ -27,6 +29,7 @@ extension ResourceRecord {
     package static var minimumLogFormat: UInt8 { 0 }
     package var minimumLogFormat: UInt8 { Self.minimumLogFormat }
     package static var sealedFields: [String] { [] }
+    package var compiledBytes: Int { 0 }
 }
 
 /// A record with tags. The table stores them in the field `tags`.

@@ -16,7 +16,7 @@ package final class ResourceRow<Record: ResourceRecord> {
         self.record = record
         let values = bytes.count { $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: "{") || $0 == UInt8(ascii: "[") }
         // Services also keep secrets unsealed.
-        footprint = 2 * bytes.count + 48 * values
+        footprint = 2 * bytes.count + 48 * values + record.compiledBytes
     }
 
     /// A record may wrap JSON of a request, which can reach the parser's own depth limit.

@@ -1,4 +1,5 @@
 import AccountMigration
+import Accounting
 import Archiving
 import Assembly
 import Cluster
@@ -179,6 +180,7 @@ package final class AdminEndpoints: HTTPRequestHandler {
         page.single("busbar_draining", router.isDraining ? 1 : 0)
         page.add(router.queues.figures, now: router.clock.now)
         page.add(router.ledger)
+        page.add(router.ledger.memory, brake: node.brake)
         page.add(node.moves)
         page.add(node.functions.workers.total)
         page.add(node.webhookSources)

@@ -1,3 +1,4 @@
+import Accounting
 import EmbeddedStore
 import EventModel
 import Foundation
@@ -111,6 +112,7 @@ package enum ConfigurationFile {
         configuration.obstacles = problems.obstacles
         let tree = FileNode(node)
         configuration.settings = FileSettings(tree)
+        configuration.fitIntoMemory()
         return Reading(
             configuration: configuration,
             problems: problems.remarks,
@@ -133,6 +135,9 @@ package enum ConfigurationFile {
         configuration.listeners = reader.list("listeners").compactMap { ListenerReader.listener($0) }
         if configuration.listeners.isEmpty { reader.miss("listeners", "needs at least one entry") }
         configuration.ioThreads = reader.integer("ioThreads", in: NodeConfiguration.ioThreadRange)
+        if let megabytes = reader.integer("memoryMegabytes", in: 128...100_000_000) {
+            configuration.memory = MemoryPlan(totalBytes: megabytes << 20)
+        }
         if let admin = reader.nested("admin") {
             configuration.adminAccess = AdminAccess(admin)
             configuration.admin = ListenerReader.listener(admin)
@@ -161,7 +166,7 @@ package enum ConfigurationFile {
         configuration.catalogMegabytes = defaults.catalogMegabytes
         if let limits = reader.nested("limits") { read(limits, into: &configuration) }
         configuration.functions = reader.list("functions").compactMap { FunctionURLReader.function($0) }
-        configuration.gateway = GatewayReader.read(reader.nested("gateway"))
+        configuration.gateway = GatewayReader.read(reader.nested("gateway"), memory: configuration.memory)
         configuration.serviceEvents = reader.list("serviceEvents").compactMap { ServiceEventGrant($0) }
         configuration.accountQuotas = QuotaReader.read(reader.nested("quotas"))
         if let schedules = reader.nested("schedules") { read(schedules, into: &configuration.schedules) }
@@ -198,7 +203,7 @@ package enum ConfigurationFile {
         set("eventPatternCharacters", 256...65_536, \.quotas.eventPatternCharacters)
         set("busPolicyCharacters", 1_024...131_072, \.quotas.busPolicyCharacters)
         set("queuesPerAccount", 1...1_000_000, \.quotas.queuesPerAccount)
-        set("catalogMegabytes", 1...1_000_000, \.catalogMegabytes)
+        configuration.catalogMegabytes = reader.integer("catalogMegabytes", in: 1...1_000_000)
         set("queueMessageBytes", 1_024...1_048_576, \.quotas.queueMessageBytes)
         set("schedulesPerAccount", 1...100_000_000, \.schedules.schedulesPerAccount)
         set("scheduleGroupsPerAccount", 1...100_000, \.schedules.groupsPerAccount)

@@ -1,11 +1,13 @@
+import Accounting
 import Gateway
 
 /// Reads the section `gateway`.
 enum GatewayReader {
     /// Nil unless the gateway is enabled.
-    static func read(_ reader: ConfigurationReader?) -> GatewaySettings? {
+    static func read(_ reader: ConfigurationReader?, memory: MemoryPlan) -> GatewaySettings? {
         guard let reader else { return nil }
         var settings = GatewaySettings()
+        settings.memoryBytes = memory.scaled(settings.memoryBytes, atLeast: 64 << 20)
         let isEnabled = reader.bool("enabled")
         if !reader.has("enabled") { reader.miss("enabled", "is missing: write true or false") }
         if let seconds = reader.integer("holdSeconds", in: 2...300) { settings.holdTime = .seconds(seconds) }

@@ -148,7 +148,9 @@ package struct NodeConfiguration: Sendable {
     package var partners: PartnerRegistry = PartnerRegistry()
     package var strictCompatibility = false
     package var maximumHops = 16
-    package var catalogMegabytes: Int = RouterSettings().catalogBytes >> 20
+    /// Nil to follow ``memory``.
+    package var catalogMegabytes: Int?
+    package var memory: MemoryPlan = NodeConfiguration.machineMemory
     package var store: EmbeddedStoreConfiguration = {
         var store = EmbeddedStoreConfiguration(directory: "")
         store.program = Release.version

@@ -1,3 +1,4 @@
+import Accounting
 import Authorization
 import Delivery
 import EventModel
@@ -47,6 +48,18 @@ final class MappedFunction: BatchHandler {
     }
 
     func handle(_ batch: [PolledMessage], completion: @escaping (BatchOutcome) -> Void) {
+        guard let router else { return completion(.failed(missing)) }
+        // The payload, and its copy in the response to a worker.
+        let bytes = batch.reduce(0) { $0 + 2 * $1.encoded.count }
+        router.ledger.memory[key.account].reserve(bytes, for: .rendered) { [self] reservation in
+            invoke(batch) { outcome in
+                reservation.resize(to: 0)
+                completion(outcome)
+            }
+        }
+    }
+
+    private func invoke(_ batch: [PolledMessage], completion: @escaping (BatchOutcome) -> Void) {
         guard let router else { return completion(.failed(missing)) }
         var payload = Array(#"{"Records":["#.utf8)
         for (index, message) in batch.enumerated() {

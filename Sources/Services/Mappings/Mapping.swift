@@ -57,6 +57,8 @@ package struct Mapping: TaggedRecord {
         self.modified = Timestamp(milliseconds: Int64(modified))
     }
 
+    package var compiledBytes: Int { PollerDefinition.idleBytes + (filter?.footprint ?? 0) }
+
     package var object: JSONObject {
         var fields: JSONObject = [
             "queue": .string(queue.description), "function": .string(function), "isEnabled": .bool(isEnabled),

@@ -1,3 +1,4 @@
+import Accounting
 import Authorization
 import Delivery
 import EventModel
@@ -55,8 +56,9 @@ package final class PipeCatalog {
         String("\(failure.code): \(failure.message)".unicodeScalars.prefix(512))
     }
 
-    /// Validates a pipe with its unencrypted parameters.
+    /// Validates a pipe with its unencrypted parameters. Returns why the account has no memory for it; nil if it has.
     package func check(_ pipe: Pipe, at key: ResourceKey, parameters: JSONObject, work: WorkBudget) throws(TargetFault)
+        -> String?
     {
         guard let queue = QueueKey(pipe.source), !queue.region.isEmpty, !queue.name.isEmpty,
             queue.name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) })
@@ -68,12 +70,27 @@ package final class PipeCatalog {
             try PipeStage(pipe, at: key, enrichment: arn, parameters: parameters, router: router).check()
         }
         try PipeStage(pipe, at: key, parameters: parameters, router: router).check()
-        _ = try SourceSettings(pipe, parameters: parameters, checking: work)
+        let filter = try SourceSettings(pipe, parameters: parameters, checking: work).filter
+        let (memory, bytes) = (router.ledger.memory, Self.compiledBytes(filter, parameters))
+        // A stored filter may stay.
+        if bytes > memory.bytes(of: Self.compiledKey(key)), let text = filter?.refusal { throw .invalid(text) }
+        return memory.refusal(of: [(Self.compiledKey(key), bytes)], for: key.account)
+    }
+
+    /// What is compiled has its own entry in the ledger, because the table cannot read encrypted parameters.
+    private static func compiledKey(_ key: ResourceKey) -> String { "compiled/" + key.text }
+
+    private static func compiledBytes(_ filter: MessageFilter?, _ parameters: JSONObject) -> Int {
+        ["EnrichmentParameters", "TargetParameters"].compactMap { parameters[$0]?.text }
+            .reduce(PollerDefinition.idleBytes + (filter?.footprint ?? 0)) {
+                $0 + $1.utf8.count + PatternExpansion.footprint(ofPathsIn: $1)
+            }
     }
 
     private func review(_ key: ResourceKey) {
         guard let row = table.row(key), case let pipe = row.record, let queue = QueueKey(pipe.source) else {
             active[key] = nil
+            router.ledger.memory.set(Self.compiledKey(key), bytes: 0, of: key.account)
             return pollers.remove(key.pipeARN)
         }
         if active[key]?.isCurrent(for: pipe) != true { activate(row, at: key, reading: queue) }
@@ -105,6 +122,8 @@ package final class PipeCatalog {
                 settings.batchSize, settings.window, settings.filter
             )
             definition.filter?.isEncrypted = pipe.boundKey != nil
+            let bytes = Self.compiledBytes(settings.filter, parameters)
+            router.ledger.memory.set(Self.compiledKey(key), bytes: bytes, of: key.account)
         } else {
             version.defect = .unreadableParameters
         }

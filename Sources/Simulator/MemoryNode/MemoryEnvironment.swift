@@ -1,4 +1,5 @@
 import AccountMigration
+import Accounting
 import Assembly
 import Cluster
 import EventModel
@@ -27,6 +28,7 @@ package struct MemoryEnvironment: NodeEnvironment {
     package var codeInspector: CodeInspector = CodeInspector(side: InlineWork(), digest: WeakDigest()) { _ in nil }
     package var history: (any HistoryPort)?
     package var tracer: Tracer?
+    package var memoryGauge: (any MemoryGauge)?
     package var identities: (any IdentityKeeper)?
     package var clients: TargetClients?
     package var issuers: any WebIdentityPort = NoIssuers()

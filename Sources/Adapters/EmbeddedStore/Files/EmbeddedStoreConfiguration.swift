@@ -31,7 +31,7 @@ public struct EmbeddedStoreConfiguration: Sendable, Equatable {
     /// The time from the start of one scrub to the next: 24 hours. With zero, a scrub runs only on request.
     public var scrubIntervalHours: Int = 24
     /// The memory for queue messages that have no rows: 64 MB. One queue gets at most a fifth.
-    var residentBytes: Int = 64 << 20
+    package var residentBytes: Int = 64 << 20
     /// How long such a message stays in memory before it spills to rows: 3 s.
     var residentMilliseconds: UInt64 = 3_000
     /// The version of the program, which the store notes for ``StoreDescription``.

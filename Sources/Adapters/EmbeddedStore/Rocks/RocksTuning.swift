@@ -1,5 +1,6 @@
 import CRocksDB
 import CStore
+import Glibc
 
 /// RocksDB's options: little memory when idle, few background jobs, a bounded log.
 final class RocksTuning {
@@ -32,7 +33,8 @@ final class RocksTuning {
         // opened.
         rocksdb_options_set_max_total_wal_size(database, UInt64(memtableBytes) * 2)
         rocksdb_options_set_max_background_jobs(database, 2)
-        rocksdb_options_set_max_open_files(database, 512)
+        // Listeners may take half of the descriptors of a process that has few.
+        rocksdb_options_set_max_open_files(database, CInt(min(512, max(64, sysconf(CInt(_SC_OPEN_MAX)) / 4))))
         rocksdb_options_set_keep_log_file_num(database, 2)
         rocksdb_options_set_max_log_file_size(database, 4 << 20)
         // RocksDB notes only its options, when it is opened. On a disk without any space, the next line in this log would abort

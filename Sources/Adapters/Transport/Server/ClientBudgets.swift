@@ -4,7 +4,7 @@ import SansIO
 /// The budgets of the clients of one listener. A budget exists while its client has a connection, or while handlers hold
 /// bodies of its requests.
 struct ClientBudgets {
-    let uploads: ByteBudget = ByteBudget(limit: 2 * Upload.bufferBytes)
+    var uploads: ByteBudget = ByteBudget(limit: 2 * Upload.bufferBytes)
     private let limit: Int
     private let assured: Int
     private let total: ByteBudget

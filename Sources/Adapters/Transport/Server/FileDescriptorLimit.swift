@@ -2,6 +2,13 @@ import Glibc
 
 /// How many files and sockets the process may have open.
 public enum FileDescriptorLimit {
+    /// The limit after ``raise()``.
+    public static var highest: Int {
+        var limit = rlimit()
+        return getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0
+            ? Int(clamping: limit.rlim_max) : .max
+    }
+
     /// Raises the limit that is in force to the highest that the process may set by itself. Systems start processes with
     /// 1024, which is fewer than a listener may have connections.
     ///

@@ -165,6 +165,16 @@ public final class HTTPServer: Sendable {
             bootstrap
             .serverChannelOption(.backlog, value: configuration.backlog)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+            .serverChannelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture {
+                    // A failed accept leaves the socket readable, so the loop would try again without end.
+                    let backoff = AcceptBackoffHandler(shouldForwardIOErrorCaught: false) { error in
+                        members.first?.limits.onAcceptFailure.withLock { $0 }?(error)
+                        return .milliseconds(100)
+                    }
+                    try channel.pipeline.syncOperations.addHandler(backoff)
+                }
+            }
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .childChannelOption(.allowRemoteHalfClosure, value: true)
             // One read of at most 64 KB in each turn, so that no connection occupies the loop for long.
@@ -201,6 +211,20 @@ public final class HTTPServer: Sendable {
             }
             gate.enterInPlaceOfAnother()
         }
+    }
+
+    /// Sets what is told, at most once in ten seconds, that the system refuses to accept connections.
+    public func onAcceptFailure(_ report: @escaping @Sendable (IOError) -> Void) {
+        let quietUntil = Mutex(NIODeadline.distantPast)
+        let limited: @Sendable (IOError) -> Void = { error in
+            let isDue = quietUntil.withLock { time in
+                guard time <= .now() else { return false }
+                time = .now() + .seconds(10)
+                return true
+            }
+            if isDue { report(error) }
+        }
+        members.first?.limits.onAcceptFailure.withLock { $0 = limited }
     }
 
     /// The port that the listener is bound to.

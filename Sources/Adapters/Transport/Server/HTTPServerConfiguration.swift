@@ -18,6 +18,10 @@ public struct HTTPServerConfiguration: Sendable, Hashable {
     /// The requests whose bodies may grow to ``maximumUploadBytes``. Beyond ``maximumBodyBytes`` they have a budget of their own.
     package var uploadRoutes: [UploadRoute] = []
     package var maximumUploadBytes: Int = Upload.maximumBytes
+    /// Bytes of uploads that the server holds for all clients.
+    package var uploadBufferBytes: Int = 2 * Upload.bufferBytes
+    /// Unread responses may take ``maximumLoopBufferedBytes``, or this if it is more, so that the largest ones have room.
+    package var minimumUnreadBytes: Int = 128 << 20
     /// Bytes of bodies that the server holds for all connections of one client: an account whose certificate or signature
     /// the connection has shown, else an address. A request that exceeds it is refused with REFUSED_STREAM or 503.
     public var maximumClientBufferedBytes: Int = 64 << 20

@@ -14,6 +14,7 @@ final class SharedLimits: Sendable {
     private let unsigned: Mutex<[String: Int]> = Mutex([:])
     /// The loops of a running listener.
     let loops: Mutex<[NIOLoopBound<ServerShard>]> = Mutex([])
+    let onAcceptFailure: Mutex<(@Sendable (IOError) -> Void)?> = Mutex(nil)
 
     init(_ configuration: HTTPServerConfiguration, knowsSenders: Bool) {
         self.knowsSenders = knowsSenders
@@ -25,7 +26,9 @@ final class SharedLimits: Sendable {
                 knowsAccounts: knowsSenders
             )
         )
-        unsent = knowsSenders ? UnsentResponses(limit: configuration.maximumLoopBufferedBytes) : nil
+        let unread = max(configuration.maximumLoopBufferedBytes, configuration.minimumUnreadBytes)
+        unsent = knowsSenders ? UnsentResponses(limit: unread) : nil
+        budgets.withLock { $0.uploads = ByteBudget(limit: configuration.uploadBufferBytes) }
     }
 
     /// Changes the number of unsigned connections of an address, and returns it.

@@ -51,13 +51,10 @@ final class UnsentResponses: Sendable {
         }
     }
 
-    /// Leaves room for the largest responses, however little is configured for requests.
-    private static let minimumLimit: Int = 128 << 20
-
     private let limit: Int
     private let state: Mutex<State> = Mutex(State())
 
-    init(limit: Int) { self.limit = max(limit, Self.minimumLimit) }
+    init(limit: Int) { self.limit = limit }
 
     /// Records what a connection holds now, and what it has written since it opened. May close connections, also this one.
     func update(_ connection: ServerConnection, bytes: Int, writtenBytes: Int) {

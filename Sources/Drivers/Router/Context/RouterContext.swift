@@ -153,7 +153,7 @@ package final class RouterContext {
             queues.onConsumption = { history.note($0) }
         }
         let budget = catalog.budget
-        budget.limits.accountResources = settings.catalogBytes
+        budget.limits = settings.memory
         queues.onRecord = { budget.set($0, bytes: $1, of: $2) }
         queues.refuseRecord = { key, bytes, account in
             guard bytes > budget.bytes(of: key) else { return nil }

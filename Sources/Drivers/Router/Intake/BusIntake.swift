@@ -117,6 +117,11 @@ package final class BusIntake {
 
     /// Whether further events may wait for the disk.
     package func hasRoom(beside bytes: Int = 0) -> Bool {
+        !context.ledger.memory.isShort && hasRoomOnWayToDisk(beside: bytes)
+    }
+
+    /// The same for events that nobody would send again, which a shortage of memory must not refuse.
+    func hasRoomOnWayToDisk(beside bytes: Int = 0) -> Bool {
         context.appending.bytes + bytes < context.settings.appendingBytes
     }
 

@@ -1,3 +1,4 @@
+import Accounting
 import Delivery
 import EventModel
 import Scheduler
@@ -17,8 +18,8 @@ public struct RouterSettings: Sendable {
     /// Bytes of events that may wait for the disk before PutEvents is throttled. Default 64 MB.
     public var appendingBytes = 64 << 20
 
-    /// Bytes of memory that the buses, rules, queues and other resources of one account may take. Default 256 MB.
-    public var catalogBytes: Int = 256 << 20
+    /// The memory that accounts may reserve.
+    public var memory: MemoryLimits = MemoryLimits()
 
     /// The settings of schedules.
     public var schedules = ScheduleSettings()

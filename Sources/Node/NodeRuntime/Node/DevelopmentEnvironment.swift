@@ -123,6 +123,7 @@ package struct DevelopmentEnvironment: Sendable {
         }
         configuration.console = ConsoleSettings(links: links)
         configuration.logLevel = logLevel
+        configuration.fitIntoMemory()
         configuration.stopTimeout = .seconds(3)
         return configuration
     }

@@ -1,4 +1,6 @@
+import Accounting
 import AdminAPI
+import Assembly
 import Authorization
 import EmbeddedStore
 import EventModel
@@ -104,7 +106,7 @@ extension NodeCore {
 
     private var servingFindings: [Finding] {
         let (cell, node) = (configuration.cell, configuration.node)
-        var findings: [Finding] = []
+        var findings = MemoryCheck.findings(router.ledger.memory, brake: parts.brake, node: node)
         if let problem = cluster?.clockCheck?.problem {
             findings.append(
                 Finding(.error, "clock", node, "it has no uplink: \(problem)", remedy: EdgeClockCheck.remedy)

@@ -136,7 +136,7 @@ package final class NodeCore {
             log: log
         )
         store.refuseRow = { [weak encryption = router.encryption] in encryption?.refusal(ofDirect: $0) }
-        router.ledger.capacity.connections = configuration.http.maximumConnections
+        router.ledger.capacity.connections = configuration.apiLimits.maximumConnections
         parts.outbound.services = ServiceDirectory(configuration.services)
         apply(configuration)
         connectObservers()
@@ -295,9 +295,9 @@ extension NodeConfiguration {
         settings.regions = Set(regions)
         settings.strictCompatibility = strictCompatibility
         settings.maximumHops = maximumHops
-        settings.catalogBytes = catalogMegabytes << 20
         settings.schedules = schedules
         settings.peers = cluster?.peerSettings
+        fit(&settings)
         return settings
     }
 }

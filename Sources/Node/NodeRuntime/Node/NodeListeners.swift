@@ -74,20 +74,21 @@ package struct NodeListeners: Sendable {
         }
         if let webhooks = configuration.webhooks.listener {
             let tls = try shown.context(for: webhooks.tls)
-            let limits = configuration.http
+            let limits = configuration.withinDescriptors(configuration.http)
             opened.webhooks = try await bind(webhooks, kept, tls, limits, group, loops, for: " for webhooks") { _ in
                 WebhooksOnly(handler(.api))
             }
         }
+        let minor = configuration.withinDescriptors(configuration.http, isMinor: true)
         if let admin = configuration.admin {
             let tls = try shown.context(for: admin.tls)
-            opened.admin = try await bind(admin, kept, tls, configuration.http, group) { _ in
+            opened.admin = try await bind(admin, kept, tls, minor, group) { _ in
                 withConsole(gate.protect(handler(.admin), audit: audit), isAdmin: true)
             }
         }
         if let monitoring = configuration.monitoring {
             let tls = try shown.context(for: monitoring.tls)
-            opened.monitoring = try await bind(monitoring, kept, tls, configuration.http, group) { _ in
+            opened.monitoring = try await bind(monitoring, kept, tls, minor, group) { _ in
                 gate.protect(monitoring: handler(.monitoring), host: monitoring.host)
             }
         }
@@ -98,13 +99,14 @@ package struct NodeListeners: Sendable {
                 minimumVersion: .tls13,
                 applicationProtocols: .http2
             )
-            opened.peers = try await bind(listener, kept, tls, peers.limits, group, for: " for peers") { _ in
+            let limits = configuration.withinDescriptors(peers.limits)
+            opened.peers = try await bind(listener, kept, tls, limits, group, for: " for peers") { _ in
                 handler(.peers)
             }
         }
         if let listener = configuration.cluster?.enrollment?.listener, let peerCertificates {
             let tls = try peerCertificates.makeContext(role: .server, verification: .none, minimumVersion: .tls13)
-            let limits = EnrollmentListener.limits
+            let limits = configuration.withinDescriptors(EnrollmentListener.limits, isMinor: true)
             opened.enrollment = try await bind(listener, kept, tls, limits, group) { _ in handler(.enrollment) }
         }
         opened.certificates = shown.stores
@@ -152,6 +154,7 @@ package struct NodeListeners: Sendable {
 
     /// Tells the operator where the node listens.
     package func report(to log: Logger, _ configuration: NodeConfiguration) {
+        warnOfDescriptors(to: log, configuration)
         if let peers { log.info("serving peers", metadata: ["address": "\(peers.host):\(peers.port)"]) }
         if let enrollment {
             log.info("enrolling edges", metadata: ["address": "\(enrollment.host):\(enrollment.port)"])
@@ -173,6 +176,21 @@ package struct NodeListeners: Sendable {
                 "serving health and metrics alone",
                 metadata: ["address": "\(monitoring.host):\(monitoring.port)"]
             )
+        }
+    }
+
+    private func warnOfDescriptors(to log: Logger, _ configuration: NodeConfiguration) {
+        let (connections, descriptors) = (configuration.apiLimits.maximumConnections, FileDescriptorLimit.highest)
+        if connections < configuration.http.maximumConnections {
+            log.warning(
+                "the limit on open files reduces the connections of each listener; raise it with LimitNOFILE or ulimit -n",
+                metadata: ["openFiles": "\(descriptors)", "connections": "\(connections)"]
+            )
+        }
+        for (server, _) in all(configuration) {
+            server.onAcceptFailure { [address = "\(server.host):\(server.port)"] error in
+                log.warning("cannot accept connections", metadata: ["address": "\(address)", "error": "\(error)"])
+            }
         }
     }
 

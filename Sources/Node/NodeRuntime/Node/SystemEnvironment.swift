@@ -1,4 +1,5 @@
 import AccountMigration
+import Accounting
 import AdminAPI
 import Assembly
 import Cluster
@@ -34,6 +35,7 @@ final class SystemEnvironment: NodeEnvironment {
     let compressor: (any CompressionPort)? = ZstdCompressor()
     let digest: any SigV4Digest = OpenSSLDigest()
     let codeInspector: CodeInspector
+    let memoryGauge: (any MemoryGauge)?
     let identities: (any IdentityKeeper)?
     let network: (any PeerNetwork)?
     let calls: OutboundCalls
@@ -61,6 +63,7 @@ final class SystemEnvironment: NodeEnvironment {
         (self.clock, disk, historyFiles) = (clock, store, history)
         (self.network, self.identities, self.board) = (network, identities, board)
         codeInspector = .beside(eventLoop)
+        memoryGauge = ProcessMemory(limitBytes: configuration.memory.totalBytes)
         calls = OutboundCalls(configuration, shard: eventLoop, log: log)
         notices = RouterLog(log: log, clock: SteadyClock(clock))
         guard let traces = configuration.traces, let client = calls.clients?.configured else {

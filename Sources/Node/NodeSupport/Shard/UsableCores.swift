@@ -1,4 +1,5 @@
 import Foundation
+import NodeSettings
 
 /// The number of cores that this process can keep busy.
 ///
@@ -10,19 +11,9 @@ package enum UsableCores {
         read: (String) -> String? = { try? String(contentsOfFile: $0, encoding: .utf8) }
     ) -> Int {
         var limits: [Int?] = [online, read("/proc/self/status").flatMap(affinity)]
-        for line in read("/proc/self/cgroup")?.split(separator: "\n") ?? [] {
-            let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
-            guard fields.count == 3 else { continue }
-            let names = fields[2].split(separator: "/")
-            for depth in 0...names.count {
-                let path = names.prefix(depth).map { "/\($0)" }.joined()
-                if fields[1].isEmpty {
-                    limits.append(read("/sys/fs/cgroup\(path)/cpu.max").flatMap(quota))
-                } else if fields[1].split(separator: ",").contains("cpu") {
-                    let parts = ["quota", "period"].compactMap { read("/sys/fs/cgroup/cpu\(path)/cpu.cfs_\($0)_us") }
-                    limits.append(quota(parts.joined(separator: " ")))
-                }
-            }
+        for directory in ControlGroups.directories(of: "cpu", read: read) {
+            let parts = ["max", "cfs_quota_us", "cfs_period_us"].compactMap { read("\(directory)/cpu.\($0)") }
+            limits.append(quota(parts.joined(separator: " ")))
         }
         return limits.compactMap { $0 }.filter { $0 > 0 }.min() ?? 1
     }

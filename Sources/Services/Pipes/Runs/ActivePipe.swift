@@ -1,3 +1,4 @@
+import Accounting
 import Authorization
 import Delivery
 import EventModel
@@ -51,14 +52,9 @@ final class ActivePipe: BatchHandler {
         guard let router, let (enrichment, target) = preparedStages(router) else {
             return completion(.failed(.unreadableParameters))
         }
-        PipeRun(
-            batch,
-            enrichment: enrichment,
-            target: target,
-            router: router,
-            owner: .account(key.account),
-            completion: completion
-        ).proceed()
+        let memory = router.ledger.memory[key.account]
+        PipeRun(batch, enrichment: enrichment, target: target, router: router, memory: memory, completion: completion)
+            .start()
     }
 
     private func preparedStages(_ router: EventRouter) -> Stages? {

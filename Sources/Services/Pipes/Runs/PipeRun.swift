@@ -1,3 +1,4 @@
+import Accounting
 import Delivery
 import Polling
 import Router
@@ -6,13 +7,13 @@ import SansIO
 /// Takes one batch through the enrichment and the target (spec: pipes §7, §8).
 ///
 /// Templates and enrichments can multiply a batch, so a stage renders only what fits into its next call, and makes one call at a
-/// time. Once an item of a FIFO group has failed, the later ones of that group are not sent.
+/// time. A call waits until the account has memory for its first item, and takes further ones while there is more.
+/// Once an item of a FIFO group has failed, the later ones of that group are not sent.
 final class PipeRun {
     /// No call begins later than this.
     private static let timeLimit: Duration = .seconds(300)
 
     private let router: EventRouter
-    private let owner: WorkOwner
     private let batch: [PolledMessage]
     private let target: PipeStage
     private let deadline: Timestamp
@@ -24,17 +25,21 @@ final class PipeRun {
     private var failed: Set<String> = []
     private var blockedGroups: Set<String> = []
     private var firstFailure: DeliveryFailure?
+    private let memory: AccountMemory
+    private var enrichedMemory: MemoryReservation?
+    /// The memory of the next item, if there was none for it when it was rendered.
+    private var missingBytes: Int = 0
 
     init(
         _ batch: [PolledMessage],
         enrichment: PipeStage?,
         target: PipeStage,
         router: EventRouter,
-        owner: WorkOwner,
+        memory: AccountMemory,
         completion: @escaping (BatchOutcome) -> Void
     ) {
         self.router = router
-        self.owner = owner
+        self.memory = memory
         self.batch = batch
         self.target = target
         self.completion = completion
@@ -43,20 +48,34 @@ final class PipeRun {
         deadline = router.clock.now + Self.timeLimit
     }
 
-    func proceed() {
+    func start() {
+        guard stage.isEnrichment else { return proceed() }
+        memory.reserve(stage.expectedResponseBytes, for: .enriched) { [self] reservation in
+            enrichedMemory = reservation
+            proceed()
+        }
+    }
+
+    private func proceed() {
         if pending.isEmpty, stage.isEnrichment {
+            enrichedMemory?.resize(to: Self.footprint(ofResponses: enrichedBytes, items: enriched.count))
             (stage, pending) = (target, enriched[...])
             (enriched, blockedGroups) = ([], [])
         }
         guard !pending.isEmpty, failed.count < batch.count else { return finish() }
+        memory.reserve(missingBytes, for: .rendered) { [self] in call(within: $0) }
+    }
+
+    private func call(within reservation: MemoryReservation) {
         guard router.isServing, router.clock.now < deadline else {
             for item in pending { fail(item, .permanent("TIMEOUT", "The batch did not pass the pipe in time.")) }
             for item in enriched { fail(item, nil) }
             return finish()
         }
-        let (items, records) = nextCall()
+        let (items, records) = nextCall(within: reservation)
         guard !items.isEmpty else { return proceedLater() }
         stage.call(records, in: router) { [self] failures, response in
+            reservation.resize(to: 0)
             for case (let item, let failure?) in zip(items, failures) { fail(item, failure) }
             for case (let record, let failure?) in zip(records, failures) { stage.gate?.note(failure, of: record) }
             if let response { read(response, to: items) }
@@ -64,15 +83,18 @@ final class PipeRun {
         }
     }
 
-    private func proceedLater() { router.clock.yield(for: owner, as: "pipe") { [self] in proceed() } }
+    private func proceedLater() {
+        router.clock.yield(for: .account(memory.account), as: "pipe") { [self] in proceed() }
+    }
 
-    private func nextCall() -> (items: [PipeItem], records: [PipedRecord]) {
+    private func nextCall(within reservation: MemoryReservation) -> (items: [PipeItem], records: [PipedRecord]) {
         let (destination, now) = (stage.destination, router.now)
         // Only a single write or a single payload is sure to arrive in order.
         let keepsOrder = destination.takesArray || type(of: stage.sender.kind).isLocal
         let countsPipe = (destination == .queue || destination == .bus) && !stage.sender.isExternal
         var (items, records, bytes) = ([PipeItem](), [PipedRecord](), 1)
-        var steps = 0
+        var (steps, footprint) = (0, 0)
+        missingBytes = 0
         while let item = pending.first, items.count < destination.maximumBatchSize, steps < WorkBudget.standardLimit {
             if let group = item.group {
                 guard keepsOrder || !items.contains(where: { $0.group == group }) else { break }
@@ -87,6 +109,11 @@ final class PipeRun {
                 let record = try stage.record(for: item, at: now, countsPipe: countsPipe, work: work)
                 bytes += record.payload.count + 1
                 guard items.isEmpty || bytes <= stage.maximumCallBytes else { break }
+                footprint += stage.footprint(of: record)
+                guard reservation.grow(to: footprint) else {
+                    if items.isEmpty { missingBytes = footprint }
+                    break
+                }
                 items.append(pending.removeFirst())
                 records.append(record)
             } catch {
@@ -105,7 +132,15 @@ final class PipeRun {
                 guard enrichedBytes <= PipedRecord.maximumBytes else {
                     throw .permanent("INVALID_PARAMETER", "The enrichment returned more than 6 MB for a batch.")
                 }
-                enriched += try PipeItem.items(in: response, replacing: items)
+                let more = try PipeItem.items(in: response, replacing: items)
+                let footprint = Self.footprint(ofResponses: enrichedBytes, items: enriched.count + more.count)
+                stage.expectedResponseBytes = footprint
+                // Waiting would hold the response. The messages come again, and then wait before the enrichment.
+                guard enrichedMemory?.grow(to: footprint) == true else {
+                    let text = "The account has no memory for the response of the enrichment now."
+                    throw DeliveryFailure(code: "THROTTLING", message: text, isRetryable: true)
+                }
+                enriched += more
                 return
             }
             switch BatchOutcome(response: response, messageIDs: batch.map(\.id)) {
@@ -119,6 +154,8 @@ final class PipeRun {
         }
     }
 
+    private static func footprint(ofResponses bytes: Int, items: Int) -> Int { bytes + 256 * items }
+
     /// `failure` is nil where it follows from an earlier one.
     private func fail(_ item: PipeItem, _ failure: DeliveryFailure?) {
         firstFailure = firstFailure ?? failure
@@ -131,6 +168,7 @@ final class PipeRun {
     }
 
     private func finish() {
+        enrichedMemory = nil
         guard let failure = firstFailure else { return completion(.succeeded) }
         var groups: Set<String> = []
         for message in batch {

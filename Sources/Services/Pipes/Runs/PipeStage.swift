@@ -19,6 +19,8 @@ final class PipeStage {
     let wantsResponse: Bool
     /// Only the target has one.
     var gate: PipeGate?
+    /// The memory of the enrichment's response to the last batch.
+    var expectedResponseBytes: Int = 0
     private let block: JSONObject
     private let template: PipeTemplate?
     private let parameters: RecordParameters
@@ -143,6 +145,11 @@ final class PipeStage {
         record.traceHeader = trace?.header ?? ""
         try parameters.resolve(in: record)
         return record
+    }
+
+    /// The memory of a record during its call. The payload is copied into an array, a delivery attempt and a request.
+    func footprint(of record: PipedRecord) -> Int {
+        4 * record.payload.count + record.document.count + sender.kind.growth.constant + 512
     }
 
     private func rule(brokenBy payload: [UInt8]) -> String? {
