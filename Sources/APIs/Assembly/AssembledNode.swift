@@ -42,7 +42,6 @@ package final class AssembledNode {
     package let webIdentities: WebIdentityVerifier
     package let moves: AccountMoves
     package let quotaSources: QuotaSources = QuotaSources()
-    package let brake: MemoryBrake?
     /// Nil for a node without other cells.
     package let peers: NodePeers?
 
@@ -50,7 +49,6 @@ package final class AssembledNode {
     package init(hosting accounts: Set<AccountID>, _ settings: AssemblySettings, in environment: any NodeEnvironment) {
         let (router, front) = Self.core(accounts, settings, environment)
         (self.router, self.front) = (router, front)
-        brake = environment.memoryGauge.map(router.makeBrake)
         // Services load in this order, and an account's data is removed in the reverse one.
         pollers = PollerRegistry(router, api: InternalQueueClient(front: front, readReceipt: QueueService.messageKey))
         iam = IAMStore(router)

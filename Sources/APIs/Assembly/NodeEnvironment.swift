@@ -1,5 +1,4 @@
 import AccountMigration
-import Accounting
 import Cluster
 import EventModel
 import Functions
@@ -17,8 +16,6 @@ package protocol NodeEnvironment: RouterEnvironment {
     var clock: any ClockPort { get }
     /// Seeds ids and jitter.
     var seed: UInt64 { get }
-    /// Nil for a node that does not measure its memory.
-    var memoryGauge: (any MemoryGauge)? { get }
 
     var store: any StorePort { get }
     var cipher: any CipherPort { get }

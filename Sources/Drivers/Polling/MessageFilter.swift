@@ -28,7 +28,7 @@ package struct MessageFilter {
     private let set: PatternSet
 
     /// Why PutRule would refuse one of the patterns. Stored filters need not pass this check.
-    package var refusal: String? { set.patterns.lazy.compactMap { PatternExpansion($0).refusal }.first }
+    package var refusal: String? { self.set.patterns.lazy.compactMap { PatternExpansion($0).refusal }.first }
 
     /// Compiles patterns that were accepted before.
     package init(patterns texts: [String]) throws(Fault) { try self.init(texts, mode: .stored, work: .unlimited) }

@@ -180,7 +180,7 @@ package final class AdminEndpoints: HTTPRequestHandler {
         page.single("busbar_draining", router.isDraining ? 1 : 0)
         page.add(router.queues.figures, now: router.clock.now)
         page.add(router.ledger)
-        page.add(router.ledger.memory, brake: node.brake)
+        page.add(router.ledger.memory, brake: router.context.brake)
         page.add(node.moves)
         page.add(node.functions.workers.total)
         page.add(node.webhookSources)

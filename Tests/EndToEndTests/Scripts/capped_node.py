@@ -21,7 +21,7 @@ class CappedNode(cluster.Node):
         sealing = Path(harness.WORK, "sealing.key")
         sealing.write_text("07" * 32 + "\n")
         endpoints = {"sealingKeyFile": str(sealing), "allowedNetworks": ["127.0.0.1/32"]}
-        extra |= {"endpoints": endpoints, "limits": {"catalogMegabytes": CATALOG_MEGABYTES}}
+        extra |= {"memoryMegabytes": CAP_KILOBYTES >> 10, "endpoints": endpoints, "limits": {"catalogMegabytes": CATALOG_MEGABYTES}}
         super().__init__("main", name, [harness.A, harness.B], peers=False, extra=extra)
 
     @property

@@ -21,6 +21,8 @@ package final class RouterContext {
     let schedules: ScheduleDriver
     /// What each account uses, and its quotas.
     package let ledger: AccountLedger
+    /// Nil for a node that does not measure its memory.
+    package private(set) var brake: MemoryBrake?
     let decider: PolicyDecider
     package let store: any StorePort
     /// The same store, for its keys and its conversion.
@@ -154,6 +156,7 @@ package final class RouterContext {
         }
         let budget = catalog.budget
         budget.limits = settings.memory
+        brake = environment.memoryGauge.map(makeBrake)
         queues.onRecord = { budget.set($0, bytes: $1, of: $2) }
         queues.refuseRecord = { key, bytes, account in
             guard bytes > budget.bytes(of: key) else { return nil }

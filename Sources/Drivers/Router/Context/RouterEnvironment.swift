@@ -1,3 +1,4 @@
+import Accounting
 import Schedules
 import ServiceKit
 import StorePorts
@@ -12,6 +13,8 @@ package protocol RouterEnvironment {
     var history: (any HistoryPort)? { get }
     /// Makes the spans of traced events; nil without a collector.
     var tracer: Tracer? { get }
+    /// Nil for a node that does not measure its memory.
+    var memoryGauge: (any MemoryGauge)? { get }
     /// Why this node may refuse deliveries that another member of its cell would make; nil if it is fit.
     var unfitCause: String? { get }
     /// Makes a sealer from 32 random bytes.

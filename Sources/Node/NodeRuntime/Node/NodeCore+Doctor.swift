@@ -1,6 +1,5 @@
 import Accounting
 import AdminAPI
-import Assembly
 import Authorization
 import EmbeddedStore
 import EventModel
@@ -106,7 +105,7 @@ extension NodeCore {
 
     private var servingFindings: [Finding] {
         let (cell, node) = (configuration.cell, configuration.node)
-        var findings = MemoryCheck.findings(router.ledger.memory, brake: parts.brake, node: node)
+        var findings = MemoryCheck.findings(router.ledger.memory, brake: router.context.brake, node: node)
         if let problem = cluster?.clockCheck?.problem {
             findings.append(
                 Finding(.error, "clock", node, "it has no uplink: \(problem)", remedy: EdgeClockCheck.remedy)

@@ -1,5 +1,6 @@
 import Accounting
 import Delivery
+import EventModel
 import Polling
 import Router
 import SansIO

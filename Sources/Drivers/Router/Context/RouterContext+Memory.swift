@@ -1,15 +1,15 @@
 import Accounting
 
-extension EventRouter {
+extension RouterContext {
     /// Makes the brake on measured memory, which logs when it engages and releases.
-    package func makeBrake(_ gauge: any MemoryGauge) -> MemoryBrake {
-        MemoryBrake(context.ledger.memory, gauge: gauge, clock: context.clock) { [weak context] brake in
+    func makeBrake(_ gauge: any MemoryGauge) -> MemoryBrake {
+        MemoryBrake(ledger.memory, gauge: gauge, clock: clock) { [weak self] brake in
             let fields = ["usedMegabytes": "\(brake.usedBytes >> 20)", "limitMegabytes": "\(brake.limitBytes >> 20)"]
             let text =
                 brake.isEngaged
                 ? "the node is short of memory, and refuses new work" : "the node has enough memory again"
             let level: ServiceNotice.Level = brake.isEngaged ? .warning : .notice
-            context?.notice(.service(ServiceNotice(kind: text, level, text, fields: fields)))
+            self?.notice(.service(ServiceNotice(kind: text, level, text, fields: fields)))
         }
     }
 }
