@@ -11,7 +11,12 @@ extension DenyTable {
                 DenyRow(operation: "pipes:\($0)", action: action ?? "pipes:\($0)", resource: resource, fields: fields)
             }
         }
+        let group = scene.arn("logs", "log-group:g")
+        let logged =
+            "\(fields),'LogConfiguration':{'Level':'INFO','CloudwatchLogsLogDestination':{'LogGroupArn':'\(group)'}}"
         return rows("ListPipes", DenyRow.Resource(arn: "*"), "")
+            + rows("CreatePipe UpdatePipe", DenyRow.Resource(arn: "*"), logged, action: "logs:CreateLogDelivery")
+            + rows("CreatePipe UpdatePipe", DenyRow.Resource(arn: group), logged, action: "logs:PutLogEvents")
             + rows(
                 "TagResource UntagResource ListTagsForResource",
                 pipe,

@@ -45,7 +45,9 @@ struct DenyTable {
         addMetrics()
         service = "organizations"
         add("DescribeOrganization ListAccounts", none)
-        rows = Self.keyRows(scene) + Self.pipeRows(scene) + Self.mappingRows(scene) + rows + Self.iamRows(scene)
+        rows =
+            Self.keyRows(scene) + Self.logRows(scene) + Self.pipeRows(scene) + Self.mappingRows(scene) + rows
+            + Self.iamRows(scene)
     }
 
     private mutating func add(
@@ -279,7 +281,10 @@ struct DenyTable {
         for action in ["lambda:RunFunction", "lambda:GetFunction"] {
             add("LaunchFunction GetCodePart", function, part, action: action)
         }
-        add("LaunchFunction", Resource(arn: scene.role), "'FunctionName':'deployed'", action: "iam:PassRole")
+        let output = "'Stream':'s','Now':0"
+        add("WriteFunctionOutput", function, "'FunctionName':'@',\(output)", action: "lambda:RunFunction")
+        let launching = "'FunctionName':'deployed',\(output)"
+        add("LaunchFunction WriteFunctionOutput", Resource(arn: scene.role), launching, action: "iam:PassRole")
         let passing = "'FunctionName':'deployed','Role':'@',\(DenyScene.code)"
         add("CreateFunction UpdateFunctionConfiguration", role, passing, action: "iam:PassRole")
         function.spellings.append("deployed:$LATEST")

@@ -38,14 +38,14 @@ import Testing
         scene.api.onNotice = {
             if case .service(let notice) = $0, let field = notice.fields["field"] { fields.append(field) }
         }
-        scene.root("events:UpdateEventBus", "'Name':'b','LogConfig':{'Level':'OFF'},'KmsKeyIdentifier':''")
+        scene.root("events:UpdateEventBus", "'Name':'b','DeadLetterConfig':{},'KmsKeyIdentifier':''")
         #expect(!scene.error("events:UpdateEventBus", "'Name':'none','KmsKeyIdentifier':'k'").isEmpty)
         #expect(fields.isEmpty)
         for _ in 0..<3 {
-            scene.root("events:UpdateEventBus", "'Name':'b','LogConfig':{'Level':'INFO'}")
+            scene.root("events:UpdateEventBus", "'Name':'b','DeadLetterConfig':{'Arn':'\(scene.arn("sqs", "dead"))'}")
             scene.api.shard.advance(by: .seconds(1_800))
         }
-        #expect(fields == ["LogConfig", "LogConfig"])
+        #expect(fields == ["DeadLetterConfig.Arn", "DeadLetterConfig.Arn"])
         scene.root("events:UpdateConnection", "'Name':'c',\(DenyScene.apiKey)")
         #expect(fields.count == 2)
         let basic = "'AuthParameters':{'BasicAuthParameters':{'Username':'u','Password':'p'}}"

@@ -64,7 +64,8 @@ import Testing
             ("'SourceParameters':{'FilterCriteria':{'Filters':[{'Pattern':'{'}]}}", "pattern"),
             ("'TargetParameters':{'KinesisStreamParameters':{'PartitionKey':'k'}}", "does not apply"),
             ("\(bus){'Source':'aws.s3'}}", "cannot begin"), ("\(bus){'DetailType':'$.a b'}}", "JSON path"),
-            ("'LogConfiguration':{'Level':'INFO'}", "no execution logs"),
+            ("'LogConfiguration':{'Level':'INFO'}", "needs CloudwatchLogsLogDestination"),
+            ("'LogConfiguration':{'Level':'INFO','S3LogDestination':{'BucketName':'b'}}", "only to log groups"),
             ("'RoleArn':'\(scene.base.role)x'", "to assume it"),
         ] {
             #expect(scene.tryCreating(fields).contains(reason), "\(fields)")

@@ -6,6 +6,7 @@ import Testing
 @testable import Archiving
 @testable import Functions
 @testable import HTTPTargets
+@testable import Logs
 @testable import Router
 @testable import RuleCatalog
 
@@ -37,6 +38,12 @@ import Testing
             Row(kind: LocalBusTarget.self, arn: scene.arn("events", "event-bus/b"), isTagged: true),
             Row(kind: EndpointTarget.self, arn: scene.destination, anyPartition: true),
             Row(kind: FunctionTarget.self, arn: scene.arn("lambda", "function:f"), suffixes: qualifiers),
+            Row(
+                kind: LogGroupTarget.self,
+                arn: scene.arn("logs", "log-group:g"),
+                anyPartition: true,
+                suffixes: ["", ":*"]
+            ),
         ]
     }
 
@@ -47,7 +54,7 @@ import Testing
         let text =
             "Parameter \(arn) is not valid. Reason: Busbar cannot deliver to targets of service 'test' yet; "
             + "it delivers to AWS services that the configuration names (services), queues (sqs), event buses (events), "
-            + "API destinations (events) and functions (lambda)."
+            + "API destinations (events), functions (lambda) and log groups (logs)."
         #expect(throws: TargetFault.invalid(text)) {
             try scene.router.checkTarget(id: "t", arn: arn, definition: [:], on: bus)
         }
@@ -66,7 +73,7 @@ import Testing
     }
 
     @Test(arguments: DenyScene.regions) func aDenyOfTheRoleStopsDeliveries(region: String) throws {
-        // A log group is the only target that cannot have a role.
+        // A log group is the only target that cannot have a role. `LogWriterTests` denies it in a resource policy.
         for row in rows(DenyScene(region)) where !row.arn.contains(":logs:") {
             let scene = DenyScene(region)
             let roles = scene.spellings(scene.role, anyPartition: true)

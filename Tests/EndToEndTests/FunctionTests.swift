@@ -19,6 +19,18 @@ extension LightNodeTests {
             expectSuccess(try await runWithOwnNodes("function_isolation.py", [host]))
         }
 
+        @Test func logGroupsGetOutputAndEvents() async throws {
+            expectSuccess(try await runWithOwnNodes("log_groups.py", within: 240))
+        }
+
+        @Test(
+            .long,
+            .enabled(if: OldCommand.found != nil, "the aws command of Debian 12 is not here: deploy/test fetches it")
+        )
+        func logsCanBeTailed() async throws {
+            expectSuccess(try await runWithOwnNodes("log_groups.py", try #require(OldCommand.found), within: 240))
+        }
+
         @Test(.long) func largeZipsPassStandbysAndGateways() async throws {
             expectSuccess(try await runWithOwnNodes("function_uploads.py", within: 900))
         }

@@ -28,7 +28,7 @@ import Testing
             if: ProcessInfo.processInfo.environment["BUSBAR_CLOCK_AHEAD_DAYS"] != nil,
             "terraform bypasses the C library's clock, and so BUSBAR_CLOCK_AHEAD_DAYS"
         ),
-        arguments: ["iam_terraform.py", "consumers_terraform.py"]
+        arguments: ["iam_terraform.py", "consumers_terraform.py", "logs_terraform.py"]
     )
     func eventsFlowUnderTheRolesOfTheExample(script: String) async throws {
         let arguments = [try #require(Tools.onPath("terraform")), try #require(Tools.terraformMirror).path]

@@ -84,7 +84,8 @@ struct CitationChecker {
     /// The numbers of the sections, by the word that cites them. `DESIGN` has none: that document is not in the
     /// repository.
     private(set) var sections: [String: Set<String>] = [
-        "control": [], "patterns": [], "sts": [], "kms": [], "functions": [], "pipes": [], "architecture": [],
+        "control": [], "patterns": [], "sts": [], "kms": [], "functions": [], "pipes": [], "logs": [],
+        "architecture": [],
         "DESIGN": [],
     ]
     /// The word that cites a page's own sections, by path.

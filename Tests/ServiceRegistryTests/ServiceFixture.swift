@@ -27,6 +27,7 @@ struct ServiceFixture: Sendable {
         "duplicate-window": window, "connection": connections, "api-destination": destinations, "functions": functions,
         "archives": archives, "replays": replays, "note": notes, "session-key": sessionKeys,
         "remote-targets": remoteTargets, "pipe": pipes, "pollers": mappings, "event-source-mapping": mappings,
+        "log-group": logs, "log-stream": logs, "log-events": logs, "log-policy": logs, "log-delivery": logs,
         "webhook-source": webhookSources, "webhook-receipts": webhookSources,
         "service-event-grants": serviceEventGrants, "signed-webhooks": signingConnections,
     ]

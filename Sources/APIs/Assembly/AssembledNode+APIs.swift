@@ -9,6 +9,7 @@ import IAMAPI
 import IdentityAPI
 import InspectionAPI
 import KMSAPI
+import LogsAPI
 import PipesAPI
 import QueuesAPI
 import Router
@@ -31,6 +32,7 @@ extension AssembledNode {
             (MetricService.outline, { node, _ in MetricService(router: node.router) }),
             (SourceService.outline(nil), { SourceService($0.router, sources: $0.webhookSources, digest: $1.digest) }),
             (PipeService.outline, { node, _ in PipeService(node.router, pipes: node.pipes) }),
+            (LogService.outline, { node, _ in LogService(node.router, logs: node.logs) }),
             (InspectionService.outline, inspection), (IdentityService.outline, identity),
             (OrganizationService.outline, { node, _ in OrganizationService(node.router) }),
         ]
@@ -65,7 +67,8 @@ extension AssembledNode {
             router: node.router,
             functions: node.functions,
             mappings: node.mappings,
-            sessions: node.sessions
+            sessions: node.sessions,
+            logs: node.logs
         )
     }
 

@@ -10,6 +10,7 @@ import Explain
 import Functions
 import HTTPTargets
 import IAM
+import Logs
 import Mappings
 import Partners
 import Pipes
@@ -36,6 +37,7 @@ package final class AssembledNode {
     package let archives: ArchiveCatalog
     package let replays: Replays
     package let webhookSources: SourceCatalog
+    package let logs: LogCatalog
     package let pipes: PipeCatalog
     package let explainer: Explainer
     package let sessions: SessionIssuer
@@ -59,6 +61,7 @@ package final class AssembledNode {
         archives = ArchiveCatalog(router, settings: settings.archives)
         replays = Replays(of: archives, settings: ReplaySettings()) { [weak front] in front?.hasWaitingCalls == true }
         webhookSources = SourceCatalog(router)
+        logs = LogCatalog(router, reservedBytes: settings.archives.reservedBytes)
         pipes = PipeCatalog(router, pollers: pollers, functions: functions.port)
         explainer = Explainer(router, pollers: pollers, describeCell: environment.describeCell)
         sessions = SessionIssuer(router)

@@ -11,10 +11,7 @@ extension EventService {
 
     var busOperations: [DeclaredOperation] {
         let ignored = [
-            IgnoredField("DeadLetterConfig.Arn", "only the dead-letter queues of targets get events"),
-            IgnoredField("LogConfig", "buses write no logs; use busbar explain or busbar tail") { value, _ in
-                value.object?["Level"]?.string ?? "OFF" != "OFF"
-            },
+            IgnoredField("DeadLetterConfig.Arn", "only the dead-letter queues of targets get events")
         ]
         let created: AuditMembers = "Name EventSourceName Description KmsKeyIdentifier DeadLetterConfig LogConfig Tags"
         let updated: AuditMembers = "Name Description KmsKeyIdentifier DeadLetterConfig LogConfig"

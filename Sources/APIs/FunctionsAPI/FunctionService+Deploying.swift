@@ -21,7 +21,9 @@ extension FunctionService {
         IgnoredField("SnapStart", "every start initializes the function") { value, _ in
             value.object?["ApplyOn"]?.string == "PublishedVersions"
         },
-        IgnoredField("LoggingConfig", "the function writes to its worker's output"),
+        IgnoredField("LoggingConfig.LogFormat", "lines are stored as they are written") { value, _ in value != "Text" },
+        IgnoredField("LoggingConfig.ApplicationLogLevel", "all lines are stored"),
+        IgnoredField("LoggingConfig.SystemLogLevel", "all lines are stored"),
     ]
 
     private typealias Creation = (

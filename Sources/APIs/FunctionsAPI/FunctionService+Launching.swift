@@ -23,11 +23,7 @@ extension FunctionService {
         return [
             ofWorker("LaunchFunction", "/launch", audit: audit, decode: Self.versionName)
                 .checking(Self.getFunction) { [self] request throws(AWSError) in try mayRead(request.fields, request) }
-                .passing(roleUser) { [router] request in
-                    let reference = FunctionReference(request.address, qualifier: request.fields)
-                    let role = router.catalog.state.version(reference)?.version.role
-                    return [role].filter { $0.flatMap(router.decider.role(_:)) != nil }
-                }
+                .passing(roleUser) { [self] in [realRole(of: $0.address, version: $0.fields)] }
                 .run(launch),
             ofWorker("GetCodePart", "/code", audit: .read) { input -> Part in
                 (
@@ -42,7 +38,13 @@ extension FunctionService {
         ]
     }
 
-    private static func versionName(_ input: inout ConstraintChecker) -> String {
+    /// The role of a version, unless it is a placeholder.
+    func realRole(of function: FunctionAddress, version: String) -> String? {
+        let role = router.catalog.state.version(FunctionReference(function, qualifier: version))?.version.role
+        return role.flatMap { router.decider.role($0) == nil ? nil : $0 }
+    }
+
+    static func versionName(_ input: inout ConstraintChecker) -> String {
         input.string("Version", length: 1...32, pattern: .functionVersion) ?? FunctionVersion.latest
     }
 
@@ -53,7 +55,7 @@ extension FunctionService {
         try request.access.require(Self.getFunction.name, on: version, needsAllow: false)
     }
 
-    private func stored(_ name: String, of address: FunctionAddress) throws(AWSError) -> (
+    func stored(_ name: String, of address: FunctionAddress) throws(AWSError) -> (
         FunctionReference, FunctionVersion
     ) {
         let reference = FunctionReference(address, qualifier: name)
@@ -67,6 +69,7 @@ extension FunctionService {
         let (reference, version) = try stored(name, of: request.address)
         var output = version.configuration(reference)
         output["LaunchId"] = .string(functions.workers.launchID(name, version))
+        output["LogGroupName"] = .string(Self.logGroup(of: version, reference.function))
         // A placeholder role has all rights of its account, so it gets no session.
         guard let role = router.decider.role(version.role) else { return respond(.success(output)) }
         let claims = SessionClaims(

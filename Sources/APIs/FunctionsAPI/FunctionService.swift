@@ -2,6 +2,7 @@ import AWSWire
 import Authorization
 import EventModel
 import Functions
+import Logs
 import Mappings
 import Router
 import Sessions
@@ -17,11 +18,19 @@ public final class FunctionService: APIService {
     let functions: FunctionCatalog
     let mappingCatalog: MappingCatalog
     let sessions: SessionIssuer
+    let logs: LogCatalog
     var inspector: CodeInspector { functions.code.inspector }
     let authority: FunctionAuthority
 
     /// Creates the service in front of a router that has functions and mappings installed.
-    package init(router: EventRouter, functions: FunctionCatalog, mappings: MappingCatalog, sessions: SessionIssuer) {
+    package init(
+        router: EventRouter,
+        functions: FunctionCatalog,
+        mappings: MappingCatalog,
+        sessions: SessionIssuer,
+        logs: LogCatalog
+    ) {
+        self.logs = logs
         (self.router, self.functions, mappingCatalog, self.sessions) = (router, functions, mappings, sessions)
         authority = FunctionAuthority(router, mappings: mappings.table)
     }
@@ -40,7 +49,8 @@ public final class FunctionService: APIService {
     /// The service as data.
     public var model: ServiceModel {
         let groups = [
-            [invoke], permissionOperations, tagOperations, workerOperations, launchOperations, describingOperations,
+            [invoke, writeOutput], permissionOperations, tagOperations, workerOperations, launchOperations,
+            describingOperations,
             deploymentOperations, versionOperations, concurrencyOperations, mappingOperations,
         ]
         var model = Self.outline.serving(Array(groups.joined()), decider: router.decider)

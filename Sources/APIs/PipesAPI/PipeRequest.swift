@@ -25,19 +25,20 @@ struct PipeRequest {
         desired = checker.string("DesiredState", oneOf: ["RUNNING", "STOPPED"]).flatMap(PipeState.init)
         description = checker.string("Description", length: 0...512)
         keyIdentifier = checker.string("KmsKeyIdentifier", length: 0...2_048, pattern: .kmsKey)
-        let logs = checker.object("LogConfiguration") {
-            _ = $0.string("Level", required: true, oneOf: ["OFF", "ERROR", "INFO", "TRACE"])
+        let logs = checker.object("LogConfiguration") { checker in
+            _ = checker.string("Level", required: true, oneOf: ["OFF", "ERROR", "INFO", "TRACE"])
+            for kind in checker.strings("IncludeExecutionData", length: 0...1) ?? [] where kind != "ALL" {
+                checker.mistyped("IncludeExecutionData", "a list with ALL")
+            }
+            checker.object("CloudwatchLogsLogDestination") {
+                _ = $0.string("LogGroupArn", required: true, length: 1...1_600)
+            }
         }
         logConfiguration = logs
         checker.object("SourceParameters", read: Self.checkSource)
         checker.object("EnrichmentParameters", read: Self.checkStage)
         let parameters = checker.object("TargetParameters", read: Self.checkTarget)
         try checker.finish()
-        guard logs == nil || logs?["Level"] == "OFF" else {
-            throw .validation(
-                "Busbar writes no execution logs, so LogConfiguration.Level must be OFF. StateReason shows failures."
-            )
-        }
         guard parameters?["EventBridgeEventBusParameters"]?.object?["EndpointId"]?.string == nil else {
             throw .validation("EndpointId is not supported: Busbar has no global endpoints.")
         }

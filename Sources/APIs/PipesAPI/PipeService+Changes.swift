@@ -10,7 +10,7 @@ import StorePorts
 extension PipeService {
     private static let definitionAudit: AuditRule = .change(
         """
-        Name Description DesiredState Source Enrichment Target RoleArn KmsKeyIdentifier Tags \
+        Name Description DesiredState Source Enrichment Target RoleArn KmsKeyIdentifier LogConfiguration Tags \
         -SourceParameters -EnrichmentParameters -TargetParameters
         """
     )
@@ -33,6 +33,7 @@ extension PipeService {
             .checking { request throws(AWSError) in _ = try PipeRequest(request.call.input, isCreation: true) }
             .tagging(as: "pipes:TagResource") { $0.fields }
             .passing(roleUser) { [$0.call.input["RoleArn"]?.string] }
+            .logging(in: router)
             .run { [self] request, respond throws(AWSError) in
                 let (key, wanted) = (request.address, try PipeRequest(request.call.input, isCreation: true))
                 put(key, respond) { [self] current throws(AWSError) in
@@ -52,6 +53,7 @@ extension PipeService {
         onPipe("UpdatePipe", "PUT", audit: Self.definitionAudit)
             .checking { request throws(AWSError) in _ = try PipeRequest(request.call.input, isCreation: false) }
             .passing(roleUser) { [$0.call.input["RoleArn"]?.string] }
+            .logging(in: router)
             .run { [self] request, respond throws(AWSError) in
                 let wanted = try PipeRequest(request.call.input, isCreation: false)
                 modify(request.address, respond) { [self] pipe throws(AWSError) in

@@ -46,7 +46,8 @@ final class FunctionNode {
         eventLoop: any EventLoop
     ) throws {
         var limits = HTTPSClientSettings()
-        limits.connectionsPerHost = workers + 2
+        // Each worker has one call for its events, and one for its output.
+        limits.connectionsPerHost = 2 * workers + 2
         limits.maximumResponseBytes = Self.maximumAnswerBytes
         limits.maximumPendingBytes = 256 << 20
         limits.proxy = settings.proxy.forConfiguredServers

@@ -40,6 +40,15 @@ final class FunctionWorker: HTTPRequestHandler {
     private var onEnd: ((String?) -> Void)?
     private var address = ""
     private var program: Program?
+    /// The log of the program of deployed code.
+    private var log: FunctionLog?
+    /// The logs that have yet to send their last lines.
+    private var openLogs: Int = 0
+    /// All programs of a version write to one stream.
+    private let streamParts: (day: String, id: String) = (
+        String(CivilTime(Timestamp(milliseconds: ProgramOutput.now)).iso8601.prefix(10).map { $0 == "-" ? "/" : $0 }),
+        Hexadecimal.text((0..<16).map { _ in UInt8.random(in: 0...255) })
+    )
     /// The program's request for an event.
     private var asking: (any HTTPReply)?
     private var exchange: HTTPExchangeToken?
@@ -111,8 +120,12 @@ final class FunctionWorker: HTTPRequestHandler {
         endIfDone()
     }
 
-    private func endIfDone() {
+    private func endIfDone(waitsForLogs: Bool = true) {
         guard hasLeft, program == nil else { return }
+        guard openLogs == 0 || !waitsForLogs else {
+            _ = clock.schedule(after: .seconds(2)) { [self] in endIfDone(waitsForLogs: false) }
+            return
+        }
         onEnd?(reason)
         onEnd = nil
     }
@@ -182,6 +195,7 @@ extension FunctionWorker {
             let text = "RequestId: \(task.id) Error: Runtime exited with error: \(how)"
             fail("Runtime.ExitError", text)
         }
+        log.take()?.programEnded()
         guard !isStopping else {
             if task == nil { leave() }
             return endIfDone()
@@ -268,20 +282,7 @@ extension FunctionWorker {
             guard needsProgram(for: id), task?.pending?["Version"]?.string == version else { return }
             switch result {
             case .success(let launch):
-                do {
-                    var environment = launch.environment
-                    environment["AWS_LAMBDA_RUNTIME_API"] = address
-                    program = try Program(
-                        launch.command,
-                        environment: environment,
-                        code: launch.folder,
-                        in: launch.workspace,
-                        onEnd: endHandler
-                    )
-                    (current, hasAsked) = (launch, false)
-                } catch {
-                    failStart("Runtime.InvalidEntrypoint", "\(error)")
-                }
+                do { try start(launch) } catch { failStart("Runtime.InvalidEntrypoint", "\(error)") }
             case .failure(let failure):
                 let awaitsRenewal = node.renews(after: failure) && refusals < Self.maximumRefusals
                 guard !failure.isPermanent || awaitsRenewal else {
@@ -292,6 +293,34 @@ extension FunctionWorker {
                 }
             }
         }
+    }
+
+    private func start(_ launch: Launch) throws {
+        var environment = launch.environment
+        environment["AWS_LAMBDA_RUNTIME_API"] = address
+        if let group = launch.logGroup {
+            let stream = "\(streamParts.day)/[\(launch.version)]\(streamParts.id)"
+            environment["AWS_LAMBDA_LOG_GROUP_NAME"] = group
+            environment["AWS_LAMBDA_LOG_STREAM_NAME"] = stream
+            log = try FunctionLog(version: launch.version, stream: stream, node: node, clock: clock, say: job.say)
+            openLogs += 1
+        }
+        defer {
+            log?.start { [self] in
+                openLogs -= 1
+                endIfDone()
+            }
+            if program == nil { log.take()?.programEnded() }
+        }
+        program = try Program(
+            launch.command,
+            environment: environment,
+            code: launch.folder,
+            in: launch.workspace,
+            output: log?.output.files ?? Program.ownOutput,
+            onEnd: endHandler
+        )
+        (current, hasAsked) = (launch, false)
     }
 
     private func failStart(_ type: String, _ reason: String) {
@@ -354,6 +383,7 @@ extension FunctionWorker {
         )
         task.timer = clock.schedule(after: timeout) { [self] in timeOut(id) }
         self.task = task
+        if let log { log.output.mark("START RequestId: \(id) Version: \(log.version)") }
         let fields = RuntimeFields(invocation, id: id, deadline: deadline)
         asking.send(HTTPResponse(status: 200, headers: fields.list, body: fields.payload))
     }
@@ -367,6 +397,7 @@ extension FunctionWorker {
     }
 
     private func fail(_ type: String, _ message: String) {
+        log?.output.mark(message)
         let error: JSONObject = ["errorType": .string(type), "errorMessage": .string(message)]
         report(["Error": .string(JSONValue.object(error).text)]) {}
     }
@@ -374,7 +405,10 @@ extension FunctionWorker {
     /// Reports the outcome of the present event until the node has it, and then runs `done`.
     private func report(_ outcome: JSONObject, result: [UInt8]? = nil, refusals: Int = 0, done: @escaping () -> Void) {
         guard var task else { return done() }
-        if !task.isReported { task.limit = max(task.limit, clock.now + Self.patience) }
+        if !task.isReported {
+            task.limit = max(task.limit, clock.now + Self.patience)
+            if task.pending == nil { log?.output.mark("END RequestId: \(task.id)") }
+        }
         (task.isReported, task.pending) = (true, nil)
         task.timer.map(clock.cancel)
         self.task = task

@@ -8,6 +8,9 @@ import Transport
 struct Launch {
     /// The node gives each invocation the ID that its program must have.
     let id: String
+    let version: String
+    /// Nil if the node has no log groups.
+    let logGroup: String?
     let command: [String]
     let environment: [String: String]
     let folder: CodeFolder
@@ -93,6 +96,8 @@ final class Launcher {
         environment["AWS_SESSION_TOKEN"] = credentials?["SessionToken"]?.string
         return Launch(
             id: fields["LaunchId"]?.string ?? "",
+            version: fields["Version"]?.string ?? FunctionVersion.latest,
+            logGroup: fields["LogGroupName"]?.string,
             command: try command(for: runtime, in: root),
             environment: environment,
             folder: folder,

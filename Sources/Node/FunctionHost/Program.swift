@@ -13,6 +13,8 @@ package final class Program: Sendable {
 
     static let missingInterpreter: String = "its interpreter is missing, or its first line ends with CRLF"
 
+    static let ownOutput: [Int32] = [STDOUT_FILENO, STDERR_FILENO]
+
     private let identifier: pid_t
     /// Nil for a command that is not isolated.
     private let workspace: Workspace?
@@ -46,6 +48,7 @@ package final class Program: Sendable {
         environment: [String: String],
         code: CodeFolder?,
         in workspace: Workspace,
+        output: [Int32] = ownOutput,
         onEnd: @escaping @Sendable (End) -> Void
     ) throws {
         let scratch = try workspace.makeScratch()
@@ -61,8 +64,9 @@ package final class Program: Sendable {
                     environment: environment,
                     code: code?.path,
                     scratch: scratch,
-                    workspace: workspace.path
-                ) ?? Self.spawn(command, environment, in: code?.path ?? ".", as: workspace.user)
+                    workspace: workspace.path,
+                    output: output
+                ) ?? Self.spawn(command, environment, in: code?.path ?? ".", as: workspace.user, output: output)
         } catch {
             busbar_remove_tree(scratch)
             throw error
@@ -93,12 +97,21 @@ package final class Program: Sendable {
         _ environment: [String: String],
         in folder: String,
         as user: CodeUser,
-        file: Int32 = -1
+        file: Int32 = -1,
+        output: [Int32]
     ) throws -> pid_t {
         let arguments = command.map { strdup($0) }
         let variables = environment.sorted { $0.key < $1.key }.map { strdup("\($0.key)=\($0.value)") }
         defer { for text in arguments + variables { free(text) } }
-        let identifier = busbar_spawn_confined(arguments + [nil], variables + [nil], folder, user.id, user.group, file)
+        let identifier = busbar_spawn_confined(
+            arguments + [nil],
+            variables + [nil],
+            folder,
+            user.id,
+            user.group,
+            file,
+            output
+        )
         guard identifier > 0 else {
             let exists = identifier == -ENOENT && access(command[0], F_OK) == 0
             let reason = exists ? missingInterpreter : String(cString: strerror(-identifier))

@@ -35,7 +35,14 @@ struct Sandbox: Sendable {
     }
 
     /// Starts a command, or deployed code if `code` is its folder. `scratch` becomes its `/tmp`.
-    func spawn(_ command: [String], environment: [String: String], code: String?, scratch: String, workspace: String)
+    func spawn(
+        _ command: [String],
+        environment: [String: String],
+        code: String?,
+        scratch: String,
+        workspace: String,
+        output: [Int32]
+    )
         throws -> pid_t
     {
         try Self.checkProgram(command[0], environment: environment, code: code)
@@ -49,10 +56,16 @@ struct Sandbox: Sendable {
             options += ["--ro-bind", workspace + Workspace.runtimeName, Self.runtimeFolder]
         }
         options += ["--chdir", code == nil ? FileManager.default.currentDirectoryPath : Self.codeFolder]
-        return try spawn(command, environment: environment, options: options, scratch: scratch)
+        return try spawn(command, environment: environment, options: options, scratch: scratch, output: output)
     }
 
-    private func spawn(_ command: [String], environment: [String: String], options own: [String], scratch: String?)
+    private func spawn(
+        _ command: [String],
+        environment: [String: String],
+        options own: [String],
+        scratch: String?,
+        output: [Int32] = Program.ownOutput
+    )
         throws -> pid_t
     {
         // No --new-session: bubblewrap has its own session already, and the sandbox's first process must stay in its group.
@@ -71,7 +84,14 @@ struct Sandbox: Sendable {
         let file = busbar_memory_file(bytes, bytes.count)
         try Workspace.require(file >= 0, "pass the options to bubblewrap")
         defer { close(file) }
-        return try Program.spawn([bubblewrap, "--args", "\(file)", "--"] + command, [:], in: "/", as: user, file: file)
+        return try Program.spawn(
+            [bubblewrap, "--args", "\(file)", "--"] + command,
+            [:],
+            in: "/",
+            as: user,
+            file: file,
+            output: output
+        )
     }
 
     private static func mirror(_ folder: String) -> [String] {

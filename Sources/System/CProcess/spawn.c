@@ -11,10 +11,11 @@
 #include <unistd.h>
 
 /* Runs between fork and exec, so it makes only system calls. */
-static int confine(const char *directory, uid_t user, gid_t group, int kept_file, long file_limit) {
+static int confine(const char *directory, uid_t user, gid_t group, int kept_file, const int *output, long file_limit) {
     for (int number = 1; number < NSIG; number++) signal(number, SIG_DFL);
     int input = open("/dev/null", O_RDONLY);
     if (input < 0 || dup2(input, STDIN_FILENO) < 0 || setsid() < 0) return -1;
+    if (dup2(output[0], STDOUT_FILENO) < 0 || dup2(output[1], STDERR_FILENO) < 0) return -1;
     if (close_range(3, ~0U, CLOSE_RANGE_CLOEXEC) != 0) {
         /* Linux before 5.11. */
         for (int file = 3; file < file_limit; file++) fcntl(file, F_SETFD, FD_CLOEXEC);
@@ -32,7 +33,7 @@ static int confine(const char *directory, uid_t user, gid_t group, int kept_file
 }
 
 pid_t busbar_spawn_confined(char *const *arguments, char *const *environment, const char *directory, uid_t user, gid_t group,
-                            int kept_file) {
+                            int kept_file, const int *output) {
     /* The child reports a failure through this pipe. A successful exec closes it. */
     int report[2];
     if (pipe2(report, O_CLOEXEC) != 0) return -errno;
@@ -43,7 +44,7 @@ pid_t busbar_spawn_confined(char *const *arguments, char *const *environment, co
     pid_t child = fork();
     int error = child < 0 ? errno : 0;
     if (child == 0) {
-        if (confine(directory, user, group, kept_file, file_limit) == 0) execve(arguments[0], arguments, environment);
+        if (confine(directory, user, group, kept_file, output, file_limit) == 0) execve(arguments[0], arguments, environment);
         error = errno;
         _exit(write(report[1], &error, sizeof error) < 0 ? 126 : 127);
     }

@@ -46,6 +46,7 @@ def use_everything(account, key):
     equal(queue, f"{scene.url(door)}/{account}/in")
     cluster.route(events, account, "default", "in", queue_arn(account, "in"))
     fails("NotFoundException", "none", client(door, "pipes", key).start_pipe, Name="none")
+    fails("ResourceNotFoundException", "log group", client(door, "logs", key).filter_log_events, logGroupName="none")
     tail = call(key, "events", "AWSEvents.TailEvents", {})[1]["Tail"]
     poll = pool.submit(harness.receive, sqs, queue, 20)
     watch = pool.submit(call, key, "events", "AWSEvents.TailEvents", {"Tail": tail, "WaitSeconds": 20})

@@ -13,7 +13,7 @@ part("boto3 shows the text, whatever protocol a service speaks")
 calls = {
     "rds": "describe_db_instances", "sns": "list_topics", "cloudformation": "list_stacks", "ec2": "describe_vpcs",
     "s3": "list_buckets", "route53": "list_hosted_zones", "apigateway": "get_rest_apis", "dynamodb": "list_tables",
-    "ssm": "list_documents", "logs": "describe_log_groups",
+    "ssm": "list_documents", "kinesis": "list_streams",
 }
 for service, call in calls.items():
     api = client(service, "a")

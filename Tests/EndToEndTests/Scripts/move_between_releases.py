@@ -4,6 +4,7 @@ import json
 import os
 import subprocess
 import sys
+import time
 
 import boto3
 import cluster
@@ -90,3 +91,14 @@ for count, (source, destination) in enumerate([(former, current), (current, form
     equal(clients(destination)[0].describe_archive(ArchiveName="a")["EventCount"], count, "archived events")
 queues = clients(current)[1]
 equal(len(harness.drain(queues, queues.get_queue_url(QueueName="q")["QueueUrl"])), 3, "messages")
+
+part("the former release refuses an account with log groups, which keeps them")
+logs = session.client("logs", endpoint_url=f"http://127.0.0.1:{current.ports['api']}")
+stream = {"logGroupName": "g", "logStreamName": "s"}
+logs.create_log_group(logGroupName="g")
+logs.create_log_stream(**stream)
+logs.put_log_events(**stream, logEvents=[{"timestamp": int(time.time() * 1_000), "message": "kept"}])
+command = [cluster.BUSBAR, "account", "move", TENANT, "--to", former.cell, "--admin", current.admin_url]
+refused = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+harness.check(refused.returncode != 0 and "upgrade" in (refused.stdout + refused.stderr).lower(), refused)
+equal([event["message"] for event in logs.get_log_events(**stream)["events"]], ["kept"])

@@ -51,7 +51,7 @@ for operation, words in inventory.items():
 part("warnings")
 node = cluster.Node("west", "west-1", [A]).start()
 events, sqs = node.client("events", A), node.client("sqs", A)
-events.create_event_bus(Name="b", LogConfig={"Level": "TRACE"})
+events.create_event_bus(Name="b", DeadLetterConfig={"Arn": queue_arn(A, "q")})
 url = sqs.create_queue(QueueName="q", Attributes={"KmsDataKeyReusePeriodSeconds": "60", "SqsManagedSseEnabled": "False"})["QueueUrl"]
 attribute = {"DataType": "String", "StringValue": "v", "StringListValues": ["w"], "BinaryListValues": []}
 sqs.send_message_batch(QueueUrl=url, Entries=[{"Id": "1", "MessageBody": "x", "MessageAttributes": {"a": attribute}}])
@@ -74,7 +74,7 @@ def warned():
 
 until("the last warning", lambda: "IncludeLinkedAccounts" in warned())
 expected = [
-    "LogConfig",
+    "DeadLetterConfig.Arn",
     "Attributes.KmsDataKeyReusePeriodSeconds",
     "Entries.MessageAttributes.*.StringListValues",
     "Targets.KinesisParameters",

@@ -154,6 +154,20 @@ enrichment = events("DescribeApiDestination")["ApiDestinationArn"]
 pipe = pipes("CreatePipe", Source=queue_arn(A, "q.fifo"), Target=letters["Arn"], Enrichment=enrichment)["Arn"]
 pipes("UpdatePipe StartPipe StopPipe DescribePipe ListPipes ListTagsForResource DeletePipe", resourceArn=pipe)
 
+part("logs")
+logs = Service("logs", logGroupName="g", logStreamName="s", tags={"k": "v"}, retentionInDays=1, name="n", deliveryDestinationName="n")
+log_group = logs("CreateLogGroup PutRetentionPolicy CreateLogStream DescribeLogGroups")["logGroups"][0]["logGroupArn"]
+logs("PutLogEvents", logEvents=[{"timestamp": int(NOW + days * 86_400) * 1_000, "message": "m"} for days in (-20, -2, 0, 1)])
+logs("DescribeLogStreams GetLogEvents FilterLogEvents ListTagsLogGroup ListTagsForResource", resourceArn=log_group)
+log_policy = tools.policy({"Principal": {"AWS": A}, "Action": "logs:*", "Resource": "*"})
+logs("PutResourcePolicy DescribeResourcePolicies", policyName="p", policyDocument=log_policy)
+logs("PutDeliverySource GetDeliverySource DescribeDeliverySources", resourceArn=bus_arn(A, "default"), logType="INFO_LOGS")
+logs.fields |= {"outputFormat": "json", "deliveryDestinationConfiguration": {"destinationResourceArn": log_group}}
+logs("PutDeliveryDestination PutDeliveryDestinationPolicy GetDeliveryDestinationPolicy", deliveryDestinationPolicy=log_policy)
+log_destination = logs("DescribeDeliveryDestinations GetDeliveryDestination")["deliveryDestination"]["arn"]
+delivery = logs("CreateDelivery", deliverySourceName="n", deliveryDestinationArn=log_destination)["delivery"]["id"]
+logs("GetDelivery DescribeDeliveries", id=delivery)
+
 part("lambda")
 functions = Service("lambda", FunctionName="f", Name="live", Description="d", Role=role, Runtime="python3.11", Handler="app.handler")
 code = scene.zipped({"app.py": "def handler(event, context): raise SystemError"})

@@ -2,7 +2,7 @@ import EventModel
 import Queues
 import StorePorts
 
-/// The names of the queues, targets and archives in a store, for the report of a repair.
+/// The names of the queues, targets, archives and log groups in a store, for the report of a repair.
 package struct CatalogNames {
     private var queues: [UInt64: StoredQueue] = [:]
     private var names: [StorePlace: String] = [:]
@@ -28,6 +28,9 @@ package struct CatalogNames {
         case ("archive", 4):
             guard let number = object["number"]?.integer.flatMap({ UInt64(exactly: $0) }) else { return }
             names[.archive(number)] = "arn:aws:events:\(path[1]):\(path[2]):archive/\(path[3])"
+        case ("log-events", 4):
+            guard let number = object["number"]?.string.flatMap({ UInt64($0) }) else { return }
+            names[.archive(number)] = "a log group in account \(path[2]), \(path[1])"
         case ("peer", 2) where path[1] == "window":
             guard let number = UInt64(String(decoding: entry.value, as: UTF8.self)) else { return }
             names[.target(number)] = "the duplicate window, which holds no events"

@@ -180,6 +180,7 @@ struct TargetService: Sendable {
         action: "logs:PutLogEvents",
         wire: .json(prefix: "Logs_20140328", version: "1.1"),
         operation: "PutLogEvents",
+        isServedHere: true,
         // Of a log stream.
         repeats: ["ResourceAlreadyExistsException"],
         batch: ServiceBatch(

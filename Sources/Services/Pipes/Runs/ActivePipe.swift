@@ -53,8 +53,17 @@ final class ActivePipe: BatchHandler {
             return completion(.failed(.unreadableParameters))
         }
         let memory = router.ledger.memory[key.account]
-        PipeRun(batch, enrichment: enrichment, target: target, router: router, memory: memory, completion: completion)
-            .start()
+        let log = PipeLog(pipe, at: key, context: router.context)
+        PipeRun(
+            batch,
+            enrichment: enrichment,
+            target: target,
+            router: router,
+            memory: memory,
+            log: log,
+            completion: completion
+        )
+        .start()
     }
 
     private func preparedStages(_ router: EventRouter) -> Stages? {

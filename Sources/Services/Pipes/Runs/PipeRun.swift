@@ -26,6 +26,7 @@ final class PipeRun {
     private var failed: Set<String> = []
     private var blockedGroups: Set<String> = []
     private var firstFailure: DeliveryFailure?
+    private let log: PipeLog?
     private let memory: AccountMemory
     private var enrichedMemory: MemoryReservation?
     /// The memory of the next item, if there was none for it when it was rendered.
@@ -37,13 +38,15 @@ final class PipeRun {
         target: PipeStage,
         router: EventRouter,
         memory: AccountMemory,
+        log: PipeLog?,
         completion: @escaping (BatchOutcome) -> Void
     ) {
         self.router = router
         self.memory = memory
         self.batch = batch
         self.target = target
-        self.completion = completion
+        self.log = log
+        self.completion = log?.following(batch, completion) ?? completion
         stage = enrichment ?? target
         pending = batch.map(PipeItem.init)[...]
         deadline = router.clock.now + Self.timeLimit
@@ -75,7 +78,9 @@ final class PipeRun {
         }
         let (items, records) = nextCall(within: reservation)
         guard !items.isEmpty else { return proceedLater() }
+        log?.noteCall(of: stage, records)
         stage.call(records, in: router) { [self] failures, response in
+            log?.noteResult(of: stage, records, failures)
             reservation.resize(to: 0)
             for case (let item, let failure?) in zip(items, failures) { fail(item, failure) }
             for case (let record, let failure?) in zip(records, failures) { stage.gate?.note(failure, of: record) }

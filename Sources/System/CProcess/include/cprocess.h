@@ -6,10 +6,10 @@
 #include <sys/types.h>
 
 /* Starts the program at arguments[0] in a new session and in `directory`, which posix_spawn cannot do for another user. It gets
-   empty input, no other open file than the output and `kept_file` (-1 for none), and no way to gain privileges. Returns its ID, or a
-   negated errno. */
+   empty input, the two files in `output` as standard output and error, no other open file than `kept_file` (-1 for none), and no
+   way to gain privileges. Returns its ID, or a negated errno. */
 pid_t busbar_spawn_confined(char *const *arguments, char *const *environment, const char *directory, uid_t user, gid_t group,
-                            int kept_file);
+                            int kept_file, const int *output);
 
 /* Whether this process, which runs as root, may see the open files of other users' processes. */
 bool busbar_may_inspect_others(void);

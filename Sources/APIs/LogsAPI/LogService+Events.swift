@@ -1,0 +1,178 @@
+import AWSWire
+import Authorization
+import EventModel
+import Logs
+import SansIO
+import ServiceKit
+
+/// Writing and reading log events (spec: logs §2, §3).
+extension LogService {
+    private struct Query {
+        let start: Timestamp
+        let end: Timestamp?
+        let limit: Int
+        let token: String?
+
+        init(_ input: inout ConstraintChecker) {
+            start = LogService.time(&input, "startTime") ?? .zero
+            end = LogService.time(&input, "endTime")
+            limit = input.integer("limit", range: 1...10_000) ?? 10_000
+            token = input.string("nextToken", length: 1...256)
+            // No data protection policy masks anything.
+            _ = input.bool("unmask")
+        }
+    }
+
+    private typealias Reading = (query: Query, startsFromHead: Bool)
+    private typealias Filtering = (query: Query, pattern: String?, names: [String]?, prefix: String?)
+
+    private static let maximumBatchBytes: Int = 1 << 20
+    /// Later than any event, and early enough for a position's minute.
+    private static let endOfTime: Timestamp = Timestamp(milliseconds: 1 << 47)
+
+    var eventOperations: [DeclaredOperation] {
+        [
+            AWSOperation("PutLogEvents", on: resolver(hasStream: true), audit: .data, decode: Self.events)
+                .ignoring([IgnoredField("entity", "log events belong to no entity")]).run(put),
+            AWSOperation("GetLogEvents", on: resolver(hasStream: true, takesIdentifier: true), audit: .read) {
+                (Query(&$0), $0.bool("startFromHead") == true) as Reading
+            }.run(get),
+            AWSOperation("FilterLogEvents", on: resolver(takesIdentifier: true), audit: .read) { input -> Filtering in
+                (
+                    Query(&input), input.string("filterPattern", length: 0...1_024),
+                    input.strings("logStreamNames", length: 1...100, element: 1...512),
+                    input.string("logStreamNamePrefix", length: 1...512, pattern: .logStream)
+                )
+            }.run(filter),
+        ]
+    }
+
+    private static func time(_ input: inout ConstraintChecker, _ field: String, required: Bool = false) -> Timestamp? {
+        input.integer(field, required: required, range: 0...Int.max).map {
+            min(endOfTime, Timestamp(milliseconds: Int64(max(0, $0))))
+        }
+    }
+
+    private static func events(_ input: inout ConstraintChecker) -> [LogEvent] {
+        var events: [LogEvent] = []
+        let elements = input.list("logEvents", required: true, length: 1...10_000) { _ in "…" } ?? []
+        input.objects(elements[...], of: "logEvents") { event in
+            let time = time(&event, "timestamp", required: true) ?? .zero
+            events.append(LogEvent(time: time, message: event.string("message", required: true) ?? ""))
+        }
+        return events
+    }
+
+    private func put(_ request: Request<StreamAddress, [LogEvent]>, respond: @escaping Respond) throws(AWSError) {
+        let (address, events, now) = (request.address, request.fields, request.call.now)
+        guard !events.contains(where: \.message.isEmpty) else {
+            throw .invalid("The message of a log event cannot be empty.")
+        }
+        let bytes = events.reduce(0) { $0 + $1.bytes }
+        guard bytes <= Self.maximumBatchBytes else {
+            throw .invalid("Upload too large: \(bytes) bytes exceeds limit of \(Self.maximumBatchBytes)")
+        }
+        guard zip(events, events.dropFirst()).allSatisfy({ $0.time <= $1.time }) else {
+            throw .invalid("Log events in a single PutLogEvents request must be in chronological order.")
+        }
+        _ = try translating { () throws(LogFault) in try groups.stream(address) }
+        let (times, horizon) = (LogEvent.acceptedTimes(at: now), groups.table[address.group]?.horizon(at: now) ?? .zero)
+        let (old, expired) = (events.count { $0.time < times.lowerBound }, events.count { $0.time < horizon })
+        let accepted = events[max(old, expired)..<events.count { $0.time <= times.upperBound }]
+        if let first = accepted.first, let last = accepted.last, last.time - first.time > .seconds(86_400) {
+            throw .invalid("The batch of log events in a single PutLogEvents request cannot span more than 24 hours.")
+        }
+        var rejected: JSONObject = [:]
+        if old > 0 { rejected["tooOldLogEventEndIndex"] = .integer(old) }
+        if expired > old { rejected["expiredLogEventEndIndex"] = .integer(expired) }
+        if accepted.endIndex < events.count { rejected["tooNewLogEventStartIndex"] = .integer(accepted.endIndex) }
+        // Older clients send the token back. AWS ignores it too.
+        var output: JSONObject = ["nextSequenceToken": .string("\(now.milliseconds)")]
+        if !rejected.members.isEmpty { output["rejectedLogEventsInfo"] = .object(rejected) }
+        groups.append(Array(accepted), to: address, createsStream: false) { [output] result in
+            respond(result.map { output }.mapError { AWSError(fault: $0) })
+        }
+    }
+
+    /// A token is `f/` for the events behind a place or `b/` for those before it, and the place.
+    private static func position(in token: String, directions: [String]) throws(AWSError) -> LogPosition {
+        guard directions.contains(String(token.prefix(2))), let position = LogPosition(token: token.dropFirst(2)) else {
+            throw .foreignToken
+        }
+        return position
+    }
+
+    private static func output(of search: LogSearch, _ add: (LogSearch.Hit, inout JSONObject) -> Void = { _, _ in })
+        -> JSONObject
+    {
+        let events = search.hits.sorted { $0.event.time < $1.event.time }.map { hit in
+            var event: JSONObject = [
+                "timestamp": .integer(hit.event.time.milliseconds),
+                "message": .string(String(decoding: hit.event.message, as: UTF8.self)),
+                "ingestionTime": .integer(hit.event.ingested.milliseconds),
+            ]
+            add(hit, &event)
+            return JSONValue.object(event)
+        }
+        return ["events": .array(events)]
+    }
+
+    private func get(_ request: Request<StreamAddress, Reading>, respond: @escaping Respond) throws(AWSError) {
+        let (address, query) = (request.address, request.fields.query)
+        let given = try query.token.map { token throws(AWSError) in
+            try Self.position(in: token, directions: ["f/", "b/"])
+        }
+        let isForward = query.token?.hasPrefix("f/") ?? request.fields.startsFromHead
+        let search = try translating { () throws(LogFault) in
+            try groups.search(address, from: query.start, before: query.end ?? Self.endOfTime, work: request.call.work)
+        }
+        search.limit = query.limit
+        let from = given ?? (isForward ? search.start : search.end)
+        let finish: LogSearch.Completion = { result in
+            let output = result.map { search -> JSONObject? in
+                // At either end of the stream, the token stays the same.
+                let (first, last) = (search.hits.first?.position, search.afterHits)
+                let next = isForward ? search.continuation ?? last ?? from : last ?? given ?? search.start
+                let previous = isForward ? first ?? from : search.continuation ?? first ?? from
+                var output = Self.output(of: search)
+                output["nextForwardToken"] = .string("f/\(next.token)")
+                output["nextBackwardToken"] = .string("b/\(previous.token)")
+                return output
+            }
+            respond(output.mapError { AWSError(fault: $0) })
+        }
+        if isForward {
+            search.forward(from: from, completion: finish)
+        } else {
+            search.backward(from: from, completion: finish)
+        }
+    }
+
+    private func filter(_ request: Request<StreamAddress, Filtering>, respond: @escaping Respond) throws(AWSError) {
+        let (group, (query, pattern, names, prefix)) = (request.address.group, request.fields)
+        guard names == nil || prefix == nil else {
+            throw .invalid("Give either logStreamNames or logStreamNamePrefix.")
+        }
+        let given = try query.token.map { token throws(AWSError) in try Self.position(in: token, directions: ["f/"]) }
+        let end = query.end.map { $0 + .milliseconds(1) } ?? Self.endOfTime
+        let search = try translating { () throws(LogFault) in
+            let search = try groups.search(group, from: query.start, before: end, work: request.call.work) { name in
+                names?.contains { $0.utf8.elementsEqual(name.utf8) } ?? name.utf8.starts(with: (prefix ?? "").utf8)
+            }
+            (search.limit, search.filter) = (query.limit, try LogFilter(pattern ?? ""))
+            return search
+        }
+        search.forward(from: given ?? search.start) { result in
+            let output = result.map { search -> JSONObject? in
+                var output = Self.output(of: search) { hit, event in
+                    event["logStreamName"] = .string(hit.stream)
+                    event["eventId"] = .string(hit.event.id)
+                }
+                output["searchedLogStreams"] = .array([])
+                output["nextToken"] = search.continuation.map { .string("f/\($0.token)") }
+                return output
+            }
+            respond(output.mapError { AWSError(fault: $0) })
+        }
+    }
+}

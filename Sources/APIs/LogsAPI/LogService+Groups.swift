@@ -1,0 +1,162 @@
+import AWSWire
+import Authorization
+import EventModel
+import Logs
+import SansIO
+import ServiceKit
+
+/// Groups and streams (spec: logs §1).
+extension LogService {
+    private typealias NewGroup = (tags: TagList, groupClass: String?, unsupported: String?)
+    private typealias GroupQuery = (page: Page, prefix: String?, part: String?, groupClass: String?, names: [String]?)
+    private typealias StreamQuery = (page: Page, prefix: String?, isByTime: Bool, isDescending: Bool)
+
+    private static let classes: [String] = ["STANDARD", "INFREQUENT_ACCESS", "DELIVERY"]
+    private static let retentions: [Int] = [
+        1, 3, 5, 7, 14, 30, 60, 90, 120, 150, 180, 365, 400, 545, 731, 1_096, 1_827, 2_192, 2_557, 2_922, 3_288, 3_653,
+    ]
+
+    var groupOperations: [DeclaredOperation] {
+        let group = resolver()
+        let ownOnly = "only the caller's own log groups are listed"
+        return [
+            AWSOperation(
+                "CreateLogGroup",
+                on: group,
+                audit: .change("logGroupName logGroupClass tags"),
+                decode: Self.newGroup
+            )
+            .tagging(as: "logs:TagResource") { $0.fields.tags }.run(createGroup),
+            AWSOperation("DeleteLogGroup", on: group, audit: .change("logGroupName"))
+                .run { [groups] in groups.delete($0.address.group, completion: Self.done($1)) },
+            AWSOperation("DescribeLogGroups", on: .account, audit: .read, decode: Self.groupQuery)
+                .ignoring([IgnoredField("includeLinkedAccounts", ownOnly), IgnoredField("accountIdentifiers", ownOnly)])
+                .returning(describeGroups),
+            AWSOperation("PutRetentionPolicy", on: group, audit: .change("logGroupName retentionInDays")) {
+                $0.integer("retentionInDays", required: true) ?? 0
+            }.run { [groups] request, respond throws(AWSError) in
+                guard Self.retentions.contains(request.fields) else {
+                    throw .invalid("Invalid retention value. Valid values are: \(Self.retentions)")
+                }
+                groups.setRetention(of: request.address.group, to: request.fields, completion: Self.done(respond))
+            },
+            AWSOperation("DeleteRetentionPolicy", on: group, audit: .change("logGroupName"))
+                .run { [groups] in groups.setRetention(of: $0.address.group, to: nil, completion: Self.done($1)) },
+        ]
+    }
+
+    var streamOperations: [DeclaredOperation] {
+        let (stream, audit) = (resolver(hasStream: true), AuditRule.change("logGroupName logStreamName"))
+        return [
+            AWSOperation("CreateLogStream", on: stream, audit: audit)
+                .run { [groups] in groups.createStream($0.address, completion: Self.done($1)) },
+            AWSOperation("DeleteLogStream", on: stream, audit: audit)
+                .run { [groups] in groups.deleteStream($0.address, completion: Self.done($1)) },
+            AWSOperation(
+                "DescribeLogStreams",
+                on: resolver(takesIdentifier: true),
+                audit: .read,
+                decode: Self.streamQuery
+            )
+            .returning(describeStreams),
+        ]
+    }
+
+    private static func newGroup(_ input: inout ConstraintChecker) -> NewGroup {
+        let groupClass = input.string("logGroupClass", oneOf: classes)
+        var unsupported = groupClass == "DELIVERY" ? "the logGroupClass DELIVERY." : nil
+        if input.bool("deletionProtectionEnabled") == true {
+            unsupported = "deletionProtectionEnabled. Deny logs:DeleteLogGroup in a policy."
+        }
+        if input.string("kmsKeyId", length: 0...256)?.isEmpty == false {
+            unsupported = "kmsKeyId. The store's encryption at rest covers log groups."
+        }
+        return (tags.read(&input), groupClass, unsupported)
+    }
+
+    private func createGroup(_ request: Request<StreamAddress, NewGroup>, respond: @escaping Respond) throws(AWSError) {
+        let (tags, groupClass, unsupported) = request.fields
+        if let unsupported { throw .invalid("Busbar does not support \(unsupported)") }
+        groups.create(
+            request.address.group,
+            configure: { ($0.tags, $0.groupClass) = (tags.tags, groupClass ?? $0.groupClass) },
+            completion: Self.done(respond)
+        )
+    }
+
+    private static func groupQuery(_ input: inout ConstraintChecker) throws(AWSError) -> GroupQuery {
+        (
+            try Page(&input, pages), input.string("logGroupNamePrefix", length: 1...512, pattern: .logGroup),
+            input.string("logGroupNamePattern", length: 0...512, pattern: .logGroup),
+            input.string("logGroupClass", oneOf: classes),
+            input.strings("logGroupIdentifiers", length: 1...50, element: 1...2_048)
+        )
+    }
+
+    private func describeGroups(_ request: Request<AccountID, GroupQuery>) throws(AWSError) -> JSONObject? {
+        let (call, query) = (request.call, request.fields)
+        guard query.prefix == nil || query.part == nil else {
+            throw .invalid("logGroupNamePrefix and logGroupNamePattern are mutually exclusive.")
+        }
+        var names = groups.table.names(of: request.address, region: call.region)
+        if let given = query.names {
+            names = Set(try given.map { text throws(AWSError) in try Self.group(text, call).name }).sorted()
+        }
+        let part = try translating { () throws(LogFault) in try LogFilter("\"\(query.part ?? "")\"") }
+        return query.page.output("logGroups", names, prefix: query.prefix) { name in
+            guard part.matches(Array(name.utf8)[...]), case let key = call.key(LogGroup.kind, name),
+                let group = groups.table[key],
+                query.groupClass ?? group.groupClass == group.groupClass
+            else { return nil }
+            var output: JSONObject = [
+                "logGroupName": .string(name), "arn": .string("\(key.logsARN):*"), "logGroupArn": .string(key.logsARN),
+                "creationTime": .integer(group.created.milliseconds), "metricFilterCount": 0,
+                "storedBytes": .integer(groups.storedBytes(of: key)), "logGroupClass": .string(group.groupClass),
+                "deletionProtectionEnabled": .bool(false),
+            ]
+            output["retentionInDays"] = group.retentionDays.map { .integer($0) }
+            return output
+        }
+    }
+
+    private static func streamQuery(_ input: inout ConstraintChecker) throws(AWSError) -> StreamQuery {
+        (
+            try Page(&input, pages), input.string("logStreamNamePrefix", length: 1...512, pattern: .logStream),
+            input.string("orderBy", oneOf: ["LogStreamName", "LastEventTime"]) == "LastEventTime",
+            input.bool("descending") == true
+        )
+    }
+
+    private func describeStreams(_ request: Request<StreamAddress, StreamQuery>) throws(AWSError) -> JSONObject? {
+        let (group, query) = (request.address.group, request.fields)
+        guard query.prefix == nil || !query.isByTime else {
+            throw .invalid("Cannot order by LastEventTime with a logStreamNamePrefix.")
+        }
+        // A token is the time and the name of the last stream. The time is 0 in the order of names.
+        let parts = query.page.after?.utf8.split(separator: UInt8(ascii: ":"), maxSplits: 1).map {
+            String(Substring($0))
+        }
+        let after = parts.map { StreamPlace(time: $0.first.flatMap { Int64($0) } ?? 0, name: $0.last ?? "") }
+        let places = try translating { () throws(LogFault) in
+            try groups.streams(of: group, prefix: query.prefix ?? "", byTime: query.isByTime, work: request.call.work)
+        }
+        let precedes = { (left: StreamPlace, right: StreamPlace) in query.isDescending ? right < left : left < right }
+        let rest = places.filter { place in after.map { precedes($0, place) } ?? true }.sorted(by: precedes)
+        let items = rest.prefix(query.page.limit).compactMap { place -> JSONValue? in
+            let address = StreamAddress(group, place.name)
+            guard let stream = try? groups.stream(address) else { return nil }
+            var output: JSONObject = [
+                "logStreamName": .string(place.name), "arn": .string(address.arn),
+                "creationTime": .integer(stream.created.milliseconds), "storedBytes": 0,
+            ]
+            if let span = stream.span {
+                output["firstEventTimestamp"] = .integer(span.first.milliseconds)
+                output["lastEventTimestamp"] = .integer(span.last.milliseconds)
+                output["lastIngestionTime"] = .integer(span.ingested.milliseconds)
+            }
+            return .object(output)
+        }
+        let last = rest.count > query.page.limit ? rest[query.page.limit - 1] : nil
+        return query.page.output("logStreams", items, continuingAfter: last.map { "\($0.time):\($0.name)" })
+    }
+}

@@ -1,0 +1,167 @@
+import Foundation
+import Glibc
+import Synchronization
+
+/// The pipes through which a program writes. A thread copies them to this process's output, and keeps a limited number of lines.
+final class ProgramOutput: Sendable {
+    struct Line {
+        /// In milliseconds since the Unix epoch.
+        let time: Int64
+        let bytes: [UInt8]
+    }
+
+    private struct Pipe {
+        /// Negative once it is closed.
+        var file: Int32
+        var partial: [UInt8] = []
+        /// What the thread has yet to copy.
+        var echo: [UInt8] = []
+    }
+
+    private struct State {
+        var pipes: [Pipe]
+        var lines: [Line] = []
+        var bytes: Int = 0
+        var dropped: Int = 0
+        var hasProgramEnded: Bool = false
+        var isFinished: Bool = false
+    }
+
+    /// What is kept until it is taken. Further lines are only counted.
+    private static let (maximumLines, maximumBytes): (Int, Int) = (10_000, 1 << 20)
+    /// A longer line is divided.
+    private static let lineBytes: Int = 256 << 10
+    /// What a pipe holds.
+    private static let readBytes: Int = 64 << 10
+
+    /// The program's standard output and standard error.
+    let files: [Int32]
+    private let state: Mutex<State>
+
+    static var now: Int64 { Int64(Date().timeIntervalSince1970 * 1_000) }
+
+    init() throws {
+        var ends: [[Int32]] = []
+        for _ in 0..<2 {
+            var pair: [Int32] = [-1, -1]
+            guard pipe(&pair) == 0 else {
+                let reason = String(cString: strerror(errno))
+                for file in ends.joined() { Glibc.close(file) }
+                throw Program.Failure(description: "cannot make a pipe for the output: \(reason)")
+            }
+            // All programs are started by one thread, so that none can get the files before this.
+            for file in pair { _ = fcntl(file, F_SETFD, FD_CLOEXEC) }
+            _ = fcntl(pair[0], F_SETFL, O_NONBLOCK)
+            // A program of another user may open /dev/stdout.
+            fchmod(pair[1], 0o622)
+            ends.append(pair)
+        }
+        files = ends.map { $0[1] }
+        state = Mutex(State(pipes: ends.map { Pipe(file: $0[0]) }))
+    }
+
+    /// Call it once, when the program has started or failed to start.
+    func start() {
+        for file in files { Glibc.close(file) }
+        Thread { self.run() }.start()
+    }
+
+    /// Stops reading soon, even if a process that the program has left keeps the pipes open.
+    func programEnded() { state.withLock { $0.hasProgramEnded = true } }
+
+    /// Adds a line of the worker behind what the program has written so far.
+    func mark(_ text: String) {
+        state.withLock { state in
+            Self.read(&state)
+            Self.keep(Array(text.utf8)[...], in: &state)
+        }
+    }
+
+    /// The lines since the last call, the number of those that were dropped behind them, and whether these are the last ones.
+    func take() -> (lines: [Line], dropped: Int, isFinished: Bool) {
+        state.withLock { state in
+            defer { (state.lines, state.bytes, state.dropped) = ([], 0, 0) }
+            return (state.lines, state.dropped, state.isFinished)
+        }
+    }
+
+    private func run() {
+        var isLast = false
+        while !isLast {
+            var waits = state.withLock { $0.pipes.map { pollfd(fd: $0.file, events: Int16(POLLIN), revents: 0) } }
+            _ = poll(&waits, 2, 250)
+            isLast = state.withLock { $0.hasProgramEnded }
+            // What `mark` has read is copied first, so that the last read has room.
+            echo()
+            isLast = state.withLock { state in
+                Self.read(&state)
+                return isLast || state.pipes.allSatisfy { $0.file < 0 }
+            }
+            echo()
+        }
+        state.withLock { state in
+            for index in state.pipes.indices { Self.close(index, in: &state) }
+            state.isFinished = true
+        }
+    }
+
+    /// It may block, and so slow the program down, but never while it holds the lock.
+    private func echo() {
+        for index in 0..<2 {
+            var rest = state.withLock { state in
+                defer { state.pipes[index].echo = [] }
+                return state.pipes[index].echo[...]
+            }
+            while !rest.isEmpty {
+                let count = rest.withUnsafeBytes { write(Int32(index + 1), $0.baseAddress, $0.count) }
+                guard count > 0 || errno == EINTR else { break }
+                rest = rest.dropFirst(max(0, count))
+            }
+        }
+    }
+
+    private static func read(_ state: inout State) {
+        for index in state.pipes.indices
+        where state.pipes[index].file >= 0 && state.pipes[index].echo.count < maximumBytes {
+            var count = 0
+            let file = state.pipes[index].file
+            let bytes = [UInt8](unsafeUninitializedCapacity: readBytes) { buffer, length in
+                count = Glibc.read(file, buffer.baseAddress, readBytes)
+                length = max(0, count)
+            }
+            if count == 0 { close(index, in: &state) }
+            state.pipes[index].echo += bytes
+            var rest = (state.pipes[index].partial + bytes)[...]
+            while let length = lineLength(in: rest) {
+                keep(rest.prefix(length), in: &state)
+                rest = rest.dropFirst(length)
+                if rest.first == UInt8(ascii: "\n") { rest.removeFirst() }
+            }
+            state.pipes[index].partial = Array(rest)
+        }
+    }
+
+    private static func lineLength(in bytes: ArraySlice<UInt8>) -> Int? {
+        bytes.prefix(lineBytes).withUnsafeBytes { buffer in
+            guard let start = buffer.baseAddress else { return nil }
+            let end = memchr(start, Int32(UInt8(ascii: "\n")), buffer.count)
+            return end.map { UnsafeRawPointer($0) - start } ?? (buffer.count == lineBytes ? lineBytes : nil)
+        }
+    }
+
+    private static func close(_ index: Int, in state: inout State) {
+        guard state.pipes[index].file >= 0 else { return }
+        Glibc.close(state.pipes[index].file)
+        keep(state.pipes[index].partial[...], in: &state)
+        (state.pipes[index].file, state.pipes[index].partial) = (-1, [])
+    }
+
+    private static func keep(_ line: ArraySlice<UInt8>, in state: inout State) {
+        guard !line.isEmpty else { return }
+        guard state.dropped == 0, state.lines.count < maximumLines, state.bytes + line.count <= maximumBytes else {
+            return state.dropped += 1
+        }
+        state.lines.append(Line(time: now, bytes: Array(line)))
+        state.bytes += line.count
+    }
+}

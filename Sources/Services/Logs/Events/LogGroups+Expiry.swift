@@ -1,0 +1,65 @@
+import EventModel
+import Router
+import SansIO
+import ServiceKit
+import StorePorts
+
+/// Removes what has expired, and what deleted groups have left. What fails is done in the next round.
+extension LogGroups {
+    private static let expiryInterval: Duration = .seconds(3_600)
+    private static let streamsPerWrite: Int = 250
+
+    func startExpiry(measures: Bool = true) {
+        guard !storage.isStopped else { return }
+        let keys = storage.accounts.sorted().flatMap(storage.table.keys)
+        context.clock.inPieces(keys[...], for: .node, of: 16, pause: .milliseconds(10)) { [weak self] key in
+            if measures, let row = self?.storage.table[key] { self?.storage.measure(row.number) }
+            self?.expire(key)
+        } then: { [weak self] in
+            _ = self?.context.clock.schedule(after: Self.expiryInterval) { [weak self] in
+                self?.startExpiry(measures: false)
+            }
+        }
+    }
+
+    /// Whole days of arrival leave the disk. Readers skip expired events until then.
+    func expire(_ key: ResourceKey) {
+        let group = owners[key].flatMap { table[$0] }
+        guard let number = storage.table[key]?.number, !context.isPaused(key.account),
+            group == nil || group?.retentionDays != nil
+        else { return }
+        storage.expire(number, before: group?.retentionDays.map { context.clock.now.day - Int64($0) }) {
+            [self] result in
+            if case .failure(let error) = result { return context.notice(.storeFailed(error)) }
+            if clearing.insert(key).inserted {
+                removeStreams(rowNames(ofStreamsIn: key), of: key, isEmptied: group == nil)
+            }
+        }
+    }
+
+    /// Removes the streams that have ended. `isEmptied` says that the group is gone, and its events too.
+    private func removeStreams(_ names: ArraySlice<String>, of key: ResourceKey, isEmptied: Bool) {
+        change(of: key.account) { [self] () throws(LogFault) in
+            let horizon = owners[key].flatMap { table[$0] }?.horizon(at: context.clock.wall) ?? .distantFuture
+            var writes: [PreparedWrite] = []
+            for row in names.prefix(Self.streamsPerWrite).map({ key.sibling(LogStream.kind, $0) }) {
+                guard let stream = streams[row] else { continue }
+                let hasEnded = stream.isAutomatic && (stream.span?.last ?? stream.created).minute < horizon.minute
+                if isEmptied || hasEnded { writes.append(try streams.prepared(nil, at: row)) }
+            }
+            if isEmptied, names.count <= Self.streamsPerWrite {
+                writes.append(try storage.table.prepared(nil, at: key))
+            }
+            return writes
+        } completion: { [self] result in
+            let rest = names.dropFirst(Self.streamsPerWrite)
+            guard case .success = result, !rest.isEmpty else {
+                clearing.remove(key)
+                return
+            }
+            _ = context.clock.schedule(after: .milliseconds(1)) { [weak self] in
+                self?.removeStreams(rest, of: key, isEmptied: isEmptied)
+            }
+        }
+    }
+}

@@ -1,0 +1,149 @@
+import SansIO
+import ServiceKit
+import StorePorts
+
+/// Reads one page of a group's events, a block or a few in each turn.
+package final class LogSearch {
+    package typealias Completion = (Result<LogSearch, LogFault>) -> Void
+    package typealias Hit = (event: StoredLogEvent, stream: String, position: LogPosition)
+
+    private static let pageBytes: Int = 1 << 20
+    private static let turnBytes: Int = 128 << 10
+    /// The steps for an event beside those for its message.
+    private static let eventSteps: Int = 100
+
+    package var limit: Int = 10_000
+    package var filter: LogFilter = LogFilter()
+    /// In the order of the store.
+    package private(set) var hits: ArraySlice<Hit> = []
+    /// Where a search that has stopped early continues, in its direction.
+    package private(set) var continuation: LogPosition?
+
+    private let storage: LogStorage
+    private let archive: UInt64
+    private let times: Range<Timestamp>
+    private let work: WorkBudget
+    /// The name of the stream with an ID; nil if its events are not wanted.
+    private let stream: (UInt64) -> String?
+    private var bytes: Int = 0
+
+    init(
+        _ archive: UInt64,
+        in storage: LogStorage,
+        times: Range<Timestamp>,
+        work: WorkBudget,
+        stream: @escaping (UInt64) -> String?
+    ) {
+        (self.archive, self.storage, self.times, self.work, self.stream) = (archive, storage, times, work, stream)
+    }
+
+    package var start: LogPosition { LogPosition(minute: times.lowerBound.minute) }
+    package var end: LogPosition { LogPosition(minute: (times.upperBound + .milliseconds(-1)).minute + 1) }
+    /// The place behind the last hit.
+    package var afterHits: LogPosition? { hits.last?.position.next }
+
+    private var isFull: Bool { hits.count >= limit || bytes >= Self.pageBytes }
+
+    /// Finds the first events from a place on.
+    package func forward(from position: LogPosition, completion: @escaping Completion) {
+        let from = position.isBefore(start) ? start : position
+        scan(from: from, to: end, stopsEarly: true) { [self] hit in
+            guard !isFull, hits.isEmpty || bytes + hit.event.bytes <= Self.pageBytes else { return false }
+            hits.append(hit)
+            bytes += hit.event.bytes
+            return true
+        } completion: { [self] result in
+            completion(
+                result.map { stop in
+                    continuation = stop
+                    return self
+                }
+            )
+        }
+    }
+
+    /// Finds the last events before a place. The store reads only forward, so this reads ever longer periods before the place.
+    package func backward(from position: LogPosition, minutes: Int64 = 1, completion: @escaping Completion) {
+        let to = end.isBefore(position) ? end : position
+        guard start.isBefore(to) else { return completion(.success(self)) }
+        let from = LogPosition(minute: max(start.minute, to.minute - minutes + (to.index > 0 ? 1 : 0)))
+        var (found, foundBytes, isCut): (ArraySlice<Hit>, Int, Bool) = ([], 0, false)
+        scan(from: from, to: to, stopsEarly: false) { [self] hit in
+            found.append(hit)
+            foundBytes += hit.event.bytes
+            while case let count = hits.count + found.count,
+                count > limit || count > 1 && bytes + foundBytes > Self.pageBytes
+            {
+                foundBytes -= found.removeFirst().event.bytes
+                isCut = true
+            }
+            return true
+        } completion: { [self] result in
+            guard case .success(let stop) = result else { return completion(result.map { _ in self }) }
+            guard stop == nil || minutes > 1 else {
+                let text = "One minute of the log group has too many events to be read from its end. Set startFromHead."
+                return completion(.failure(.invalid(text)))
+            }
+            if stop == nil { (hits, bytes) = (found + hits, bytes + foundBytes) }
+            guard stop == nil, !isCut, !isFull, !work.isRunningLow else {
+                continuation = stop != nil ? to : isCut ? hits.first?.position : from
+                return completion(.success(self))
+            }
+            backward(from: from, minutes: minutes * 4, completion: completion)
+        }
+    }
+
+    /// Offers the matching events between two places to `take`. Completes with the place where that or the budget stopped it, or nil.
+    private func scan(
+        from: LogPosition,
+        to: LogPosition,
+        stopsEarly: Bool,
+        take: @escaping (Hit) -> Bool,
+        completion: @escaping (Result<LogPosition?, LogFault>) -> Void
+    ) {
+        // After a move, the blocks are others.
+        let shortcut = from.shortcut.flatMap { $0.archive == archive ? $0 : nil }
+        var place = LogPosition(minute: from.minute, index: shortcut?.index ?? 0, shortcut: shortcut)
+        func read(after cursor: ArchiveCursor?) {
+            let reading = ArchiveReading(
+                archive: archive,
+                from: Timestamp(milliseconds: from.minute * 60_000),
+                before: Timestamp(milliseconds: (to.minute + (to.index > 0 ? 1 : 0)) * 60_000),
+                after: cursor,
+                bytes: Self.turnBytes
+            )
+            storage.read(reading) { [self] result in
+                guard case .success(let page) = result else {
+                    return completion(result.map { _ in nil }.mapError { .resource(.store($0)) })
+                }
+                for stored in page.events {
+                    if stored.time.minute != place.minute { place = LogPosition(minute: stored.time.minute) }
+                    guard place.isBefore(to) else { return completion(.success(nil)) }
+                    work.spend(Self.eventSteps + stored.envelopeBytes)
+                    if !place.isBefore(from), let hit = hit(stored, at: place), !take(hit) {
+                        return completion(.success(place))
+                    }
+                    place.index += 1
+                }
+                guard let cursor = page.cursor else { return completion(.success(nil)) }
+                if cursor.minute == place.minute { place.shortcut = (archive, cursor, place.index) }
+                guard stopsEarly ? !work.isRunningLow && !isFull : work.remaining > WorkBudget.lowMark else {
+                    var stop = place
+                    // The shortcut helps even if the scan has not reached its first place.
+                    if stop.isBefore(from) { stop.index = from.index }
+                    return completion(.success(stop))
+                }
+                read(after: cursor)
+            }
+        }
+        read(after: shortcut?.cursor)
+    }
+
+    private func hit(_ stored: ArchivedEvent, at position: LogPosition) -> Hit? {
+        guard times.contains(stored.time), let event = StoredLogEvent(stored), let name = stream(event.stream) else {
+            return nil
+        }
+        work.spend(filter.passes * event.message.count)
+        return filter.matches(event.message) ? (event, name, position) : nil
+    }
+}

@@ -1,0 +1,127 @@
+import Accounting
+import Encryption
+import EventModel
+import PeerProtocol
+import Router
+import SansIO
+import ServiceKit
+import StorePorts
+
+/// The events of log groups. The store keeps those of a group as one archive, and they count for the quota of archives.
+///
+/// A row names the archive, by the ID of its group. It outlives the group until the events and the streams are gone.
+final class LogStorage: DurableService {
+    struct Row: ResourceRecord {
+        static let kind: ResourceKey.Kind = ResourceKey.Kind("log-events")
+        static let pluralName: String = "log events"
+        let number: UInt64
+
+        init(number: UInt64) { self.number = number }
+
+        init?(_ object: JSONObject) {
+            guard let number = object["number"]?.string.flatMap({ UInt64($0) }) else { return nil }
+            self.number = number
+        }
+
+        var object: JSONObject { ["number": .string("\(number)")] }
+    }
+
+    private static let measuringDelay: Duration = .seconds(5)
+
+    let table: ResourceTable<Row>
+    let context: RouterContext
+    /// The disk space that log groups leave free.
+    let reservedBytes: UInt64
+    var onStart: () -> Void = {}
+    /// The bytes on the disk by archive, as of the last look.
+    private(set) var sizes: [UInt64: Int] = [:]
+    /// The accounts that have had rows since the start.
+    private(set) var accounts: Set<AccountID> = []
+    private(set) var isStopped: Bool = false
+    private var measuring: Set<UInt64> = []
+    private var writes: [AccountID: Int] = [:]
+
+    init(_ context: RouterContext, reservedBytes: UInt64) {
+        (self.context, self.reservedBytes) = (context, reservedBytes)
+        table = ResourceTable(context.resourceStorage, quota: .max)
+        table.onReplace = { [weak self] key, old, new in
+            if let old {
+                self?.note(0, of: old.number, key.account)
+                context.storageOwners[.archive(old.number)] = nil
+            }
+            guard let new else { return }
+            self?.accounts.insert(key.account)
+            // No archive has a colon in its name, so the group gets a data key of its own.
+            let owner = KeyedResource(.archive, region: key.region, account: key.account, name: "logs:\(key.name)")
+            context.storageOwners[.archive(new.number)] = owner
+        }
+    }
+
+    /// Why the account's log groups take no events; nil if they do.
+    func obstacle(for account: AccountID) -> String? {
+        lacksSpace ? "There is too little free disk space." : context.ledger[account].excessForArchive()?.description
+    }
+
+    var lacksSpace: Bool { context.store.statistics.freeBytes.map { $0 < reservedBytes } ?? false }
+
+    /// Completes when the events are durable.
+    func write(
+        _ events: [ArchivedEvent],
+        to number: UInt64,
+        of account: AccountID,
+        day: Int64,
+        completion: @escaping StoreCompletion<Void>
+    ) {
+        writes[account, default: 0] += 1
+        context.store.archive(ArchiveWrite(archive: number, day: day, events: events, durable: true)) { [self] result in
+            writes[account] = writes[account].flatMap { $0 > 1 ? $0 - 1 : nil }
+            if measuring.insert(number).inserted {
+                _ = context.clock.schedule(after: Self.measuringDelay) { [weak self] in self?.measure(number) }
+            }
+            completion(result)
+        }
+    }
+
+    /// Removes the events that came in before a day, or all.
+    func expire(_ number: UInt64, before day: Int64?, completion: @escaping StoreCompletion<Void>) {
+        context.store.expireArchive(number, before: day) { [self] result in
+            if case .success(let removed) = result, removed != .zero { measure(number) }
+            completion(result.map { _ in })
+        }
+    }
+
+    func measure(_ number: UInt64) {
+        measuring.remove(number)
+        context.store.archiveDays(number) { [weak self] result in
+            guard let self, let days = try? result.get(), let owner = context.storageOwners[.archive(number)] else {
+                return
+            }
+            note(days.reduce(0) { $0 + Int($1.size.bytes) }, of: number, owner.account)
+        }
+    }
+
+    private func note(_ bytes: Int, of number: UInt64, _ account: AccountID) {
+        context.ledger[account].archivedBytes += bytes - (sizes[number] ?? 0)
+        sizes[number] = bytes > 0 ? bytes : nil
+    }
+
+    var name: String { table.name }
+    var keyPrefixes: [String] { table.keyPrefixes }
+    func load(completion: @escaping StoreCompletion<[String]>) { table.load(completion: completion) }
+    func start() { onStart() }
+    func stop() { isStopped = true }
+    func inventory(of account: AccountID) -> [String: Int] { [:] }
+
+    func quiesce(_ account: AccountID) -> () -> AccountActivity {
+        { [self] in writes[account] == nil ? .idle : .writing }
+    }
+
+    func remove(_ account: AccountID, completion: @escaping StoreCompletion<Void>) {
+        table.keys(of: account).compactMap { table[$0]?.number }[...].forEachInTurn { [self] number, next in
+            expire(number, before: nil, completion: next)
+        } completion: { [table] (result: Result<Void, StoreError>) in
+            guard case .success = result else { return completion(result) }
+            table.remove(account, completion: completion)
+        }
+    }
+}
