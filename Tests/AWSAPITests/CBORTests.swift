@@ -18,7 +18,7 @@ import Testing
         ("4401020304", #""AQIDBA==""#),
     ])
     func valuesAreRead(hexadecimal: String, json: String) throws {
-        #expect(try CBORReader.value(bytes(hexadecimal)).text == json)
+        #expect(try CBORReader.value(bytes(hexadecimal), work: WorkBudget()).text == json)
     }
 
     @Test(arguments: [
@@ -29,7 +29,7 @@ import Testing
     ])
     func damageIsRefused(hexadecimal: String) throws {
         let bytes = try hexadecimal.isEmpty ? [] : bytes(hexadecimal)
-        #expect(throws: CBORReader.Fault.self) { try CBORReader.value(bytes) }
+        #expect(throws: CBORReader.Fault.self) { try CBORReader.value(bytes, work: WorkBudget()) }
     }
 
     @Test func answersAreReadBack() throws {
@@ -38,7 +38,7 @@ import Testing
         let object = try #require(JSONValue(parsing: json).object)
         var writer = CBORWriter()
         writer.append(object)
-        #expect(try CBORReader.value(writer.bytes).text == json)
+        #expect(try CBORReader.value(writer.bytes, work: WorkBudget()).text == json)
         writer = CBORWriter()
         writer.append(["t": .array([1])], [WireMember("t", .list(.time))])
         #expect(writer.bytes == [0xA1, 0x61, 0x74, 0x81, 0xC1, 0x01])

@@ -1,4 +1,3 @@
-import AWSWire
 import Accounting
 import Assembly
 import EventModel
@@ -6,6 +5,8 @@ import MemoryPorts
 import Router
 import SansIO
 import Testing
+
+@testable import AWSWire
 
 /// One budget bounds a whole call or step, and running out is never mistaken for a result.
 @Suite struct WorkBudgetTests {
@@ -196,6 +197,14 @@ import Testing
             #expect(
                 response.status == status && response.text.contains("less than or equal to 10000") == (status == 400)
             )
+        }
+    }
+
+    @Test func theValuesOfARequestCostStepsBeforeTheyAreBuilt() {
+        let fields = scene.api.events("ListRules", "{\(list(120_000) { "\"\($0)\":0" })}")
+        #expect(fields.message == "Reading the fields of the request \(Self.limit).")
+        #expect(throws: CBORReader.Fault.self) {
+            try CBORReader.value([0x98, 100] + repeatElement(0, count: 100), work: WorkBudget(limit: 6_000))
         }
     }
 

@@ -17,8 +17,10 @@ package typealias UnsignedOperation = (APICall, @escaping (APIResult, WebIdentit
 extension APIFront {
     /// Runs an ``UnsignedCall``. It counts for no account, because anyone could then use up that account's quotas.
     func runUnsigned(_ exchange: Exchange, _ service: ServedService) throws(AWSError) {
-        let request = exchange.request
-        let (called, input) = try RequestReader(request: request, service: service).read(exchange.route.wire)
+        let (request, work) = (exchange.request, WorkBudget())
+        let (called, input) = try RequestReader(request: request, service: service, work: work).read(
+            exchange.route.wire
+        )
         guard let run = called.operation.runUnsigned, let account = UnsignedCall.account(of: request) else {
             throw AWSError(AWSErrorKind("ValidationError"), "RoleArn must be the ARN of a role.")
         }
@@ -30,7 +32,7 @@ extension APIFront {
             now: clock.now,
             input: input,
             endpoint: "",
-            work: WorkBudget(),
+            work: work,
             sourceAddress: request.connection.remoteAddress,
             isSecure: request.connection.isSecure,
             userAgent: request.header("user-agent") ?? "",

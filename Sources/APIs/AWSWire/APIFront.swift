@@ -336,7 +336,10 @@ public final class APIFront: HTTPRequestHandler {
         region: String,
         _ usage: AccountUsage
     ) throws(AWSError) {
-        let (called, input) = try RequestReader(request: exchange.request, service: service).read(exchange.route.wire)
+        let work = usage.work.budget()
+        let (called, input) = try RequestReader(request: exchange.request, service: service, work: work).read(
+            exchange.route.wire
+        )
         clock.turns.name(called.name)
         try requireMemory(for: called, service)
         let isUncounted = exchange.request.prepared?.input != nil
@@ -355,7 +358,7 @@ public final class APIFront: HTTPRequestHandler {
             now: clock.now,
             input: input,
             endpoint: "\(scheme)://\(request.header("host") ?? "localhost")",
-            work: usage.work.budget(),
+            work: work,
             sourceAddress: request.connection.remoteAddress,
             isSecure: request.connection.isSecure,
             userAgent: request.header("user-agent") ?? "",

@@ -13,15 +13,20 @@ struct CBORReader {
     /// Ends strings, lists and maps whose length was not known.
     private static let stop: UInt8 = 0xFF
     private var reader: ByteReader
+    private let work: WorkBudget
 
-    static func value(_ bytes: [UInt8]) throws(Fault) -> JSONValue {
-        var reader = CBORReader(reader: ByteReader(bytes))
+    static func value(_ bytes: [UInt8], work: WorkBudget) throws(Fault) -> JSONValue {
+        var reader = CBORReader(reader: ByteReader(bytes), work: work)
         let value = try reader.value(depth: 0)
         guard reader.reader.remaining == 0 else { throw reader.fault("there is more after the value") }
         return value
     }
 
     private func fault(_ text: String) -> Fault { Fault(text: text, offset: reader.position) }
+
+    private func spend(_ steps: Int) throws(Fault) {
+        guard work.spend(steps) else { throw fault(WorkBudget.excess("the number of values")) }
+    }
 
     private mutating func byte() throws(Fault) -> UInt8 {
         guard let byte = reader.byte() else { throw fault("the end is missing") }
@@ -30,6 +35,7 @@ struct CBORReader {
 
     private mutating func value(depth: Int) throws(Fault) -> JSONValue {
         guard depth < Self.maximumDepth else { throw fault("the nesting is deeper than \(Self.maximumDepth)") }
+        try spend(WorkBudget.valueSteps)
         let head = try byte()
         let detail = head & 0x1F
         switch head >> 5 {
@@ -119,6 +125,7 @@ struct CBORReader {
     }
 
     private mutating func member(_ depth: Int) throws(Fault) -> JSONObject.Member {
+        try spend(WorkBudget.hashedNameSteps)
         guard case .string(let key) = try value(depth: depth + 1) else { throw fault("the key of a map is no text") }
         return JSONObject.Member(key: key, value: try value(depth: depth + 1))
     }

@@ -28,7 +28,7 @@ package struct CallPreparer: Sendable {
     package typealias BodyParser = @Sendable ([UInt8]) -> (any AnyObject & Sendable)?
 
     /// Larger bodies are parsed only after their signature is verified.
-    private static let maximumParsedBytes: Int = 256 << 10
+    static let maximumParsedBytes: Int = 256 << 10
     /// The tree of a shorter body is small enough to build it before its values are counted.
     private static let shortBytes: Int = 2 << 10
 

@@ -6,7 +6,8 @@ import EventModel
 package struct ParsedInputs {
     /// Leaves room for the levels that a stored record adds, so that every release can read the record.
     private static let maximumDepth: Int = 1_024
-    private static let maximumValues: Int = 500_000
+    static let maximumValues: Int = 500_000
+    static var tooManyValues: AWSError { .validation("The request exceeds the limit of \(maximumValues) values.") }
     private static let valueBytes: Int = 64
     /// Smaller calls are bounded by their number.
     static let uncountedValues: Int = 128
@@ -19,9 +20,7 @@ package struct ParsedInputs {
     {
         let values = try Self.count(.object(input), depth: 1)
         guard values > Self.uncountedValues else { return nil }
-        guard values <= Self.maximumValues else {
-            throw .validation("The request exceeds the limit of \(Self.maximumValues) values.")
-        }
+        guard values <= Self.maximumValues else { throw Self.tooManyValues }
         guard let reservation = memory[account].reserve(values * Self.valueBytes, for: .requests) else {
             throw AWSError(throttling, "The open calls of account \(account) have too many values for its memory.")
         }

@@ -8,6 +8,7 @@ struct RequestReader {
 
     var request: HTTPRequest
     var service: ServedService
+    let work: WorkBudget
 
     func read(_ wire: WireProtocol) throws(AWSError) -> Reading {
         switch wire {
@@ -62,7 +63,7 @@ struct RequestReader {
         let called = NamedOperation(name: name, operation: operation)
         guard !request.body.isEmpty else { return (called, JSONObject()) }
         do throws(CBORReader.Fault) {
-            if let input = try CBORReader.value(request.body).object { return (called, input) }
+            if let input = try CBORReader.value(request.body, work: work).object { return (called, input) }
         } catch {
             throw AWSError(.serialization, "The request body cannot be read: \(error.text), at byte \(error.offset).")
         }
@@ -105,6 +106,8 @@ struct RequestReader {
     private func body() throws(AWSError) -> JSONObject {
         guard !request.body.isEmpty else { return JSONObject() }
         if let upload = request.prepared?.parsed as? UploadInput { return try upload.fields.get() }
+        // A shorter body may have been parsed on an I/O loop, and must cost the same either way.
+        if request.body.count > CallPreparer.maximumParsedBytes { try work.require(valuesOf: request.body) }
         do throws(JSONError) {
             guard let object = try JSONValue(parsing: request.body).object else {
                 throw JSONError(.unexpectedCharacter, at: 0)

@@ -49,7 +49,12 @@ extension APIFront {
         exchange.request.body = []
         do throws(AWSError) {
             try requireRest(caller.account, service)
+            let work = usage.work.budget()
+            try work.require(valuesOf: request.body)
             let brought = try CloudEventCall(request)
+            for event in brought.events {
+                if let list = event["awsresources"] { try work.require(valuesOf: Array(list.utf8)) }
+            }
             // A batch may be empty (CloudEvents JSON format §4), but a call of PutEvents has events.
             guard !brought.events.isEmpty else {
                 usage.endCall()
@@ -62,7 +67,7 @@ extension APIFront {
                 now: clock.now,
                 input: try brought.input(),
                 endpoint: "",
-                work: usage.work.budget(),
+                work: work,
                 sourceAddress: request.connection.remoteAddress,
                 isSecure: request.connection.isSecure,
                 userAgent: request.header("user-agent") ?? "",

@@ -1,4 +1,5 @@
 import AWSWire
+import Accounting
 import Archiving
 import Authorization
 import EventModel
@@ -48,8 +49,13 @@ extension InspectionService {
         guard searches[account, default: 0] < Self.maximumSearches else {
             throw AWSError(.throttling, "An account can explain \(Self.maximumSearches) events at a time.")
         }
+        guard let reservation = router.context.ledger.memory[account].reserve(EventStory.reservedBytes, for: .responses)
+        else {
+            throw AWSError(.throttling, "There is no memory for another explanation now.")
+        }
         searches[account, default: 0] += 1
         explainer.story(of: id, for: reader) { [self] story in
+            defer { withExtendedLifetime(reservation) {} }
             searches[account] = searches[account].flatMap { $0 > 1 ? $0 - 1 : nil }
             do throws(AWSError) {
                 try Self.requireTargets(in: story, access)

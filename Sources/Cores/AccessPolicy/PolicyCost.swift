@@ -69,7 +69,10 @@ extension PolicyTables {
             request.resourceAliases.reduce(request.resource.utf8.count) { $0 + $1.utf8.count }
         )
         for statement in statements {
-            for index in statement.actions.range { total += steps(patterns[index], action, request, limit) }
+            for index in statement.actions.range {
+                // Most actions differ in their length or their first bytes.
+                total += patterns[index].kind == .program ? steps(patterns[index], action, request, limit) : 8
+            }
             if total > limit { return total }
             guard actionMatches(statement, request) else { continue }
             for index in statement.resources.range {
@@ -81,7 +84,7 @@ extension PolicyTables {
                 total += Self.scanSteps(nameBytes: Int(condition.keyName.count), in: request)
                 switch condition.comparison {
                 case .stringEqualsIgnoreCase:
-                    total += Int(condition.values.count) * values.bytes * Self.conversionSteps
+                    total += 2 * Int(condition.values.count) * values.bytes * Self.conversionSteps
                     fallthrough
                 case .stringEquals, .stringLike, .arnEquals, .arnLike, .binaryEquals, .bool:
                     for index in condition.values.range where total <= limit {

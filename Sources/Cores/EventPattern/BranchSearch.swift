@@ -101,7 +101,7 @@ struct BranchSearch {
         furthest = max(furthest, index)
         guard budget > 0 else { return false }
         guard index < fields.count else { return true }
-        guard work.spend(2 * PatternCost.allocation + PatternCost.lookup * fixedArrays.count) else { return false }
+        guard work.spend(3 * PatternCost.allocation + PatternCost.lookup * fixedArrays.count) else { return false }
         let key = state(at: index)
         guard !failed.contains(key) else { return false }
         var position = 0

@@ -15,6 +15,21 @@ enum PatternCost {
     /// A byte of a pattern that is parsed, or of an explanation that is written.
     static let textByte: Int = 64
 
+    /// The steps for comparing one value with an alternative, and how many wildcards search the value.
+    fileprivate static func steps(of alternative: ValueMatcher) -> (steps: Int, wildcards: Int) {
+        switch alternative {
+        case .bool, .null, .number, .numeric, .exists: (comparison, 0)
+        case .string, .prefix, .suffix: (lookup, 0)
+        case .address, .cidr, .equalsIgnoreCase, .prefixIgnoreCase, .suffixIgnoreCase: (3 * lookup, 0)
+        case .wildcard(let wildcard): (2 * lookup, wildcard.pieces.count > 2 ? 1 : 0)
+        case .anythingBut(.wildcards(let list)): (2 * lookup * list.count, list.count { $0.pieces.count > 2 })
+        case .anythingBut(.strings(let list)), .anythingBut(.prefixes(let list)), .anythingBut(.suffixes(let list)):
+            (lookup * list.count, 0)
+        case .anythingBut(.numbers(let list)): (comparison * list.count, 0)
+        case .anythingBut(.equalsIgnoreCase(let list)): (3 * lookup * list.count, 0)
+        }
+    }
+
     /// The limit of the library's own entry points. It grows with the rules beyond the 300 that a bus may have by default.
     static func libraryLimit(eventBytes: Int, rules: Int) -> Int {
         min(500_000_000, 10_000_000 + 1_000 * eventBytes) * max(1, rules / 300)
@@ -38,17 +53,11 @@ extension WorkBudget {
     /// Takes the steps for comparing all values at a condition's path with its alternatives.
     func spend(on condition: Pattern.Condition, _ event: FlatEvent, _ numbers: [Int32]) -> Bool {
         guard !isExhausted else { return false }
-        var (operands, wildcards) = (0, 0)
+        var (perValue, perByte) = (PatternCost.comparison, 1)
         for alternative in condition.alternatives {
-            switch alternative {
-            case .wildcard: wildcards += 1
-            case .anythingBut(.wildcards(let list)): wildcards += list.count
-            case .anythingBut(.strings(let list)), .anythingBut(.prefixes(let list)), .anythingBut(.suffixes(let list)):
-                operands += list.count
-            case .anythingBut(.numbers(let list)): operands += list.count
-            case .anythingBut(.equalsIgnoreCase(let list)): operands += list.count
-            default: operands += 1
-            }
+            let (steps, wildcards) = PatternCost.steps(of: alternative)
+            perValue += steps
+            perByte += PatternCost.comparison * wildcards
         }
         var (values, bytes) = (1, 0)
         var next = event.heads[Int(numbers[condition.path])]
@@ -58,7 +67,7 @@ extension WorkBudget {
             bytes += Int(entry.end - entry.start)
             next = entry.next
         }
-        return spend(values * (1 + operands + wildcards) * PatternCost.comparison + bytes * (1 + wildcards))
+        return spend(values * perValue + bytes * perByte)
     }
 }
 

@@ -25,6 +25,8 @@ package struct MessageFilter {
     package var isEncrypted: Bool = false
     /// The memory of the compiled patterns.
     package let footprint: Int
+    /// The bytes of the patterns. Filtering takes up to their product with the bytes of a message.
+    let textBytes: Int
     private let set: PatternSet
 
     /// Why PutRule would refuse one of the patterns. Stored filters need not pass this check.
@@ -54,6 +56,7 @@ package struct MessageFilter {
             }
         }
         set = PatternSet(patterns)
+        textBytes = texts.reduce(0) { $0 + $1.utf8.count }
         footprint = zip(patterns, texts).reduce(0) { $0 + PatternExpansion.footprint(of: $1.0, text: $1.1) }
     }
 

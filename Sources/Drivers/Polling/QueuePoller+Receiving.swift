@@ -145,12 +145,13 @@ extension QueuePoller {
             return end(0)
         }
         let bytes = values.reduce(0) { $0 + ($1.object?["Body"]?.string?.utf8.count ?? 0) }
+        let isCostly = bytes * (definition.filter?.textBytes ?? 0) > WorkBudget.lowMark
         var judged: [(PolledMessage, MessageFilter.Verdict)] = []
         clock.inPieces(
             values[...],
             for: owner,
             as: definition.arn,
-            of: bytes > Self.bytesPerTurn ? 1 : Self.messagesPerCall
+            of: bytes > Self.bytesPerTurn || isCostly ? 1 : Self.messagesPerCall
         ) { [self] value in
             guard let message = PolledMessage(value, from: definition.queue) else { return }
             judged.append((message, definition.filter?.verdict(on: message, work: share.work.budget()) ?? .passes))

@@ -20,7 +20,7 @@ extension FuzzChecks {
 
     /// A value in CBOR must be the same after a round trip through JSON.
     static func cbor(_ input: [UInt8]) throws {
-        guard let text = try? CBORReader.value(input).text else { return }
+        guard let text = try? CBORReader.value(input, work: WorkBudget()).text else { return }
         try require(try JSONValue(parsing: Array(text.utf8)).text.utf8.elementsEqual(text.utf8), "JSON changes \(text)")
     }
 

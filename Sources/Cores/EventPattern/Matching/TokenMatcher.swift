@@ -106,7 +106,7 @@ enum TokenMatcher {
             guard value >= lower, value <= upper else { return }
             if value == lower, bytes[16] & 1 == 0 { return }
             if value == upper, bytes[16] & 2 == 0 { return }
-            scratch.spend(PatternCost.lookup)
+            scratch.spend(3 * PatternCost.lookup)
             fire(.range, bytes, 17, path, &scratch)
         }
     }
