@@ -25,12 +25,12 @@ extension AccountLedger {
     package func cost(of account: AccountID) -> AccountCost {
         var cost = AccountCost()
         cost.nanoseconds = turns.nanoseconds(of: .account(account))
-        cost.memoryBytes = memory[account].bytes
+        cost.memoryBytes = memory.accounts[account]?.bytes ?? 0
         return cost
     }
 
     /// The accounts that have used time or memory, in no order.
     package var costlyAccounts: [AccountID] {
-        Array(Set(turns.owners.compactMap(\.account)).union(accounts.map(\.account)))
+        Array(Set(turns.owners.compactMap(\.account)).union(memory.accounts.keys))
     }
 }

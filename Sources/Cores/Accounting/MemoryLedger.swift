@@ -40,7 +40,7 @@ public final class MemoryLedger {
     var totals: [Int] = MemoryUse.allCases.map { _ in 0 }
     /// The accounts with work that waits, in the order of their turns.
     var waiting: [AccountMemory] = []
-    private var accounts: [AccountID: AccountMemory] = [:]
+    private(set) var accounts: [AccountID: AccountMemory] = [:]
     private let clock: any ClockPort
     private var isWakeScheduled: Bool = false
 

@@ -67,7 +67,9 @@ final class PipeRun {
             (enriched, blockedGroups) = ([], [])
         }
         guard !pending.isEmpty, failed.count < batch.count else { return finish() }
-        memory.reserve(missingBytes, for: .rendered) { [self] in call(within: $0) }
+        memory.reserve(missingBytes, for: .rendered) { [self] reservation in
+            router.clock.runOrYield(for: .account(memory.account), as: "pipe") { [self] in call(within: reservation) }
+        }
     }
 
     private func call(within reservation: MemoryReservation) {
