@@ -57,7 +57,12 @@ class Own:
         os.write(file, number)
         os.close(file)
 
+    @property
+    def variables(self):
+        """The environment variables that give a program this clock."""
+        return {"LD_PRELOAD": self._library, "CLOCK_FILE": self._file}
+
     def launch(self, node):
         """Starts a node with this clock."""
-        with harness.variables(LD_PRELOAD=self._library, CLOCK_FILE=self._file):
+        with harness.variables(**self.variables):
             node.launch()

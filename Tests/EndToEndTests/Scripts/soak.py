@@ -20,8 +20,9 @@ def parse():
     parser.add_argument("--seed", type=int, default=secrets.randbelow(1_000_000))
     parser.add_argument("--actions", type=lambda text: text.split(","), default=list(soak_plan.KINDS))
     options = parser.parse_args()
-    if unknown := set(options.actions) - set(soak_plan.KINDS):
-        parser.error(f"unknown action {', '.join(sorted(unknown))}; choose from: {', '.join(soak_plan.KINDS)}")
+    known = [*soak_plan.KINDS, *(f"{kind}:{variant}" for kind, variants in soak_plan.KINDS.items() for variant in variants)]
+    if unknown := set(options.actions) - set(known):
+        parser.error(f"unknown action {', '.join(sorted(unknown))}; choose from: {', '.join(known)}")
     if "upgrade" in options.actions and not os.environ.get("BUSBAR_FORMER_BINARY"):
         parser.error("the action upgrade needs the program of the last release in BUSBAR_FORMER_BINARY")
     return options

@@ -251,9 +251,9 @@ def rotate_tenant_key(operator, _):
     operator.disturb()
     flow = operator.load.flow(flows.Encrypted)
     kms = flow.client("kms")
-    before = len(kms.list_key_rotations(KeyId=flow.key)["Rotations"])
+    before = kms.generate_data_key(KeyId=flow.key, KeySpec="AES_256")
     kms.rotate_key_on_demand(KeyId=flow.key)
-    equal(len(kms.list_key_rotations(KeyId=flow.key)["Rotations"]), before + 1, "rotations")
+    equal(kms.decrypt(CiphertextBlob=before["CiphertextBlob"])["Plaintext"], before["Plaintext"], "an earlier data key")
 
 
 @action("revoke", "iam-key")

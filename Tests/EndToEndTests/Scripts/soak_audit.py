@@ -50,7 +50,9 @@ class Audit:
         """Like `wait_until_empty`, but what no waiting can repair fails at once."""
 
         def look():
-            fatal = self.world.crashes() + self.load.crashes + self.ledger.wrong()
+            for machine in self.world.machines.values():
+                machine.check_process()
+            fatal = self.load.crashes + self.ledger.wrong()
             check(not fatal, *fatal)
             return problems()
 
@@ -82,6 +84,8 @@ class Audit:
         try:
             self.wait(lambda: [f"{name} delivers nothing" for name in self.ledger.stalled(now)] + self.ledger.missing(now))
         except AssertionError as failure:
+            if any(machine.process.poll() is not None for machine in self.world.machines.values()):
+                raise
             calls = [f"{name} fails: {text}" for name, text in list(self.load.failures.items())]
             doctor = [f"doctor {finding}" for finding in self.findings(self.sites(member))] or ["doctor is silent"]
             raise AssertionError("\n  ".join([str(failure), *calls, *doctor])) from None

@@ -16,7 +16,7 @@ import namespaces
 import session_tools as tools
 import webhook
 from harness import REGION, bus_arn, check, equal, queue_arn
-from soak_machines import API, WORK, succeeded, wait
+from soak_machines import API, PATIENCE, WORK, succeeded, wait
 from soak_world import ACCOUNTS
 
 COLLECTOR = f"http://{namespaces.HUB}:8000"
@@ -68,10 +68,12 @@ def furnish(world, account):
 class Flow:
     """By default, an event on the default bus of the origin, which a rule sends to `target`."""
 
-    # A queue of the destination, or a path of the collector.
+    # A queue of the destination, a path of the collector, or what `collect` reads.
     sink, has_queue = "inbox", True
+    # An optional method that returns what has arrived.
+    collect = None
     is_ordered = False
-    seconds_between = 2
+    seconds_between = 3
     # Whether the last release lacks the service.
     is_new = False
 
@@ -292,10 +294,39 @@ class Partner(Flow):
         check(not response["FailedEntryCount"], response["Entries"])
 
 
+class Log(Flow):
+    """A rule with a log group. Events arrive late and cannot be consumed, so each is looked up by its time."""
+
+    sink, has_queue, is_new = "log", False, True
+
+    def create(self):
+        self.awaited, logs = set(), self.client("logs")
+        logs.create_log_group(logGroupName=self.name)
+        statement = {"Principal": {"Service": SERVICES[0]}, "Action": "logs:*", "Resource": f"{self.target()}:*"}
+        logs.put_resource_policy(policyName="events", policyDocument=tools.policy(statement))
+        super().create()
+
+    def target(self):
+        return f"arn:aws:logs:{REGION}:{self.origin}:log-group:{self.name}"
+
+    def send(self, text):
+        now = int(time.time())
+        harness.put(self.client("events"), self.entry(text) | {"Time": now})
+        self.awaited.add(now)
+
+    def collect(self):
+        for second in list(self.awaited):
+            page = self.client("logs").filter_log_events(logGroupName=self.name, startTime=second * 1_000, endTime=second * 1_000 + 999)
+            yield from (event["message"] for event in page["events"])
+            # A restore may have lost it.
+            if page["events"] or time.time() > second + 3 * PATIENCE:
+                self.awaited.remove(second)
+
+
 def all_flows(world):
-    """`rover` has nothing that a release would refuse to move to a cell with other settings; `nomad` has the rest."""
+    """Only `nomad` has keys and partners, for which every release would refuse to move `rover` to a cell with other settings."""
     pairs = ["west rover", "rover east", "east west", "west shop", "shop nomad", "shop mill", "mill west"]
     flows = [Forward(world, *pair.split()) for pair in pairs]
     flows += [Rule(world, "east", "rover"), Put(world, "nomad", "west"), Partner(world, "west", "nomad")]
     flows += [kind(world, "rover") for kind in (Fifo, Function, Mapping, Destination, Source, Session)]
-    return flows + [kind(world, "nomad") for kind in (Schedule, Replay, Pipe, Encrypted)]
+    return flows + [kind(world, "nomad") for kind in (Schedule, Replay, Pipe, Encrypted, Log)]

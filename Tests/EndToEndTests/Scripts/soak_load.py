@@ -55,6 +55,8 @@ class Load:
             flow.create()
             if flow.has_queue:
                 self._drain(flow.destination, flow.sink)
+            elif flow.collect:
+                self._repeat(f"the reader of {flow.name}", flow.seconds_between, self._collect, flow)
         for flow in flows:
             self.flows.append(flow)
             self._sending[flow] = threading.Lock()
@@ -101,6 +103,10 @@ class Load:
             event, text = self.ledger.offer(flow, time.monotonic())
             flow.send(text)
             event.acknowledged = time.monotonic()
+
+    def _collect(self, flow):
+        for body in flow.collect():
+            self.ledger.receive((flow.destination, flow.sink), body)
 
     def _consume(self, account, queue):
         sqs, url = self.world.client(account, "sqs"), f"/{account}/{queue}"

@@ -12,12 +12,13 @@ import cluster
 import defaults
 import harness
 import namespaces
+import webhook
 
 WORK, CERTS = Path(harness.WORK), Path(cluster.CERTS)
 API, PEERS, ENROLLMENT = "http://127.0.0.1:8080", 7401, 7410
 # Only a failure waits this long, so it can be far beyond what a busy machine needs.
 PATIENCE = 300
-# Commands find their token in the configuration, and do not inherit the clock of a node that starts meanwhile.
+# Commands find their token in the configuration.
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith(("AWS_", "BUSBAR_ADMIN"))}
 
 
@@ -66,8 +67,14 @@ class Machine(cluster.Node):
             self.ring.write_text(ring)
 
     def launch(self):
-        with self.place:
-            self.clock.launch(super())
+        """In a session of its own: Linux shares a busy processor among sessions, and the nodes stand for separate machines."""
+        command = [self.program, "serve", "--config", self._write_configuration()]
+        # The clock's library makes each reading a system call, which provokes a crash of version 0.2.0.
+        variables = ENVIRONMENT | (self.clock.variables if self.program == cluster.BUSBAR else {})
+        self.starts += 1
+        self.log_file = Path(self.directory, f"log-{self.starts}")
+        with self.place, self.log_file.open("w") as log:
+            self.process = webhook.spawn(command, env=variables, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
         self.is_meant_to_run = True
 
     def start(self):
@@ -75,8 +82,14 @@ class Machine(cluster.Node):
         wait(f"{self.name} lives", self._is_serving)
 
     def _is_serving(self):
-        harness.check(self.process.poll() is None, f"{self.name} ended with {self.process.returncode}:", self.log()[-5:])
+        self.check_process()
         return self.responds("/livez")
+
+    def check_process(self):
+        if self.is_meant_to_run and self.process.poll() is not None:
+            log = self.log_file.read_text(errors="replace")
+            last_words = log.partition(" crashed:\n")[2][:800] or log[-800:]
+            raise AssertionError(f"{self.name} ended with {self.process.returncode}; {self.log_file} has:\n{last_words}")
 
     def responds(self, path):
         try:

@@ -43,7 +43,7 @@ class Step(NamedTuple):
     fault: Fault | None
 
     def __str__(self):
-        return f"{self.kind} {self.variant} ({self.cell}, {self.member})" + (f", with {self.fault}" if self.fault else "")
+        return f"{self.kind}:{self.variant} ({self.cell}, {self.member})" + (f", with {self.fault}" if self.fault else "")
 
 
 def _fault(dice, kinds, victims):
@@ -64,7 +64,7 @@ def _step(dice, kind, variant):
 
 
 def steps(seed, kinds):
-    """Endless, unless `upgrade` is the only kind."""
+    """`kinds` has `KIND` or `KIND:VARIANT`. The steps are endless, unless `upgrade` is the only kind."""
     dice = random.Random(seed)
     if "upgrade" in kinds:
         # The last release has known faults, so the other actions wait for the upgrade. The manual puts cells before edges.
@@ -72,7 +72,7 @@ def steps(seed, kinds):
             yield _step(dice, "upgrade", site)
             if site in CELLS and "move" in kinds:
                 yield _step(dice, "move", dice.choice(KINDS["move"]))._replace(fault=None)
-    cards = [(kind, variant) for kind, variants in KINDS.items() if kind in kinds for variant in variants]
+    cards = [(kind, variant) for kind, variants in KINDS.items() for variant in variants if {kind, f"{kind}:{variant}"} & set(kinds)]
     while cards:
         for card in dice.sample(cards, len(cards)):
             yield _step(dice, *card)

@@ -89,6 +89,7 @@ class PlanTests(unittest.TestCase):
 
     def test_the_kinds_can_be_limited(self):
         self.assertEqual({step.kind for step in self.first(4, ["move", "restore"])}, {"move", "restore"})
+        self.assertEqual({step[:2] for step in self.first(4, ["restore:moved"])}, {("restore", "moved")})
 
 
 if __name__ == "__main__":

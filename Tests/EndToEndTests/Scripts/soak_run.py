@@ -7,7 +7,6 @@ import sys
 import time
 import traceback
 
-import cluster
 import namespaces
 import soak_actions
 import soak_flows
@@ -18,7 +17,7 @@ from soak_checks import MEGABYTE
 from soak_load import Load
 from soak_machines import WORK
 from soak_operator import Operator
-from soak_world import World, first_program
+from soak_world import World, first_program, is_last_release
 
 # The share of the time without actions, if that is long enough to judge growth.
 CALM_SHARE, SHORTEST_CALM = 0.2, 660
@@ -29,7 +28,7 @@ def take_steps(options, operator, done):
     flows, member = soak_flows.all_flows(world), soak_plan.MEMBERS[0]
 
     def add_flows():
-        is_upgraded = all(machine.program == cluster.BUSBAR for machine in world.machines.values())
+        is_upgraded = not any(is_last_release(machine.program) for machine in world.machines.values())
         load.add([flow for flow in flows if flow not in load.flows and (is_upgraded or not flow.is_new)])
 
     add_flows()
@@ -79,7 +78,7 @@ def run(options):
         world.end()
     seconds, peaks = time.monotonic() - began, audit.peaks()
     print(f"Clean: seed {options.seed}, {len(done)} steps with {sum(bool(step.fault) for step in done)} faults in {seconds / 60:.1f} minutes.")
-    print("Acknowledged events:", ", ".join(f"{count} {outcome}" for outcome, count in load.ledger.totals().most_common()) + ".")
+    print(f"Acknowledged events of {len(load.flows)} flows:", ", ".join(f"{count} {outcome}" for outcome, count in load.ledger.totals().most_common()) + ".")
     print(f"Peaks of a node: {peaks['memory'] // MEGABYTE} MB of memory, {peaks['descriptors']} descriptors, {peaks['disk'] // MEGABYTE} MB of disk.")
     print(f"{judged} series of these figures were long enough to judge their growth. CPU use: {sum(os.times()[:4]) / seconds:.2f} cores.")
     return True

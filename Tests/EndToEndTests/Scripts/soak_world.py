@@ -1,5 +1,6 @@
 """The deployment of the soak test, and what its operator believes about it."""
 
+import filecmp
 import functools
 import os
 import secrets
@@ -127,14 +128,15 @@ class World:
                 wait(f"{machine.name} is ready", lambda machine=machine: machine._is_serving() and machine.responds("/readyz"))
         wait("any member of west may fail", lambda: self.leader().ask("cell", "status").returncode == 0)
 
-    def crashes(self):
-        ended = [m for m in self.machines.values() if m.is_meant_to_run and m.process.poll() is not None]
-        return [f"{machine.name} ended with {machine.process.returncode}: {machine.log()[-5:]}" for machine in ended]
-
     def end(self):
         for machine in self.machines.values():
             if machine.process:
                 machine.kill()
+
+
+def is_last_release(program):
+    former = os.environ.get("BUSBAR_FORMER_BINARY")
+    return bool(former) and filecmp.cmp(program, former)
 
 
 def first_program(kinds):
