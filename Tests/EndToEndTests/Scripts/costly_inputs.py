@@ -63,7 +63,7 @@ def undoing(operation):
 class Episode:
     def __init__(self, seed):
         self.seed, self.chance = seed, random.Random(seed)
-        self.generator = Generator(destination=f"http://{destination}/", issuer=f"https://{destination}")
+        self.generator = Generator(accepted, destination=f"http://{destination}/", issuer=f"https://{destination}")
         self.keys, self.made, self.hooks = {"root": root_key(A)}, [], {}
         self.is_quiet, self.last = True, ""
 
@@ -79,12 +79,12 @@ class Episode:
         self.last = f"{name}: {request[0]} {request[1][:200]} {headers} {request[2][:700]}{f'... ({size} bytes)' * (size > 700)}"
         is_counted = is_costly and self.is_quiet and node.counts_steps
         steps = sum(node.series(STEPS).values()) if is_counted else 0
-        allocated, used = node.allocated(), node.cpu_seconds()
+        allocated, used, start = node.allocated(), node.cpu_seconds(), time.monotonic()
         status, response = node.send(*request, key, service)
         allocated = node.allocated() - allocated
         steps = sum(node.series(STEPS).values()) - steps if is_counted else 0
         if options.verbose:
-            print(f"{status} {allocated >> 20} MB, {steps} steps, {node.cpu_seconds() - used:.2f} s: {self.last} -> {response[:300]!r}", flush=True)
+            print(f"{status} {allocated >> 20} MB, {steps} steps, {node.cpu_seconds() - used:.2f} of {time.monotonic() - start:.2f} s: {self.last} -> {response[:300]!r}", flush=True)
         if self.is_quiet and allocated > CALL_BYTES + BYTES_PER_BYTE * size:
             self.report(f"{allocated >> 20} MB allocated")
         if steps > CALL_STEPS:
@@ -122,14 +122,16 @@ class Episode:
         """Tries plain calls until one succeeds, and notes which."""
         tried = []
         for attempt in range(12):
+            self.generator.chosen.clear()
             if (fields := self.fields(operation, attempt=attempt)) not in tried:
                 tried.append(fields)
                 if self.call(operation, fields):
                     attempts[operation.id] = attempt
+                    accepted.update(self.generator.chosen)
                     return True
         return False
 
-    def prepare(self):
+    def prepare(self, policies):
         """Makes a role for deliveries, the places at which events end, a key with heavy policies and a key without permissions."""
         self.must("iam:CreateRole", RoleName="deliveries", AssumeRolePolicyDocument=languages.policy(self.chance, 0, "AssumeRolePolicy"))
         self.must("iam:PutRolePolicy", RoleName="deliveries", PolicyName="all", PolicyDocument=languages.policy(self.chance, 0, "iam"))
@@ -141,23 +143,22 @@ class Episode:
             known = self.must("iam:CreateAccessKey", UserName=name)
             self.keys[name] = Credentials(known["accesskeyid"], known["secretaccesskey"])
         document = languages.policy(self.chance, 6_144, "iam")
-        for number in range(scale.policies):
+        for number in range(policies):
             arn = self.must("iam:CreatePolicy", PolicyName=f"heavy{number}", PolicyDocument=document)["arn"]
             self.must("iam:AttachUserPolicy", UserName="heavy", PolicyArn=arn)
         del self.generator.arns["iam:policy"]
 
     def tour(self):
         """Finds a valid call for each operation, and an order in which the resources can be made."""
-        self.prepare()
-        for _ in range(3):
+        self.prepare(policies=1)
+        for _ in range(2):
             creations.extend(each for each in operations.values() if undoing(each) and each not in creations and self.search(each))
         others = [each for each in operations.values() if not undoing(each) and not REMOVES.match(each.name)]
-        for operation in sorted(others, key=lambda each: (not each.name.startswith(("Create", "Put", "Send", "Start")), each.effect == "read")) * 2:
-            if operation.id not in attempts:
-                self.search(operation)
+        for operation in sorted(others, key=lambda each: (not each.name.startswith(("Create", "Put", "Send", "Start")), each.effect == "read")):
+            self.search(operation)
         undone = {undoing(each) for each in creations}
         for operation in operations.values():
-            if operation.id not in attempts and operation not in undone:
+            if REMOVES.match(operation.name) and operation not in undone:
                 self.search(operation)
         self.delete()
 
@@ -201,7 +202,7 @@ class Episode:
         choices = [each for each in places(operation.shape, operation.id) if each[1]["kind"] not in ("object", "list", "map")]
         settings = [each for each in choices if TARGETS.search(each[0]) or each[1].get("values") and len(each[2]) == 1]
         for place, shape, route in settings:
-            value = self.generator.plain(self.chance, shape, place)
+            value = self.generator.target(self.chance) if TARGETS.search(place) else self.chance.choice(shape["values"])
             candidate, number = self.generator.changed(self.chance, operation, fields, route, value), number + 1
             fields = candidate if self.chance.random() < 0.8 and self.create(needs, operation, candidate, number) else fields
         # A list of texts in a language grows as a whole.
@@ -279,7 +280,7 @@ class Episode:
 
     def run(self, is_last=False):
         baseline = node.series(MEMORY)
-        self.prepare()
+        self.prepare(scale.policies)
         for operation in creations:
             self.call(operation, self.fields(operation))
         self.crowd() if self.seed % 2 or is_last else self.single_calls()
@@ -343,8 +344,8 @@ chosen = [int(seed) for seed in os.environ.get("BUSBAR_INPUT_SEEDS", "").split()
 scale, end = FULL if options.minutes else SLICE, time.monotonic() + options.minutes * 60
 operations, destination = declared_shapes.load(options.shapes), start_destination()
 all_places = [(operation, *place) for operation in operations.values() for place in places(operation.shape, operation.id)]
-# What the tour learns: the plain call that succeeds for each operation, and the order of the creations.
-attempts, creations = {}, []
+# What the tour learns: the plain call that succeeds for each operation, the kinds of its ARNs, and the order of the creations.
+attempts, accepted, creations = {}, {}, []
 reached, succeeded, findings, waits = set(), set(), [], []
 node = MeasuredNode("main-1").start()
 Episode(0).tour()

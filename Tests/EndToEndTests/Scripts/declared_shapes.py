@@ -50,7 +50,7 @@ class Operation:
         self.service, self.name, self.effect = declared["service"], declared["name"], declared["effect"]
         self.signing_name, self.target, self.rest = declared["signingName"], declared.get("target"), declared.get("rest")
         self.id = f"{self.service}:{self.name}"
-        self.shape = merged({"kind": "object", "fields": declared["fields"]}, model)
+        self.shape = merged({"kind": "object", "fields": declared["fields"]}, model or {"kind": "object"})
 
     def request(self, fields):
         """Returns method, path, body and headers."""

@@ -5,6 +5,7 @@ As a program, it prints calls of one service. Arguments: the file of the shapes,
 
 import base64
 import copy
+import functools
 import random
 import re
 import sys
@@ -19,7 +20,7 @@ BODY_BYTES = 4_000_000
 # The path of a field has the form `service:Operation.Field.Nested`. Without these optional fields, calls fail or wait.
 NEEDED = re.compile(
     r"\.(EventBusName|EventPattern|ZipFile|Runtime|Handler|Source|DetailType|Detail|BasicAuthParameters|InvocationType|InputPathsMap"
-    r"|EventSourceArn|AttributeNames|KeySpec|Statistics|MetricStat|WaitSeconds|Payload|UserName|UserNames|ActionNames)$"
+    r"|EventSourceArn|AttributeNames|KeySpec|Statistics|MetricStat|WaitSeconds|Payload|UserName|CiphertextBlob)$"
     r"|PutPermission\.Policy$|RemovePermission\.RemoveAll|TestPattern\.events|(Simulate|GetMetric).*\.(MetricName|Namespace)$"
 )
 # Plain values that no declaration tells. `@name` is the last value of that name in a response, and `#` the number of the resource.
@@ -36,7 +37,9 @@ HINTS = {
     r"Account$|AccountIds$|\.Principal$": ["111122223333"],
     r"Endpoint$": ["@destination"],
     r"Provider\.Url$": ["@issuer"],
-    r"Thumbprint": ["a" * 40],
+    r"RemoveAllPermissions$": [True],
+    r"SetAsDefault$": [False],
+    r"ThumbprintList$": ["a" * 40],
     r"Runtime$": ["provided"],
     r"Invoke\.InvocationType$": ["Event"],
     r"AuthorizationType$": ["BASIC"],
@@ -57,9 +60,16 @@ HINTS = {
 }
 # The fields that name where events go. They never name a queue or a bus that feeds something, so that no event loops.
 TARGETS = re.compile(r"(Targets?\.Arn|\.Target|Enrichment|DeadLetterConfig\.Arn|DestinationArn)$")
+TARGET_KINDS = "queue|event-bus|api-destination|function|log-group"
 REFERENCES = re.compile(r"(A(rn|RN)s?|\.Source|\.Role|\.Resource|Boundary)$")
 
 
+@functools.cache
+def hints(place):
+    return next((values for names, values in HINTS.items() if re.search(names, place)), None)
+
+
+@functools.cache
 def language(place):
     return next((found for names, found in languages.LANGUAGES.items() if re.search(names, place)), None)
 
@@ -77,8 +87,10 @@ def places(shape, place, route=()):
 class Generator:
     """All resources with the same number have the same name, so calls find each other's resources."""
 
-    def __init__(self, **known):
+    def __init__(self, accepted, **known):
         self.known = known
+        # The kinds of ARNs by the path of their field: those that are known to be valid, and those that were last chosen.
+        self.accepted, self.chosen = accepted, {}
         # The first ARN of each kind, such as `events:rule`.
         self.arns = {}
         # The same for the queue and the bus at which events end.
@@ -90,17 +102,24 @@ class Generator:
             if found := re.fullmatch(r"arn:aws:(\w+):[\w-]*:\d+:(?:([\w-]+)[:/])?[^*]*", str(value)[:300]):
                 (self.sinks if value.endswith("sink") else self.arns).setdefault(f"{found[1]}:{found[2] or 'queue'}", value)
 
+    def target(self, chance):
+        """The ARN of any resource that takes events. The slow destination is the most likely."""
+        kinds = sorted(kind for kind in self.arns if re.search(TARGET_KINDS, kind))
+        return (self.arns | self.sinks)[chance.choices(kinds, [4 if "api-destination" in kind else 1 for kind in kinds])[0]]
+
     def reference(self, chance, place):
-        """The ARN of a resource whose kind the field's path suggests."""
-        arns, name = self.arns, place.rpartition(".")[2].lower()
+        """The ARN of a resource of the kind that a call has accepted here, or else of one that the field's path suggests."""
+        arns, name = self.arns, place.rpartition(".")[2].lower().replace("boundary", "policy").replace("policysource", "user")
         if TARGETS.search(place):
-            kinds = [kind for kind in arns if re.search("queue|event-bus|api-destination|function|log-group", kind)]
+            kinds = [kind for kind in arns if re.search(TARGET_KINDS, kind)]
             arns = arns | self.sinks
+        elif "resource" in name:
+            kinds = [kind for kind in arns if kind.startswith(place.partition(":")[0])]
         else:
-            kinds = [kind for kind in arns if re.sub(r".*[:-]", "", kind) in name.replace("boundary", "policy")]
-            kinds = kinds or [kind for kind in arns if kind.startswith(place.partition(":")[0]) and "resource" in name]
-            kinds = kinds or [kind for kind in arns if re.search("queue|event-bus|archive|user", kind)]
-        return arns[chance.choice(sorted(kinds))] if kinds else "arn:aws:sqs:us-east-1:111122223333:r0"
+            kinds = [kind for kind in arns if re.sub(r".*[:-]", "", kind) in name.replace("source", "") and kind != "sts:assumed-role"]
+        kind = chance.choice(sorted(kinds or [kind for kind in arns if re.search("queue|event-bus|archive", kind)]) or [None])
+        self.chosen[place] = self.accepted.get(place, kind)
+        return arns.get(self.chosen[place], "arn:aws:sqs:us-east-1:111122223333:r0")
 
     def plain(self, chance, shape, place, number=0, optional=0.0):
         """A value that is probably valid. An object has each optional field with the probability `optional`."""
@@ -113,8 +132,8 @@ class Generator:
         if kind in ("list", "map"):
             member = self.plain(chance, shape["member"], place, number, optional)
             return [member] if kind == "list" else {"v": member}
-        if hints := next((values for names, values in HINTS.items() if re.search(names, place)), None):
-            hint = chance.choice(hints)
+        if hints(place):
+            hint = chance.choice(hints(place))
             return hint if isinstance(hint, int) else self.known.get(hint[1:], "-") if hint[0] == "@" else hint.replace("#", str(number))
         if kind == "time" or kind != "string" and re.search("Time$|timestamp$", name):
             return (int(time.time()) - (600 if "start" in name.lower() else 0)) * (1_000 if kind == "integer" else 1)
@@ -190,7 +209,7 @@ def weight(place, shape):
 
 
 if __name__ == "__main__":
-    generator, chance = Generator(), random.Random(1)
+    generator, chance = Generator({}), random.Random(1)
     operations = [operation for operation in declared_shapes.load(sys.argv[1]).values() if operation.service == sys.argv[2]]
     for _ in range(10):
         for operation in operations:

@@ -61,6 +61,9 @@ def root_key(account):
 class MeasuredNode(CappedNode):
     def __init__(self, name):
         super().__init__(name, partners=[{"domain": "example.com", "account": A}])
+        check = subprocess.run([self.program, "config", "check", self._write_configuration()], capture_output=True, text=True, check=False)
+        if "memoryMegabytes is not a known key" in check.stdout + check.stderr:  # An earlier release.
+            del self.extra["memoryMegabytes"]
         self.counts = Path(self.directory, "counts")
         # The node's CPU time at the start of each thread's open call.
         self.open_calls = {}
@@ -126,7 +129,7 @@ class MeasuredNode(CappedNode):
                 self.call_as_other_account()
                 wait = (time.monotonic() - start, self.cpu_seconds() - used, activity if activity == self.activity else f"{activity} or later")
                 self.longest_wait = max(self.longest_wait, wait)
-                threading.Event().wait(0.05)
+                threading.Event().wait(0.1)
 
     def end_stalls(self, process):
         with contextlib.suppress(OSError):  # The process has ended.
