@@ -1,3 +1,4 @@
+import Accounting
 import Delivery
 import EventModel
 import Queues
@@ -175,7 +176,9 @@ import Testing
             let groups = scene.handler.running.flatMap { Set($0.batch.compactMap(\.groupID)) }
             #expect(scene.running.count <= 3 && Set(groups).count == groups.count)
         }
-        #expect(done.sorted() == sent.sorted() && scene.stored == 0 && scene.poller?.share.bytes == 0)
+        #expect(
+            done.sorted() == sent.sorted() && scene.stored == 0 && scene.poller?.share.memory.bytes(for: .messages) == 0
+        )
         if scene.queue.isFIFO {
             #expect(Dictionary(grouping: done, by: \.first) == Dictionary(grouping: sent, by: \.first))
         }

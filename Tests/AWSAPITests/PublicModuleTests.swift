@@ -32,7 +32,7 @@ import Testing
         #expect(scene.error("sts:AssumeRole", "'RoleArn':'\(role)','RoleSessionName':'job'").contains("not authorized"))
         let policy =
             #"{"Statement":{"Effect":"Allow","Principal":{"AWS":"*","Service":[]},"Action":"*","Resource":"*"}}"#
-        #expect(scene.router.decider.fault(inPolicy: policy) == nil)
+        #expect(scene.router.decider.fault(inPolicy: policy, work: .unlimited) == nil)
     }
 
     @Test(arguments: [
