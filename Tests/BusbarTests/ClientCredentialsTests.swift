@@ -55,7 +55,7 @@ import Testing
         #expect(failure?.description.contains(complaint) == true && failure?.description.contains("SECRET") == false)
     }
 
-    /// boto3 reads each of these as the same instant.
+    /// boto3 reads each of these as the same instant, except that it refuses the form of Go, with `CET`.
     @Test(arguments: [
         "2030-01-02T03:04:00Z", "2030-01-02T03:04:00+0000", "2030-01-02T05:04:00.000000+02", "2030-01-01T21:34-05:30",
         "20300102T030400Z", "2030-01-02 03:04:00 UTC", "2030-01-02T03:04:00UTC", "2030-01-02 04:04:00 +0100 CET",
