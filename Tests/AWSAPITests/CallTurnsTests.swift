@@ -208,7 +208,7 @@ import Testing
         for _ in 0..<100 { putEvents() }
         scene.shard.advance(by: .milliseconds(100))
         let answered = log.accounts.count
-        #expect(answered < 30 && scene.front.hasWaitingCalls)
+        #expect(answered < 50 && scene.front.hasWaitingCalls)
         flood(1)
         #expect(log.accounts.count == answered + 1, "only calls that put events rest")
         usage.write(-(9 << 20))
@@ -227,6 +227,10 @@ import Testing
         scene.shard.run()
         log.accounts = []
         flooder.write(2)
+        // The account has used its time, so no call runs as it comes.
+        scene.shard.turns.run(for: .account(flooder.account), as: "call") {
+            scene.shard.stopwatch.spend(milliseconds: 1)
+        }
         for _ in 0..<100 { putEvents() }
         // Calls take no time here, so a pause lets the time pass while they wait.
         let pass = quiet.goFirst()

@@ -2,6 +2,7 @@ import Delivery
 import Logging
 import MemoryPorts
 import Router
+import SansIO
 import Synchronization
 import Testing
 
@@ -26,8 +27,8 @@ import Testing
         }
 
         func log(event: LogEvent) {
-            let target = event.metadata?["target"]?.description ?? ""
-            let failure = event.metadata?["failure"]?.description ?? ""
+            let target = (event.metadata?["target"] ?? event.metadata?["account"])?.description ?? ""
+            let failure = (event.metadata?["failure"] ?? event.metadata?["operation"])?.description ?? ""
             lines.texts.withLock { $0.append("\(event.level) \(target) \(failure)") }
         }
     }
@@ -44,6 +45,17 @@ import Testing
     }
 
     private static let warning = "warning a No cell is known."
+
+    @Test func longTurnsNameTheirAccountAndOperationTenTimesAtMost() {
+        let (log, shard, lines) = log()
+        for milliseconds: Int64 in [49] + Array(repeating: 50, count: 20) {
+            shard.turns.run(for: WorkOwner(accountNumber: 111_122_223_333), as: "PutRule") {
+                shard.stopwatch.spend(milliseconds: milliseconds)
+            }
+        }
+        withExtendedLifetime(log) {}
+        #expect(lines.all == Array(repeating: "notice 111122223333 PutRule", count: 10) && shard.turns.longTurns == 20)
+    }
 
     @Test func aTargetWhoseAccountNobodyHostsIsWarnedOfOnceAnHour() {
         let (log, shard, lines) = log()

@@ -8,7 +8,7 @@ import Testing
 
 @testable import Delivery
 
-/// Accounts take turns by bytes, whatever the number and the size of their events.
+/// Accounts take turns by time, and their targets by bytes, whatever the number and the size of their events.
 @Suite struct DeliveryTurnsTests {
     private final class Member: TurnTaker {
         var credit = 0
@@ -58,6 +58,14 @@ import Testing
 
     private let large = String(repeating: "x", count: 100_000)
 
+    /// A scene in which a large event takes half a millisecond.
+    private func timedScene(_ dispatcher: ScriptedDispatcher, isShared: Bool = true) -> DeliveryScene {
+        let scene = DeliveryScene(dispatcher: dispatcher)
+        scene.shard.stopwatch.extraNanoseconds = { dispatcher.attempted.reduce(0) { $0 + 5 * Int64($1.utf8.count) } }
+        if isShared { scene.shard.turns.run(for: .account(dispatcher.usages[4]?.account), as: "call") {} }
+        return scene
+    }
+
     /// Bytes of a's events that were attempted before the last event of b.
     private func delay(_ attempted: some BidirectionalCollection<String>) -> Int {
         let last = attempted.lastIndex { $0.hasPrefix("b") } ?? attempted.endIndex
@@ -82,7 +90,7 @@ import Testing
 
     @Test func aFloodOfLargeEventsDelaysAnotherAccountByOneTurn() throws {
         let (dispatcher, _, _) = try dispatcher()
-        let scene = DeliveryScene(dispatcher: dispatcher)
+        let scene = timedScene(dispatcher)
         for number in 0..<300 { scene.accept(large, target: UInt64(number % 3 + 1)) }
         for number in 0..<100 { scene.accept("b\(number)", target: 4) }
         scene.shard.run()
@@ -92,7 +100,7 @@ import Testing
 
     @Test func whatIsOnItsWayToTheDiskIsBounded() throws {
         let (dispatcher, _, _) = try dispatcher()
-        let scene = DeliveryScene(dispatcher: dispatcher)
+        let scene = timedScene(dispatcher)
         dispatcher.isHolding = true
         for number in 0..<300 { scene.accept(large, target: UInt64(number % 3 + 1)) }
         scene.shard.run()
@@ -223,10 +231,8 @@ import Testing
 
     /// The calls of others come in between, however many events one account has. While there are no others, more begins at a time.
     @Test(arguments: [true, false]) func theShardTakesInOtherWorkBetweenTurns(hasNeighbours: Bool) throws {
-        let (dispatcher, a, b) = try dispatcher()
-        #expect(a.beginCall(bytes: 0) == nil)
-        if hasNeighbours { #expect(b.beginCall(bytes: 0) == nil) }
-        let scene = DeliveryScene(dispatcher: dispatcher)
+        let (dispatcher, _, _) = try dispatcher()
+        let scene = timedScene(dispatcher, isShared: hasNeighbours)
         for _ in 0..<50 { scene.accept(large, target: 1) }
         var attempted: [Int] = []
         func look() {

@@ -1,4 +1,3 @@
-import MemoryPorts
 import SansIO
 
 /// A clock whose time moves only when told.
@@ -10,7 +9,8 @@ final class ManualClock: ClockPort {
     var lateness = Duration.zero
 
     var uptime: Uptime { Uptime(boot: 1, milliseconds: now.milliseconds) }
-    lazy var turns = ShardTurns(clock: self, stopwatch: VirtualStopwatch().read)
+    /// Work takes no time here.
+    lazy var turns = ShardTurns(clock: self) { 0 }
     var timerCount: Int { timers.count }
 
     func schedule(after delay: Duration, _ action: @escaping () -> Void) -> TimerToken {

@@ -291,6 +291,7 @@ import Testing
         let pending = try wait(bench, url)
         bench.driver.shutDown()
         #expect(pending.bodies == [])
+        bench.advance(.zero)
         #expect(bench.clock.timerCount == 0)
         #expect(try wait(bench, url).bodies == [])
     }

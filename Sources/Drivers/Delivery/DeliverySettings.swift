@@ -6,9 +6,8 @@ public struct DeliverySettings: Sendable {
     public var pendingPerTarget = 65_536
     /// Bytes of events that may wait in memory over all targets before new ones go to disk. Default 64 MB.
     public var pendingBytes = 64 << 20
-    /// Bytes of events that an account may have attempted in one turn, and also a target beside others of its account. After as
-    /// many, or four times as many while the account is alone, the shard takes in what came from outside. An event counts as
-    /// 1 KB at least. Default 128 KB.
+    /// Bytes of events that a target may have attempted in one turn beside others of its account. A batch has at most as many, or
+    /// four times as many while the account is alone. An event counts as 1 KB at least. Default 128 KB.
     public var turnBytes = 128 << 10
     /// Bytes of events that may be on their way to targets of this cell, or be read of retry queues, at a time. Default 8 MB.
     public var busyBytes = 8 << 20

@@ -159,6 +159,7 @@ def main():
     view = json.loads(until("the failure", lambda: find("NO_RESOURCE", run("top", "--once", "-o", "json"))))
     equal([target["target"] for target in view["targets"] if target["isFailing"]], [queue_arn(A, "nowhere")])
     check("perSecond" in view and view["accounts"][0]["account"] == A, view)
+    check(view["accounts"][0]["cpuMicroseconds"] > 0 and view["accounts"][0]["memoryBytes"] > 0, view)
     printed = run("top", "--once")
     check("FAILS" in printed and all(len(line) <= 100 for line in printed.splitlines()), printed)
 

@@ -64,7 +64,8 @@ final class MetricWrite {
                 return then(nil)
             }
             var groups: [Int: [(place: Int, values: [Metric: MetricValue])]] = [:]
-            metrics.context.clock.inPieces(figures.pieces[...], for: .account(account), of: 1) { [self] piece in
+            // As work of the account, this would make an idle one with a full queue count as active every minute.
+            metrics.context.clock.inPieces(figures.pieces[...], for: .node, of: 1) { [self] piece in
                 for entry in piece {
                     guard let number = directory.number(of: entry, hour: hour) else {
                         metrics.leftOut += 1
