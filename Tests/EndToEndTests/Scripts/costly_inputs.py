@@ -16,22 +16,38 @@ import threading
 import time
 from urllib.parse import urlsplit
 
+from botocore.credentials import Credentials
+
 import declared_shapes
 import harness
 import input_languages as languages
-from botocore.credentials import Credentials
 from capped_node import CATALOG_MEGABYTES
 from harness import A, B
-from input_generator import BODY_BYTES, TARGETS, Generator, language, places, renumbered, weight
-from measured_node import MEMORY, STEPS, Failure, MeasuredNode, root_key, start_destination
+from input_generator import (
+    BODY_BYTES,
+    TARGETS,
+    Generator,
+    language,
+    places,
+    renumbered,
+    weight,
+)
+from measured_node import (
+    MEMORY,
+    STEPS,
+    Failure,
+    MeasuredNode,
+    root_key,
+    start_destination,
+)
 
 Scale = collections.namedtuple("Scale", "calls room resources traffic seconds policies")
 SLICE = Scale(calls=40, room=100_000, resources=8, traffic=100_000, seconds=1, policies=2)
 FULL = Scale(calls=100, room=BODY_BYTES, resources=225, traffic=2_000_000, seconds=6, policies=20)
 SLICE_EPISODES = 6
 
-# What one call may take while no background work runs.
-CALL_STEPS = 600_000_000
+# What one call may take: its own budget of steps, and one for the background work that it starts.
+CALL_STEPS = 2 * 50_000_000
 CALL_BYTES, BYTES_PER_BYTE = 256 << 20, 200
 # Resident memory beside the resources: the store's buffers, and what the allocator has not returned yet.
 SLACK_MEGABYTES = 192
@@ -66,6 +82,10 @@ class Episode:
         self.generator = Generator(accepted, destination=f"http://{destination}/", issuer=f"https://{destination}")
         self.keys, self.made, self.hooks = {"root": root_key(A)}, [], {}
         self.is_quiet, self.last = True, ""
+
+    def begin(self, step):
+        """Each step has random numbers of its own, so that a release which refuses one call still gets the same later ones."""
+        self.chance = random.Random(f"{self.seed} {step}")
 
     def report(self, fault):
         findings.append(f"seed {self.seed}: {fault}, in {self.last}")
@@ -156,10 +176,14 @@ class Episode:
         others = [each for each in operations.values() if not undoing(each) and not REMOVES.match(each.name)]
         for operation in sorted(others, key=lambda each: (not each.name.startswith(("Create", "Put", "Send", "Start")), each.effect == "read")):
             self.search(operation)
+        for operation in operations.values():
+            if operation.id not in attempts and not REMOVES.match(operation.name):
+                self.search(operation)
         undone = {undoing(each) for each in creations}
         for operation in operations.values():
             if REMOVES.match(operation.name) and operation not in undone:
                 self.search(operation)
+        harness.check(not node.counts_steps or all(sum(node.series(name).values()) for name in (STEPS, MEMORY)), "nothing is counted")
         self.delete()
 
     def delete(self):
@@ -183,10 +207,11 @@ class Episode:
 
     def mutate(self, operation, fields, place, shape, route):
         value = self.generator.costly(self.chance, shape, place, scale.room)
-        return self.generator.changed(self.chance, operation, fields, route, value)
+        return self.generator.changed(self.chance, operation, fields, route, value, is_repeated=self.chance.random() < 0.7)
 
     def single_calls(self):
         """Valid calls in which one field is costly."""
+        self.begin("calls")
         for operation, place, shape, route in self.chance.choices(all_places, [weight(*each[1:3]) for each in all_places], k=scale.calls):
             fields = self.mutate(operation, self.fields(operation, self.chance.choice([0, 0, 1])), place, shape, route)
             self.call(operation, fields, self.chance.choice(["root", "root", "heavy", "none"]), is_costly=True)
@@ -205,14 +230,9 @@ class Episode:
             value = self.generator.target(self.chance) if TARGETS.search(place) else self.chance.choice(shape["values"])
             candidate, number = self.generator.changed(self.chance, operation, fields, route, value), number + 1
             fields = candidate if self.chance.random() < 0.8 and self.create(needs, operation, candidate, number) else fields
-        # A list of texts in a language grows as a whole.
-        texts = [
-            (place, shape, route) for place, shape, route in places(operation.shape, operation.id)
-            if 0 not in route[1:] or len(route) <= 4 and route[1] == 0
-            if language(place) and shape["kind"] in ("string", "blob")
-            or shape["kind"] == "list" and len(route) > 1 and any(language(each[0]) for each in places(shape, place))
-        ]
-        for each in self.chance.sample(texts, self.chance.randint(1, min(3, len(texts)))):
+        texts = [each for each in places(operation.shape, operation.id) if language(each[0]) and "member" not in each[1]]
+        for index, each in enumerate(self.chance.choices(texts, [weight(*each[:2]) for each in texts], k=self.chance.randint(1, 2))):
+            self.begin(f"text {index}")
             for _ in range(5):
                 candidate, number = self.mutate(operation, fields, *each), number + 1
                 if self.create(needs, operation, candidate, number, is_costly=True):
@@ -228,12 +248,13 @@ class Episode:
 
     def crowd(self):
         """Many copies of one costly resource, then every operation that reads, then traffic."""
-        subjects = [each for each, place, shape, _ in all_places if each in creations and language(place) and "member" not in shape]
-        # Policies of IAM have many operations, and the key with heavy policies is part of each episode.
-        operation = self.chance.choices(subjects, [1 if each.service == "iam" else 8 for each in subjects])[0]
+        self.begin("crowd")
+        count = self.chance.choice([min(8, scale.resources), scale.resources // 2, scale.resources])
+        subjects = [each for each in all_places if each[0] in creations and language(each[1]) and "member" not in each[2]]
+        operation = self.chance.choices(subjects, [weight(*each[1:3]) for each in subjects])[0][0]
         resident = node.resident()
         fields, last, needs = self.grow(operation)
-        for number in range(last + 1, last + 1 + self.chance.choice([min(8, scale.resources), scale.resources // 2, scale.resources])):
+        for number in range(last + 1, last + 1 + count):
             if not self.create(needs, operation, fields, number):
                 break
             if (growth := node.resident() - resident >> 20) > CATALOG_MEGABYTES + SLACK_MEGABYTES:
@@ -243,6 +264,7 @@ class Episode:
         self.call(operations["events:PutEvents"], self.fields(operations["events:PutEvents"]))
         self.settle()
         for reader in operations.values():
+            self.begin(reader.id)
             is_own = reader.service == operation.service and reader.effect == "read" and self.chance.random() < scale.calls / 200
             if reader.id in attempts and (is_own or reader.service == "inspect" and not REMOVES.match(reader.name)):
                 self.call(reader, self.fields(reader), self.chance.choice(["root", "heavy"]), is_costly=True)
@@ -250,6 +272,7 @@ class Episode:
 
     def traffic(self, subject):
         """Sends one payload by each route, and many by those of the services that the crowd uses."""
+        self.begin("traffic")
         self.is_quiet = False
         size = min(scale.traffic, self.chance.choice([6_000, 6_000, 100_000, 1_000_000, 1_000_000]))
         body, count = languages.payload(self.chance, size, ""), min(300, max(scale.traffic // size, scale.policies // 2))
@@ -336,7 +359,7 @@ def check_coverage():
 
 
 parser = argparse.ArgumentParser(description=__doc__)
-parser.add_argument("shapes")
+parser.add_argument("shapes", help="the file that DeclaredShapes.swift writes")
 parser.add_argument("--minutes", type=float, default=0, help="run episodes at full scale for this long; 0 runs the slice")
 options = parser.parse_args()
 options.verbose = "BUSBAR_INPUT_LOG" in os.environ

@@ -16,7 +16,7 @@ import input_languages as languages
 from declared_shapes import compact
 from raw_client import nested
 
-BODY_BYTES = 4_000_000
+BODY_BYTES, UPLOAD_BYTES = 4_000_000, 66_000_000
 # The path of a field has the form `service:Operation.Field.Nested`. Without these optional fields, calls fail or wait.
 NEEDED = re.compile(
     r"\.(EventBusName|EventPattern|ZipFile|Runtime|Handler|Source|DetailType|Detail|BasicAuthParameters|InvocationType|InputPathsMap"
@@ -166,7 +166,8 @@ class Generator:
             return self.filled(chance, shape, place, room) | ({"Unknown": unknown} if chance.random() < 0.3 else {})
         if kind not in ("string", "blob"):
             return 0 if "Wait" in place else chance.choice([limit or 2**31 - 1] * 3 + [-1, 2**63, 1e308])
-        write, usual = language(place) or (languages.text, chance.choice([256, 30_000, room]))
+        write, usual, _ = language(place) or (languages.text, chance.choice([256, 30_000, room]), 0)
+        room = room * UPLOAD_BYTES // BODY_BYTES if write is languages.archive else room
         size = min(room, chance.choice([min(limit or usual, usual)] * 5 + [limit or usual, room]))
         if write is languages.text and kind == "blob":
             return base64.b64encode(bytes(size * 3 // 4)).decode()
@@ -183,16 +184,19 @@ class Generator:
         chosen = chance.sample(sorted(fields), min(1, len(fields)))
         return self.plain(chance, shape, place) | {name: self.filled(chance, fields[name], f"{place}.{name}", room) for name in chosen}
 
-    def changed(self, chance, operation, fields, route, value):
-        """A copy of a call's fields with one value replaced. Objects on the way to it are made as needed."""
+    def changed(self, chance, operation, fields, route, value, is_repeated=False):
+        """A copy of a call's fields with one value replaced. Objects on the way are made as needed, and short lists can be filled."""
         fields = parent = copy.deepcopy(fields)
-        shape, place = operation.shape, operation.id
+        shape, place, lists = operation.shape, operation.id, []
         for key in route[:-1]:
             shape, place = (shape["member"], place) if "member" in shape else (shape["fields"][key], f"{place}.{key}")
             if isinstance(parent, dict) and key not in parent:
                 parent[key] = self.plain(chance, shape, place)
             parent = parent[key]
+            lists += [(parent, shape.get("max", 0))] * (is_repeated and shape["kind"] == "list")
         parent[route[-1]] = value
+        for elements, limit in lists[-1:]:
+            elements[1:] = [renumbered(elements[0], number) for number in range(1, 5 if limit > 10 else limit)]
         return fields
 
 
@@ -205,7 +209,7 @@ def renumbered(value, number):
 
 def weight(place, shape):
     """How often a field is chosen. Languages and collections cause more work than scalars."""
-    return 20 if language(place) or shape["kind"] in ("list", "map") else 1
+    return language(place)[2] if language(place) else 20 if shape["kind"] in ("list", "map") else 1
 
 
 if __name__ == "__main__":

@@ -119,13 +119,13 @@ def archive(random, size, _):
     return base64.b64encode(data + (data[-22:] * 2_900 if kind == "ends" else b"")).decode()
 
 
-# By the path of a field: the generator, and the size that Busbar accepts if the declaration states none or a larger one.
+# By the path of a field: the generator, its usual size unless the declared limit is lower, and how often the field is chosen.
 LANGUAGES = {
-    r"[pP]attern$": (pattern, 4_096),
-    r"Policy$(?<!RedrivePolicy)(?<!RedriveAllowPolicy)|PolicyDocument$|PolicyInputList$|policyDocument$": (policy, 6_144),
-    r"Template$": (template, 8_192),
-    r"InputPath$|InputPathsMap$|Parameters\.(HeaderParameters|QueryStringParameters|PathParameterValues)$": (path, 256),
-    r"ScheduleExpression$": (schedule, 256),
-    r"\.(Detail|MessageBody|Payload|Input|[eE]vents?|message)$": (payload, 1_000_000),
-    r"ZipFile$": (archive, 6_000_000),
+    r"[pP]attern$": (pattern, 4_096, 200),
+    r"Policy$(?<!RedrivePolicy)(?<!RedriveAllowPolicy)|PolicyDocument$|PolicyInputList$|policyDocument$": (policy, 6_144, 10),
+    r"Template$": (template, 8_192, 100),
+    r"InputPath$|InputPathsMap$|Parameters\.(HeaderParameters|QueryStringParameters|PathParameterValues)$": (path, 256, 10),
+    r"ScheduleExpression$": (schedule, 256, 20),
+    r"\.(Detail|MessageBody|Payload|Input|[eE]vents?|message)$": (payload, 1_000_000, 20),
+    r"ZipFile$": (archive, 8_000_000, 100),
 }

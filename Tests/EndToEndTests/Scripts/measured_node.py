@@ -62,12 +62,14 @@ class MeasuredNode(CappedNode):
     def __init__(self, name):
         super().__init__(name, partners=[{"domain": "example.com", "account": A}])
         check = subprocess.run([self.program, "config", "check", self._write_configuration()], capture_output=True, text=True, check=False)
-        if "memoryMegabytes is not a known key" in check.stdout + check.stderr:  # An earlier release.
+        # Earlier releases have neither a ledger nor counted steps.
+        self.counts_steps = "memoryMegabytes is not a known key" not in check.stdout + check.stderr
+        if not self.counts_steps:
             del self.extra["memoryMegabytes"]
         self.counts = Path(self.directory, "counts")
         # The node's CPU time at the start of each thread's open call.
         self.open_calls = {}
-        self.has_stalled, self.counts_steps = False, True
+        self.has_stalled = False
         # The other account's longest wait in seconds, by the clock and in the node's CPU time, and what ran meanwhile.
         self.longest_wait, self.activity = (0, 0, ""), ""
 
@@ -77,8 +79,6 @@ class MeasuredNode(CappedNode):
         self.counts.write_bytes(bytes(16))
         with harness.variables(LD_PRELOAD=str(library), ALLOCATION_COUNTS=str(self.counts)):
             super().start()
-        self.call_as_other_account()
-        self.counts_steps = any(name.startswith(STEPS) for name in self.metrics())
         for task in (self.keep_calling, self.end_stalls):
             threading.Thread(target=task, args=[self.process], daemon=True).start()
         return self
