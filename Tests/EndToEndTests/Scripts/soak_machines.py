@@ -119,7 +119,7 @@ class Machine(cluster.Node):
         with self.place:
             result = subprocess.run(
                 [self.program, *words], env=ENVIRONMENT | variables, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                timeout=2 * PATIENCE, check=False,
+                timeout=2 * PATIENCE, check=False, start_new_session=True,
             )
         with (WORK / "commands.log").open("a") as log:
             print(f"{time.strftime('%T')} {self.name}$ busbar", *words, f"-> {result.returncode}", file=log)
