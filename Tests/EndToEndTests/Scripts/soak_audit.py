@@ -1,5 +1,6 @@
 """Observes the deployment of the soak test, and lets the checks judge it."""
 
+import contextlib
 import json
 import socket
 import ssl
@@ -10,7 +11,7 @@ import soak_checks as checks
 from botocore.exceptions import ClientError
 from harness import check
 from soak_load import FAILURES
-from soak_machines import CERTS, PEERS, wait_until_empty
+from soak_machines import CERTS, PEERS, WORK, wait_until_empty
 from soak_plan import EDGES
 from soak_world import Client
 
@@ -20,7 +21,9 @@ SECONDS_TO_LEVEL_OFF = 600
 
 def try_key(machine, key):
     try:
-        Client(machine, "sts", key).get_caller_identity()
+        # An open connection for each revoked key would look like a leak of the node.
+        with contextlib.closing(Client(machine, "sts", key)) as sts:
+            sts.get_caller_identity()
     except ClientError as failure:
         return "refused" if failure.response["Error"]["Code"] == "InvalidClientTokenId" else str(failure)
     except FAILURES as failure:
@@ -43,7 +46,7 @@ def try_certificate(machine, files):
 class Audit:
     def __init__(self, world, load):
         self.world, self.load, self.ledger = world, load, load.ledger
-        # Pairs of a time and a value, by machine, figure, and the process if a restart resets the figure.
+        # Pairs of a time and a value, by machine, figure, and the process and its role if these change the figure.
         self._samples = defaultdict(list)
 
     def wait(self, problems):
@@ -107,10 +110,12 @@ class Audit:
         self.sample()
 
     def sample(self):
+        leader = self.world.leader()
         for name, machine in self.world.machines.items():
             for figure, value in machine.process_figures().items():
-                self._samples[name, figure, machine.process.pid].append((time.monotonic(), value))
+                self._samples[name, figure, (machine.process.pid, machine is leader)].append((time.monotonic(), value))
             self._samples[name, "disk", None].append((time.monotonic(), machine.disk_use()))
+        (WORK / "samples.log").write_text("".join(f"{key} {[value for _, value in found]}\n" for key, found in self._samples.items()))
 
     def growth(self):
         """Fails if a figure does not level off. Returns how many series were long enough to tell."""
@@ -121,6 +126,3 @@ class Audit:
 
     def peaks(self):
         return {figure: max(v for key, found in self._samples.items() if key[1] == figure for _, v in found) for figure in checks.SLACK}
-
-    def write_samples(self, path):
-        path.write_text("".join(f"{key} {[value for _, value in found]}\n" for key, found in self._samples.items()))

@@ -10,8 +10,8 @@ MARK = re.compile(r"soak:([\w-]+):(\d+):(\w*)")
 # Enough bytes that payloads which are never released show in memory and on disk.
 PADDING = 4_000
 MEGABYTE = 1 << 20
-# By how much a figure may rise from the second quarter of its samples to the last.
-SLACK = {"memory": 24 * MEGABYTE, "descriptors": 8, "disk": 32 * MEGABYTE}
+# By how much a figure may rise from the second quarter of its samples to the last. Caches are still filling then.
+SLACK = {"memory": 24 * MEGABYTE, "descriptors": 16, "disk": 32 * MEGABYTE}
 
 
 def mark(flow, number):

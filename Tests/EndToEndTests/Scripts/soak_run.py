@@ -66,7 +66,6 @@ def run(options):
         judged = audit.growth()
     except (Exception, KeyboardInterrupt):  # noqa: BLE001 (whatever ends the run, the report must follow)
         traceback.print_exc()
-        audit.write_samples(WORK / "samples.log")
         print(f"\nThe soak test failed with seed {options.seed}, in the last of these steps:", file=sys.stderr)
         print(*(f"  {number}. {step}" for number, step in enumerate(done, 1)), sep="\n", file=sys.stderr)
         limit = "" if options.actions == list(soak_plan.KINDS) else f" --actions {','.join(options.actions)}"
