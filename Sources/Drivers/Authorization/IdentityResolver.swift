@@ -114,9 +114,11 @@ final class IdentityResolver {
     }
 
     /// The size of a compiled policy. A wildcard compiles to a search table, and a text with variables to a token for each byte.
+    /// Each value of a long list takes rows in several tables.
     static func cost(of policy: String) -> Int {
         let text = policy.utf8
-        return text.count * (text.contains(UInt8(ascii: "$")) ? 4 : 1) + 128
+        let values = max(0, text.count { $0 == UInt8(ascii: ",") } - 32)
+        return 64 * values + text.count * (text.contains(UInt8(ascii: "$")) ? 4 : 1) + 128
             * max(0, text.count { $0 == UInt8(ascii: "*") } - 4)
     }
 

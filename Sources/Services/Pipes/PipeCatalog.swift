@@ -81,10 +81,14 @@ package final class PipeCatalog {
     private static func compiledKey(_ key: ResourceKey) -> String { "compiled/" + key.text }
 
     private static func compiledBytes(_ filter: MessageFilter?, _ parameters: JSONObject) -> Int {
-        ["EnrichmentParameters", "TargetParameters"].compactMap { parameters[$0]?.text }
-            .reduce(PollerDefinition.idleBytes + (filter?.footprint ?? 0)) {
-                $0 + $1.utf8.count + PatternExpansion.footprint(ofPathsIn: $1)
-            }
+        var bytes = PollerDefinition.idleBytes + (filter?.footprint ?? 0)
+        for text in ["EnrichmentParameters", "TargetParameters"].compactMap({ parameters[$0]?.text }) {
+            // Each placeholder is a part of the template, and equal ones share their path.
+            let parts = text.utf8.split(separator: UInt8(ascii: "<")).map { String(decoding: $0, as: UTF8.self) }
+            bytes += text.utf8.count + 64 * parts.count
+            for part in Set(parts) { bytes += PatternExpansion.footprint(ofPathsIn: part) }
+        }
+        return bytes
     }
 
     private func review(_ key: ResourceKey) {
