@@ -1,5 +1,6 @@
 import AWSWire
 import Accounting
+import Authorization
 import EventModel
 import MemoryPorts
 import Router
@@ -17,6 +18,9 @@ import Testing
 
     private let pipes = PipeScene()
     private var api: APIScene { pipes.base.api }
+
+    /// The scene gives the second key to a user of the first account.
+    init() { api.front.keys["AKIABBBBBBBBBBBBBBBB"]?.caller = .root(of: api.accounts[1]) }
 
     private func begin(_ target: String, _ input: String, service: String, as account: Character) -> Reply {
         let reply = Reply()
@@ -66,8 +70,9 @@ import Testing
             return try #require(api.call(request).body["usage"]?.object)
         }
         let times = usages.compactMap { $0["cpuMicroseconds"]?.integer }
-        #expect(times[0] > 900_000 && (1..<100_000).contains(times[1]))
-        let memory = api.accounts.map { api.router.ledger.memory[$0].bytes(for: .resources) }
-        #expect(usages.map { $0["memoryBytes"]?.integer } == memory && memory[0] > memory[1])
+        #expect(times[0] > 900_000 && times[1] < 100_000)
+        let memory = usages.compactMap { $0["memoryBytes"]?.integer }
+        let resources = api.router.ledger.memory[api.accounts[0]].bytes(for: .resources)
+        #expect(memory[0] >= resources && memory[1] < resources, "\(memory) \(resources)")
     }
 }

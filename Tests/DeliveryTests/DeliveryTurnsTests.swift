@@ -62,7 +62,9 @@ import Testing
     private func timedScene(_ dispatcher: ScriptedDispatcher, isShared: Bool = true) -> DeliveryScene {
         let scene = DeliveryScene(dispatcher: dispatcher)
         scene.shard.stopwatch.extraNanoseconds = { dispatcher.attempted.reduce(0) { $0 + 5 * Int64($1.utf8.count) } }
-        if isShared { scene.shard.turns.run(for: .account(dispatcher.usages[4]?.account), as: "call") {} }
+        for target: UInt64 in isShared ? [4, 1] : [] {
+            scene.shard.turns.run(for: .account(dispatcher.usages[target]?.account), as: "call") {}
+        }
         return scene
     }
 

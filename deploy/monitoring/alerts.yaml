@@ -18,6 +18,14 @@ groups:
           summary: 'The disk is full, and the node refuses new data.'
           description: 'Free disk space, or purge unneeded queues. Consumers still work.'
           page: docs/reference/configuration.md#disk-space
+      - alert: BusbarMemoryShort
+        expr: 'busbar_memory_short == 1 or increase(busbar_memory_shortages_total[10m]) > 2'
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The node is near its memory limit, and refuses new work.'
+          description: 'Give it more memory, or move accounts. Consumers still work.'
+          page: docs/operations/sizing.md#memory
       - alert: BusbarStoreCorrupt
         expr: 'busbar_store_corrupt_files > 0'
         for: 1m
