@@ -71,7 +71,9 @@ struct PipeLog {
                 "resourceArn": .string(pipe), "timestamp": .integer(context.clock.wall.milliseconds),
                 "executionId": .string(execution), "messageType": .string(type), "logLevel": .string(level.rawValue),
             ]
-            record["error"] = failure.map { .object(["code": .string($0.code), "message": .string(hasKey ? $0.code : $0.message)]) }
+            record["error"] = failure.map {
+                .object(["code": .string($0.code), "message": .string(hasKey ? $0.code : $0.message)])
+            }
             guard showsPayloads, !payloads.isEmpty else { return record }
             var bytes: [UInt8] = []
             for payload in payloads where bytes.count <= Self.payloadBytes {
