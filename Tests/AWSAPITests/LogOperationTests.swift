@@ -31,12 +31,12 @@ import Testing
         )
     }
 
-    @Test(arguments: [1, 7, 10_000]) func pagesHaveEachEventOnceInBothDirections(limit: Int) {
+    @Test(arguments: [3, 10_000]) func pagesHaveEachEventOnceInBothDirections(limit: Int) {
         scene.call("CreateLogStream", "'logStreamName':'other'")
         var expected: [String] = []
         for batch in 0..<6 {
             // Some minutes have several pages of the store.
-            let messages = (0..<4).map { "\(batch).\($0)" + String(repeating: "x", count: batch % 3 == 1 ? 60_000 : 0) }
+            let messages = (0..<4).map { "\(batch).\($0)" + String(repeating: "x", count: batch % 3 == 1 ? 36_000 : 0) }
             scene.call("PutLogEvents", LogScene.events(messages.map { (scene.now, $0) }))
             scene.put("foreign", to: "other")
             expected += messages

@@ -13,7 +13,13 @@ import Testing
         let expect = { (failure: String?) in
             let (letters, simulation) = try scene.base.deliver()
             #expect(failure.map { letters.contains($0) && simulation.contains($0) } ?? letters.isEmpty, "\(letters)")
-            let isAllowed = try scene.base.explain("logs:PutLogEvents", "\(scene.arn):*", as: "events.amazonaws.com")
+            let source = [("aws:SourceArn", [scene.base.arn("events", "rule/r")])]
+            let isAllowed = try scene.base.explain(
+                "logs:PutLogEvents",
+                "\(scene.arn):*",
+                as: "events.amazonaws.com",
+                source
+            )
             #expect(isAllowed == (failure == nil || failure == "NO_RESOURCE"))
         }
         scene.base.putTarget(scene.arn, role: nil)

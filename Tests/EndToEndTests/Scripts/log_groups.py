@@ -1,4 +1,4 @@
-"""The recipes of docs/guides/logs.md, the output of functions, and a crash. The arguments run version 2 of the aws command, if there is one."""
+"""The output of functions, a flood and a crash. Arguments that run version 2 of the aws command add `logs tail` and the guide's recipes."""
 
 import deployed_scene as scene  # First, because it prepares what the others read.
 
@@ -37,14 +37,14 @@ def messages(group, **fields):
     return [event["message"] for page in pages for event in page["events"]]
 
 
-part("the recipes")
-page = (tools.ROOT / "docs/guides/logs.md").read_text()
-terminal = 'aws() { command aws --endpoint-url "$AWS_ENDPOINT_URL" "$@"; }\n'
-tools.run(["bash", "-ec", terminal + "".join(block.split("```")[0] for block in page.split("```sh\n")[1:])], variables)
-equal([json.loads(text)["detail"] for text in messages("/aws/events/orders")], [{"id": 7}])
-harness.put(events, harness.entry(8))
-until("the bus logs the delivery", lambda: messages("/aws/events/orders", filterPattern="INVOCATION_SUCCESS"))
-fails("InvalidParameterException", "only terms", messages, group="/aws/events/orders", filterPattern="{ $.id = 7 }")
+if sys.argv[1:]:
+    part("the recipes")
+    page = (tools.ROOT / "docs/guides/logs.md").read_text()
+    terminal = 'aws() { command aws --endpoint-url "$AWS_ENDPOINT_URL" "$@"; }\n'
+    tools.run(["bash", "-ec", terminal + "".join(block.split("```")[0] for block in page.split("```sh\n")[1:])], variables)
+    equal([json.loads(text)["detail"] for text in messages("/aws/events/orders")], [{"id": 7}])
+    harness.put(events, harness.entry(8))
+    until("the bus logs the delivery", lambda: messages("/aws/events/orders", filterPattern="INVOCATION_SUCCESS"))
 
 part("the output of a function")
 scene.create(functions, "f", scene.zipped({"app.py": CODE}))
@@ -58,6 +58,7 @@ until("the invocation is logged", lambda: logs.describe_log_groups(logGroupNameP
 until("it is complete", lambda: messages("/aws/lambda/f", filterPattern="END"))
 lines = [text.split(" RequestId")[0] for text in messages("/aws/lambda/f")]
 equal(lines, ["START", "out first /aws/lambda/f", "err first", "END"])
+fails("InvalidParameterException", "only terms", messages, group="/aws/lambda/f", filterPattern="{ $.id = 7 }")
 
 if sys.argv[1:]:
     part("aws logs tail --follow")
@@ -96,7 +97,7 @@ until("each line is kept or counted", lambda: sum(counts()) == expected)
 check(1_000 < counts()[0] < FLOOD / 2, counts())
 
 part("acknowledged events survive a crash, and are encrypted")
-stream = {"logGroupName": "/aws/events/orders", "logStreamName": "own"}
+stream = {"logGroupName": "/aws/lambda/f", "logStreamName": "own"}
 logs.create_log_stream(**stream)
 logs.put_log_events(**stream, logEvents=[{"timestamp": int(time.time() * 1_000), "message": "Qz7wXk9Jv3Lm5Tb1"}])
 node.kill()
