@@ -137,7 +137,8 @@ import Testing
         let paths = list(64) { path in
             "'p\(path)':'$.detail.v" + (0..<6).map { path >> $0 & 1 == 0 ? "[0]" : "[*]" }.joined() + "[*].x'"
         }
-        let fields = "'InputTransformer':{'InputPathsMap':{\(paths)},'InputTemplate':'{\\'a\\':<p0>}'}"
+        let template = #"{\'a\':[\#(list(64) { "<p\($0)>" })]}"#
+        let fields = "'InputTransformer':{'InputPathsMap':{\(paths)},'InputTemplate':'\(template)'}"
         let queues = "'Arn':'\(scene.arn("sqs", "K"))','DeadLetterConfig':{'Arn':'\(scene.arn("sqs", "dead"))'}"
         scene.root("events:PutTargets", "'Rule':'r','Targets':[{'Id':'t',\(queues),\(fields)}]")
         for count in [100, 50_000] {
