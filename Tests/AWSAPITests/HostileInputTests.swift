@@ -84,7 +84,8 @@ import Testing
         #expect(targets.code == "ValidationException" && targets.text.utf8.count < 100_000)
         let keys = Array(repeating: "\"\"", count: 60_000).joined(separator: ",")
         let untag = scene.events("UntagResource", #"{"ResourceARN":"arn:x","TagKeys":[\#(keys)]}"#)
-        #expect(untag.message?.hasPrefix("60000 validation errors detected: ") == true)
+        // The list is too long, and only the elements that it may have are checked.
+        #expect(untag.message?.hasPrefix("10001 validation errors detected: ") == true)
         #expect(untag.text.utf8.count < 100_000)
     }
 

@@ -122,9 +122,8 @@ import Testing
         addRanges()
         scene.putTarget(scene.arn("sqs", "K"), role: nil)
         let target = "'Arn':'\(scene.arn("events", "event-bus/default"))','RoleArn':'\(scene.role)'"
-        let retries =
-            "'RetryPolicy':{'MaximumRetryAttempts':0},'DeadLetterConfig':{'Arn':'\(scene.arn("sqs", "dead"))'}"
-        scene.root("events:PutTargets", "'Rule':'r','EventBusName':'b','Targets':[{'Id':'t',\(target),\(retries)}]")
+        let dead = "'DeadLetterConfig':{'Arn':'\(scene.arn("sqs", "dead"))'}"
+        scene.root("events:PutTargets", "'Rule':'r','EventBusName':'b','Targets':[{'Id':'t',\(target),\(dead)}]")
         _ = try call("events:PutEvents", entries([3_000, 3_000, 3_000, 10_000], bus: "b")).get()
         scene.api.shard.advance(by: .seconds(120))
         #expect(scene.receive("K").ranges(of: "MessageId").count == 3)

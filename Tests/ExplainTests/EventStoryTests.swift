@@ -67,7 +67,7 @@ import Testing
         let values = (0..<200).map { #""value-\#($0)""# }.joined(separator: ",")
         let choices = (0..<10).map { #"{"x\#($0)":[1]}"# }.joined(separator: ",")
         let pattern = #"{"a":[\#(values)],"b":{"$or":[\#(choices)]},"c":{"$or":[\#(choices)]}}"#
-        for number in 100..<325 { scene.putRule("r\(number)", pattern: pattern, on: scene.bus(), targets: []) }
+        for number in 100..<180 { scene.putRule("r\(number)", pattern: pattern, on: scene.bus(), targets: []) }
         scene.putRule(
             "wanted",
             pattern: #"{"source":["shop"]}"#,
@@ -76,13 +76,13 @@ import Testing
         )
         let story = try story(try put("shop"))
         let rules = try #require(story.arrivals.first).rules
-        #expect(rules.count == 226 && JSONValue.object(story.json).bytes.count < 3 << 20)
+        #expect(rules.count == 81 && JSONValue.object(story.json).bytes.count < 3 << 20)
         #expect(
             rules[0].failures.count == 2
                 && rules[0].reasons.last == "98 more branches of the pattern do not match either"
         )
-        #expect(rules[224].reasons == [WorkBudget.excess("comparing the event with all rules")])
-        #expect(rules[225].targets.map(\.outcome) == [.delivered])
+        #expect(rules[79].reasons == [WorkBudget.excess("comparing the event with all rules")])
+        #expect(rules[80].targets.map(\.outcome) == [.delivered])
     }
 
     @Test func aFieldBeyondTheExcerptIsNotCalledMissing() throws {
