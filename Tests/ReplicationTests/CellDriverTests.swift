@@ -27,7 +27,8 @@ import Testing
         world.run(for: .seconds(15))
         #expect(workload.checker.violationsOnceSettled(at: world) == [])
         #expect(!leader.mayAnswer)
-        #expect(workload.checker.figures["checkpoints", default: 0] == checkpoints)
+        let figures = workload.checker.figures
+        #expect(figures["checkpoints", default: 0] - figures["crashes within checkpoints", default: 0] == checkpoints)
     }
 
     @Test func pausedLeaderRestartsAsAStandby() {
