@@ -7,6 +7,10 @@ let sanitizers: String = "-sanitize=fuzzer,address"
 
 let fuzzing: [SwiftSetting] = [
     .unsafeFlags([sanitizers, "-parse-as-library"]),
+    // A debug build that is optimized keeps its assertions.
+    .unsafeFlags([
+        "-O", "-assert-config", "Debug", "-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode",
+    ]),
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
 ]
@@ -14,13 +18,8 @@ let fuzzing: [SwiftSetting] = [
 let nio: [Target.Dependency] = ["NIOCore", "NIOPosix", "NIOHTTP1"].map { .product(name: $0, package: "swift-nio") }
 let heap: Target.Dependency = .product(name: "HeapModule", package: "swift-collections")
 
-/// `isTestable` is for a module that is checked from inside.
-func module(_ name: String, _ dependencies: [Target.Dependency], isTestable: Bool = false) -> Target {
-    .target(
-        name: name,
-        dependencies: dependencies,
-        swiftSettings: fuzzing + (isTestable ? [.unsafeFlags(["-enable-testing"])] : [])
-    )
+func module(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
+    .target(name: name, dependencies: dependencies, swiftSettings: fuzzing)
 }
 
 let package = Package(
@@ -36,13 +35,13 @@ let package = Package(
         .systemLibrary(name: "CZstd", pkgConfig: "libzstd"),
         .target(name: "CScan", cSettings: [.unsafeFlags(["-fsanitize=address"])]),
         // Only its reader of CBOR, because the rest needs most of the drivers.
-        module("AWSWire", ["EventModel"], isTestable: true),
+        module("AWSWire", ["EventModel"]),
         module("AccessPolicy", ["EventModel"]),
         module("Compression", ["CZlib", "CZstd", "PeerProtocol"]),
         module("EventModel", ["CScan", "SansIO"]),
         module("EventPattern", ["EventModel"]),
         module("HTTP2", ["CNghttp2", "SansIO"]),
-        module("Membership", ["EventModel", heap], isTestable: true),
+        module("Membership", ["EventModel", heap]),
         module("PeerProtocol", ["EventModel", "StorePorts", heap]),
         module("RetryControl", ["SansIO"]),
         module("SansIO", []),
@@ -50,7 +49,7 @@ let package = Package(
         module("SigV4", ["EventModel"]),
         module("StorePorts", ["SansIO"]),
         module("TLS", ["COpenSSL", "SansIO"] + nio),
-        module("Transport", ["HTTP2", "RetryControl", "TLS"] + nio, isTestable: true),
+        module("Transport", ["HTTP2", "RetryControl", "TLS"] + nio),
         module("Webhooks", ["SigV4"]),
         module("MembershipFuzzing", ["Membership"]),
         module("ParserFuzzing", ["AWSWire", "AccessPolicy", "Compression", "EventPattern", "Webhooks"]),

@@ -9,7 +9,7 @@ from pathlib import Path
 from results import Result
 
 PACKAGE: str = "Tests/Fuzz"
-BUILD: list[str] = ["build", "release", "-debug-info-format", "none", "--package-path", PACKAGE]
+BUILD: list[str] = ["build", "debug", "--package-path", PACKAGE]
 # An input that takes longer is a finding.
 SECONDS_PER_INPUT: int = 10
 
@@ -25,7 +25,7 @@ def run(root: Path, name: str, seconds: int) -> Result:
     limits = [f"-max_total_time={seconds}", f"-timeout={SECONDS_PER_INPUT}", f"-report_slow_units={2 * SECONDS_PER_INPUT}"]
     started = time.monotonic()
     process = subprocess.run(
-        [f"{root}/{PACKAGE}/.build/release/Fuzzer", *limits, f"-artifact_prefix={kept}/", str(corpus), str(kept)],
+        [f"{root}/{PACKAGE}/.build/debug/Fuzzer", *limits, f"-artifact_prefix={kept}/", str(corpus), str(kept)],
         env={**os.environ, "BUSBAR_FUZZER": name, "SWIFT_BACKTRACE": "enable=no"},
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,

@@ -120,7 +120,7 @@ class PhaseTests(unittest.TestCase):
     def test_a_fuzzer_that_crashes_or_does_not_finish_fails_the_run(self):
         for name in ("Crash", "Pass", "Quit"):
             (self.folder / "Tests/Fuzz/Inputs" / name).mkdir(parents=True)
-        self.script("Tests/Fuzz/.build/release/Fuzzer", 'case $BUSBAR_FUZZER in Crash) exit 77 ;; Pass) echo "#9 DONE cov: 3" ;; esac')
+        self.script("Tests/Fuzz/.build/debug/Fuzzer", 'case $BUSBAR_FUZZER in Crash) exit 77 ;; Pass) echo "#9 DONE cov: 3" ;; esac')
         self.enterContext(mock.patch.object(main, "ROOT", self.folder))
         self.assertEqual(self.failures("", "--fuzz", "1"), ["Crash", "Quit"])
         self.assertEqual(self.failures("", "--fuzz", "--filter", "Pass"), [])
