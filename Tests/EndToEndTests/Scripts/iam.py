@@ -189,9 +189,13 @@ for _, call in shared_calls(renamed):
     call()
 iam.delete_access_key(UserName="di", AccessKeyId=renamed["AccessKeyId"])
 iam.delete_user_policy(UserName="di", PolicyName="own")
+create_role("used", trust=policy({"Action": "sts:AssumeRole", "Principal": {"AWS": A}}))
+tools.assume(node.client("sts", A), arn("role/used"))
 iam.delete_user(UserName="di")
 node.kill()
 node.start()
+equal(iam.get_role(RoleName="used")["Role"]["RoleLastUsed"]["Region"], "us-east-1")
+iam.delete_role(RoleName="used")
 for name in ("di", "cy"):
     namesake = make_user(iam, name, "*")
     for code, call in shared_calls(namesake):

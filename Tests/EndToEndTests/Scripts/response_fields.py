@@ -38,7 +38,7 @@ def note(service, shape, value):
 class Service:
     """Calls operations with those of its fields that each one has, and returns the last response."""
 
-    def __init__(self, name, **fields):
+    def __init__(self, name, /, **fields):
         self.name, self.client, self.fields = name, node.client(name, A), fields
 
     def __call__(self, operations, **fields):

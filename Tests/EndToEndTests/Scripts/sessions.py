@@ -57,7 +57,7 @@ equal(client("sts", url, assume(alice, partner, ExternalId="x-1")).get_caller_id
 part("limits")
 refused(alice, app, "ValidationError", "MaxSessionDuration", DurationSeconds=7_201)
 refused(alice, app, "ValidationError", "TokenCode", TokenCode="123456")
-refused(alice, app, "ValidationError", "transitive", TransitiveTagKeys=["k"])
+refused(alice, app, "InvalidParameterValue", "transitive", TransitiveTagKeys=["k"])
 refused(alice, app, "MalformedPolicyDocument", "", Policy="{")
 refused(alice, app, "MalformedPolicyDocument", "does not exist", PolicyArns=[{"arn": f"arn:aws:iam::{B}:policy/p"}])
 refused(alice, app, "PackedPolicyTooLarge", "2048", Policy=allow(Sid="s" * 2_048))
