@@ -9,7 +9,8 @@ extension FuzzChecks {
         var request = request(input)
         try require(verdict(request) != .verified, "a request passes without the secret")
         guard request.target.utf8.first == UInt8(ascii: "/"), !request.target.contains("X-Amz-") else { return }
-        request.headers.removeAll { !$0.name.hasPrefix("x-test") }
+        // The signer requires proper names of its callers.
+        request.headers.removeAll { $0.name != "x-test" }
         request.headers.append(HTTPField("host", "localhost"))
         var signer = SigV4Signer(accessKeyID: "AKID", secret: "s", sessionToken: nil, region: "r", service: "events")
         signer.sign(&request, at: now, digest: Digest())

@@ -55,7 +55,9 @@ def move(*flags, status=0):
 
 
 west, session = install("west", A, [], SETTINGS)
-busbar("account", "put", A, "--identities", west.extra["identities"]["file"], "--quota", "connections=60")
+# A node needs an account that stays.
+for words in (["555566667777"], [A, "--quota", "connections=60"]):
+    busbar("account", "put", "--identities", west.extra["identities"]["file"], *words)
 east, _ = install("east", B, [west.start().peer_address], LACKING)
 east.start()
 events, sqs, iam = (session.client(name, endpoint_url=f"http://127.0.0.1:{west.ports['api']}") for name in ("events", "sqs", "iam"))
