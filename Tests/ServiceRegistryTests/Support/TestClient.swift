@@ -18,7 +18,7 @@ struct TestClient {
     var caller: Caller
     private static let targets = [
         "events": "AWSEvents", "sqs": "AmazonSQS", "notes": "Notes", "sources": "BusbarSources",
-        "monitoring": "GraniteServiceVersion20100801", "kms": "TrentService",
+        "monitoring": "GraniteServiceVersion20100801", "kms": "TrentService", "logs": "Logs_20140328",
     ]
 
     init(_ account: AccountID, at host: any ServiceHost) {
