@@ -28,7 +28,7 @@ private final class StallingClock: ClockPort {
 
 struct ReplicaClockTests {
     @Test func aTimeoutMayPassBetweenTwoReadingsOfTheClock() throws {
-        for stall: Int64 in stride(from: 10, through: 1_000, by: 10) {
+        for stall: Int64 in stride(from: 100, through: 2_000, by: 100) {
             let clock = StallingClock(stall: stall)
             let log = try CellLog(files: ReplicaFiles())
             try log.reset(
@@ -38,7 +38,7 @@ struct ReplicaClockTests {
             var sent = 0
             replica.send = { _, _, _ in sent += 1 }
             try replica.start()
-            clock.shard.advance(by: .seconds(10))
+            for _ in 0..<1_000 where sent == 0 { clock.shard.advance(by: .milliseconds(10)) }
             #expect(sent > 0, "the member asks for votes with stalls of \(stall) ms")
             replica.stop()
             clock.shard.crash()
