@@ -6,6 +6,7 @@ Each episode follows from its seed. It creates one resource of each kind, makes 
 import argparse
 import collections
 import contextlib
+import functools
 import itertools
 import json
 import os
@@ -49,8 +50,10 @@ SLICE_EPISODES = 6
 # What one call may take: its own budget of steps, and one for the background work that it starts.
 CALL_STEPS = 2 * 50_000_000
 CALL_BYTES, BYTES_PER_BYTE = 256 << 20, 200
-# Resident memory beside the resources: the store's buffers, and what the allocator has not returned yet.
-SLACK_MEGABYTES = 192
+# Authorization comes before expensive work.
+UNAUTHORIZED_BYTES = 32 << 20
+# Resident memory beside the resources: the store's buffers, and what the allocator has not returned yet of the largest request.
+SLACK_MEGABYTES, SLACK_PER_BYTE = 96, 10
 # The parts of all operations that must get past validation and authorization in the tour, overall and in each service.
 COVERAGE, SERVICE_COVERAGE = 0.85, 0.5
 REMOVES = re.compile("Delete|Remove|Detach|Disable|Deactivate|Deauthorize|Cancel|Purge|Schedule|Stop|Leave")
@@ -69,6 +72,7 @@ def parsed(response):
     return re.findall(r"<(\w+)>([^<]+)</", response[:200_000])
 
 
+@functools.cache
 def undoing(operation):
     """The operation that removes what this one makes, by AWS's naming conventions."""
     verb, rest = re.match("([A-Z][a-z]*)(.*)", operation.name.replace("ToG", "FromG")).groups()
@@ -81,7 +85,7 @@ class Episode:
         self.seed, self.chance = seed, random.Random(seed)
         self.generator = Generator(accepted, destination=f"http://{destination}/", issuer=f"https://{destination}")
         self.keys, self.made, self.hooks = {"root": root_key(A)}, [], {}
-        self.is_quiet, self.last = True, ""
+        self.is_quiet, self.last, self.largest = True, "", 0
 
     def begin(self, step):
         """Each step has random numbers of its own, so that a release which refuses one call still gets the same later ones."""
@@ -94,6 +98,7 @@ class Episode:
     def send(self, name, request, key=None, service=None, is_costly=False):
         """Sends a request, and checks what it took."""
         size = len(request[2])
+        self.largest = max(self.largest, size)
         headers = {name: value[:60] for name, value in request[3].items()}
         node.activity = f"seed {self.seed}, {name}"
         self.last = f"{name}: {request[0]} {request[1][:200]} {headers} {request[2][:700]}{f'... ({size} bytes)' * (size > 700)}"
@@ -105,7 +110,7 @@ class Episode:
         steps = sum(node.series(STEPS).values()) - steps if is_counted else 0
         if options.verbose:
             print(f"{status} {allocated >> 20} MB, {steps} steps, {node.cpu_seconds() - used:.2f} of {time.monotonic() - start:.2f} s: {self.last} -> {response[:300]!r}", flush=True)
-        if self.is_quiet and allocated > CALL_BYTES + BYTES_PER_BYTE * size:
+        if self.is_quiet and allocated > (UNAUTHORIZED_BYTES if key is self.keys.get("none", "") else CALL_BYTES) + BYTES_PER_BYTE * size:
             self.report(f"{allocated >> 20} MB allocated")
         if steps > CALL_STEPS:
             self.report(f"{steps} steps")
@@ -235,6 +240,7 @@ class Episode:
             self.begin(f"text {index}")
             for _ in range(5):
                 candidate, number = self.mutate(operation, fields, *each), number + 1
+                self.call(operation, candidate, "none")
                 if self.create(needs, operation, candidate, number, is_costly=True):
                     fields = candidate
                     break
@@ -250,14 +256,15 @@ class Episode:
         """Many copies of one costly resource, then every operation that reads, then traffic."""
         self.begin("crowd")
         count = self.chance.choice([min(8, scale.resources), scale.resources // 2, scale.resources])
-        subjects = [each for each in all_places if each[0] in creations and language(each[1]) and "member" not in each[2]]
+        subjects = [each for each in all_places if language(each[1]) and undoing(each[0]) and "member" not in each[2]]
         operation = self.chance.choices(subjects, [weight(*each[1:3]) for each in subjects])[0][0]
         resident = node.resident()
         fields, last, needs = self.grow(operation)
+        slack = SLACK_MEGABYTES + (SLACK_PER_BYTE * self.largest >> 20)
         for number in range(last + 1, last + 1 + count):
             if not self.create(needs, operation, fields, number):
                 break
-            if (growth := node.resident() - resident >> 20) > CATALOG_MEGABYTES + SLACK_MEGABYTES:
+            if (growth := node.resident() - resident >> 20) > CATALOG_MEGABYTES + slack:
                 self.report(f"{number} resources take {growth} MB under catalogMegabytes: {CATALOG_MEGABYTES}")
                 break
         subject = f"{operation.service} {declared_shapes.compact(fields)}"

@@ -20,7 +20,7 @@ BODY_BYTES, UPLOAD_BYTES = 4_000_000, 66_000_000
 # The path of a field has the form `service:Operation.Field.Nested`. Without these optional fields, calls fail or wait.
 NEEDED = re.compile(
     r"\.(EventBusName|EventPattern|ZipFile|Runtime|Handler|Source|DetailType|Detail|BasicAuthParameters|InvocationType|InputPathsMap"
-    r"|EventSourceArn|AttributeNames|KeySpec|Statistics|MetricStat|WaitSeconds|Payload|UserName|CiphertextBlob)$"
+    r"|EventSourceArn|AttributeNames|KeySpec|Statistics|MetricStat|WaitSeconds|Payload|UserName|CiphertextBlob|logGroupName|policyName)$"
     r"|PutPermission\.Policy$|RemovePermission\.RemoveAll|TestPattern\.events|(Simulate|GetMetric).*\.(MetricName|Namespace)$"
 )
 # Plain values that no declaration tells. `@name` is the last value of that name in a response, and `#` the number of the resource.
@@ -38,6 +38,7 @@ HINTS = {
     r"Endpoint$": ["@destination"],
     r"Provider\.Url$": ["@issuer"],
     r"RemoveAllPermissions$": [True],
+    r"SetDefaultPolicyVersion\.VersionId$": ["v1"],
     r"SetAsDefault$": [False],
     r"ThumbprintList$": ["a" * 40],
     r"Runtime$": ["provided"],
@@ -52,14 +53,14 @@ HINTS = {
     r"\.Actions$": ["SendMessage"],
     r"AttributeNames$": ["All"],
     r"KeyId$(?<!AccessKeyId)": ["@keyid"],
-    r"\.id$": ["@eventid"],
+    r"Event\.id$": ["@eventid"],
     r"Namespace$": ["AWS/Events"],
     r"\.Stat$": ["Sum"],
     r"Period$|TimeoutSeconds$|PendingWindowInDays$": [60, 7],
     r"Wait\w*Seconds$": [0],
 }
 # The fields that name where events go. They never name a queue or a bus that feeds something, so that no event loops.
-TARGETS = re.compile(r"(Targets?\.Arn|\.Target|Enrichment|DeadLetterConfig\.Arn|DestinationArn)$")
+TARGETS = re.compile(r"(Targets?\.Arn|\.Target|Enrichment|DeadLetterConfig\.Arn|\.DestinationArn)$")
 TARGET_KINDS = "queue|event-bus|api-destination|function|log-group"
 REFERENCES = re.compile(r"(A(rn|RN)s?|\.Source|\.Role|\.Resource|Boundary)$")
 
@@ -100,7 +101,7 @@ class Generator:
         for name, value in leaves:
             self.known[name.lower()] = value
             if found := re.fullmatch(r"arn:aws:(\w+):[\w-]*:\d+:(?:([\w-]+)[:/])?[^*]*", str(value)[:300]):
-                (self.sinks if value.endswith("sink") else self.arns).setdefault(f"{found[1]}:{found[2] or 'queue'}", value)
+                (self.sinks if value.endswith("sink") else self.arns).setdefault(f"{found[1]}:{found[2] or 'queue' * (found[1] == 'sqs')}", value)
 
     def target(self, chance):
         """The ARN of any resource that takes events. The slow destination is the most likely."""
@@ -116,7 +117,8 @@ class Generator:
         elif "resource" in name:
             kinds = [kind for kind in arns if kind.startswith(place.partition(":")[0])]
         else:
-            kinds = [kind for kind in arns if re.sub(r".*[:-]", "", kind) in name.replace("source", "") and kind != "sts:assumed-role"]
+            kinds = [kind for kind in arns if re.sub(r".*[:-](?=.)", "", kind) in name.replace("source", "") and kind != "sts:assumed-role"]
+            kinds = [kind for kind in kinds if kind.startswith(place.partition(":")[0])] or kinds
         kind = chance.choice(sorted(kinds or [kind for kind in arns if re.search("queue|event-bus|archive", kind)]) or [None])
         self.chosen[place] = self.accepted.get(place, kind)
         return arns.get(self.chosen[place], "arn:aws:sqs:us-east-1:111122223333:r0")
@@ -168,7 +170,7 @@ class Generator:
             return 0 if "Wait" in place else chance.choice([limit or 2**31 - 1] * 3 + [-1, 2**63, 1e308])
         write, usual, _ = language(place) or (languages.text, chance.choice([256, 30_000, room]), 0)
         room = room * UPLOAD_BYTES // BODY_BYTES if write is languages.archive else room
-        size = min(room, chance.choice([min(limit or usual, usual)] * 5 + [limit or usual, room]))
+        size = min(room, chance.choice([min(limit or usual, usual)] * 5 + [limit or usual, (limit or usual) + 1, room]))
         if write is languages.text and kind == "blob":
             return base64.b64encode(bytes(size * 3 // 4)).decode()
         if write is languages.text and chance.random() < 0.3:
@@ -215,7 +217,7 @@ def weight(place, shape):
 if __name__ == "__main__":
     generator, chance = Generator({}), random.Random(1)
     operations = [operation for operation in declared_shapes.load(sys.argv[1]).values() if operation.service == sys.argv[2]]
-    for _ in range(10):
+    for _ in range(40):
         for operation in operations:
             fields = generator.plain(chance, operation.shape, operation.id)
             calls = [

@@ -20,7 +20,7 @@ from harness import A, B
 
 # Only for releases that count no steps: the CPU time for which a call may wait.
 STALL_SECONDS = 8
-STEPS, MEMORY = "busbar_account_steps_total", "busbar_account_memory_bytes"
+STEPS, MEMORY = "busbar_account_steps_total", "busbar_memory_reserved_bytes"
 
 
 class Failure(Exception):
@@ -73,6 +73,12 @@ class MeasuredNode(CappedNode):
         # The other account's longest wait in seconds, by the clock and in the node's CPU time, and what ran meanwhile.
         self.longest_wait, self.activity = (0, 0, ""), ""
 
+    @property
+    def configuration(self):
+        value = super().configuration
+        value["accounts"][0]["organization"] = {"id": "o-a1b2c3d4e5"}
+        return value
+
     def start(self):
         library = Path(self.directory, "allocations.so")
         subprocess.run(["cc", "-O2", "-shared", "-fPIC", "-o", library, Path(__file__).with_name("allocations.c")], check=True)
@@ -94,8 +100,8 @@ class MeasuredNode(CappedNode):
         return int(re.search(r"RssAnon:\s*(\d+)", Path(f"/proc/{self.process.pid}/status").read_text())[1]) << 10
 
     def series(self, name):
-        """The values of one series for the first account, by their labels."""
-        return {key.removeprefix(name): value for key, value in self.metrics().items() if key.startswith(name + "{") and A in key}
+        """The values of one series by their labels, without those of the other account."""
+        return {key.removeprefix(name): value for key, value in self.metrics().items() if key.startswith(name + "{") and B not in key}
 
     def send(self, method, path, body, headers, key=None, service=None):
         """Returns status and response. The status is 0 if the node closed the connection, as it may for a request that is too large."""
