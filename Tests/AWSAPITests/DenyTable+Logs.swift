@@ -13,15 +13,9 @@ extension DenyTable {
         scene.root("logs:PutDeliverySource", source)
         scene.root("logs:PutDeliveryDestination", destination(arn("log-group:g")))
         let id = scene.root("logs:CreateDelivery", delivery)["delivery"]?.object?["id"]?.string ?? ""
-        func rows(_ names: String, _ resource: DenyRow.Resource, _ fields: String, action: String? = nil) -> [DenyRow] {
-            names.split(separator: " ").map {
-                DenyRow(operation: "logs:\($0)", action: action ?? "logs:\($0)", resource: resource, fields: fields)
-            }
-        }
         let tagged = { (resource: String) in
             DenyRow.Resource(arn: arn(resource), spellings: scene.spellings(arn(resource)), isTagged: true)
         }
-        let groupSpellings = scene.spellings(arn("log-group:g")).flatMap { [$0, "\($0):*"] }
         let event = "'logGroupName':'g','logStreamName':'s','logEvents':[{'timestamp':1,'message':'m'}]"
         var all = rows(
             "DescribeLogGroups DescribeResourcePolicies PutResourcePolicy DeleteResourcePolicy DescribeDeliverySources "
@@ -29,28 +23,7 @@ extension DenyTable {
             DenyRow.Resource(arn: "*"),
             "'policyName':'p','policyDocument':'{}'"
         )
-        for name in ["log-group:g", "log-group:g:*"] {
-            let group = DenyRow.Resource(arn: arn(name), spellings: groupSpellings, isTagged: true)
-            all += rows(
-                "GetLogEvents FilterLogEvents DescribeLogStreams",
-                group,
-                "'logGroupIdentifier':'@','logStreamName':'s'"
-            )
-            all += rows("PutDeliveryDestination", group, destination("@"), action: "logs:PutLogEvents")
-            all += rows(
-                "TagResource UntagResource ListTagsForResource",
-                group,
-                "'resourceArn':'@',\(tags),'tagKeys':['k']"
-            )
-            all += rows("UntagLogGroup", group, "'logGroupName':'g','tags':['k']")
-            all += rows("CreateLogGroup", group, "'logGroupName':'g',\(tags)", action: "logs:TagResource")
-            all += rows(
-                "CreateLogGroup TagLogGroup ListTagsLogGroup PutRetentionPolicy DeleteRetentionPolicy CreateLogStream "
-                    + "PutLogEvents DeleteLogStream DeleteLogGroup",
-                group,
-                "\(event),\(tags),'retentionInDays':1"
-            )
-        }
+        all += groupRows(scene, event: event, tags: tags, destination: destination("@"))
         all += rows(
             "CreateLogStream PutLogEvents GetLogEvents DeleteLogStream",
             tagged("log-group:g:log-stream:s"),
@@ -76,5 +49,42 @@ extension DenyTable {
                 tagged("delivery-destination:d"),
                 destination(arn("log-group:g")) + ",'deliveryDestinationName':'d','deliveryDestinationPolicy':'{}'"
             )
+    }
+
+    private static func groupRows(_ scene: DenyScene, event: String, tags: String, destination: String) -> [DenyRow] {
+        let arn = { (resource: String) in scene.arn("logs", resource) }
+        let groupSpellings = scene.spellings(arn("log-group:g")).flatMap { [$0, "\($0):*"] }
+        var all: [DenyRow] = []
+        for name in ["log-group:g", "log-group:g:*"] {
+            let group = DenyRow.Resource(arn: arn(name), spellings: groupSpellings, isTagged: true)
+            all += rows(
+                "GetLogEvents FilterLogEvents DescribeLogStreams",
+                group,
+                "'logGroupIdentifier':'@','logStreamName':'s'"
+            )
+            all += rows("PutDeliveryDestination", group, destination, action: "logs:PutLogEvents")
+            all += rows(
+                "TagResource UntagResource ListTagsForResource",
+                group,
+                "'resourceArn':'@',\(tags),'tagKeys':['k']"
+            )
+            all += rows("UntagLogGroup", group, "'logGroupName':'g','tags':['k']")
+            all += rows("CreateLogGroup", group, "'logGroupName':'g',\(tags)", action: "logs:TagResource")
+            all += rows(
+                "CreateLogGroup TagLogGroup ListTagsLogGroup PutRetentionPolicy DeleteRetentionPolicy CreateLogStream "
+                    + "PutLogEvents DeleteLogStream DeleteLogGroup",
+                group,
+                "\(event),\(tags),'retentionInDays':1"
+            )
+        }
+        return all
+    }
+
+    private static func rows(_ names: String, _ resource: DenyRow.Resource, _ fields: String, action: String? = nil)
+        -> [DenyRow]
+    {
+        names.split(separator: " ").map {
+            DenyRow(operation: "logs:\($0)", action: action ?? "logs:\($0)", resource: resource, fields: fields)
+        }
     }
 }

@@ -62,7 +62,7 @@ import Testing
 
     /// A verb that reads must not hide a change from the audit log, and the reverse would flood it.
     @Test func onlyOperationsThatReadAreDeclaredAsSuch() {
-        let verbs = ["Get", "List", "Describe", "Test", "Simulate"]
+        let verbs = ["Get", "List", "Describe", "Test", "Simulate", "Filter"]
         for (name, operation) in models.flatMap(\.operations) where operation.audit.kind != .data {
             #expect(verbs.contains(where: name.hasPrefix) == (operation.audit.kind == .read), "\(name)")
         }
