@@ -57,7 +57,7 @@ import Testing
             ("iam:ListUsers", "'Marker':'x'", "InvalidInput"), ("iam:ListUsers", "'MaxItems':0", "ValidationError"),
             ("iam:GetUser", "", ""), ("iam:CreateAccessKey", "", "UnmodifiableEntity"),
             ("sts:AssumeRole", "'RoleArn':'\(base.role)','RoleSessionName':'job',\(repeated)", "ValidationError"),
-            ("kms:CreateKey", "'Tags':[\(many)]", "ValidationException"),
+            ("kms:CreateKey", "'Tags':[\(many)]", "TagException"),
         ] {
             #expect(scene.code(name, fields) == code, "\(name) \(fields)")
         }
