@@ -288,3 +288,8 @@ extension EventStory.TargetPart {
         message = String(end.failure[colon...].dropFirst(2))
     }
 }
+
+extension EventStory {
+    /// The most that the reasons of a story's rules can take, because each byte costs steps.
+    package static let reservedBytes: Int = WorkBudget.standardLimit / RuleComparison.stepsPerByte
+}

@@ -1,11 +1,6 @@
 import EventPattern
 import SansIO
 
-extension EventStory {
-    /// The most that the reasons of a story's rules can take, because each byte costs steps.
-    package static let reservedBytes: Int = WorkBudget.standardLimit / RuleComparison.stepsPerByte
-}
-
 /// Why a rule's pattern matches an event or not, in a bounded size.
 struct RuleComparison {
     let matches: Bool
@@ -17,7 +12,7 @@ struct RuleComparison {
     /// The texts of further failures are left out once those of a rule have this size.
     private static let maximumBytes: Int = 4 << 10
     /// Each byte is kept until the response, which has it several times.
-    fileprivate static let stepsPerByte: Int = 16
+    static let stepsPerByte: Int = 16
 
     /// Nil if the pattern or the event cannot be read, or if the budget runs out.
     init?(_ text: String, _ event: [UInt8], work: WorkBudget) {
