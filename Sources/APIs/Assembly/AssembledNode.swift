@@ -147,7 +147,7 @@ package final class AssembledNode {
             clock: clock,
             catalog: catalog,
             ledger: ledger,
-            decider: PolicyDecider(clock: environment.clock),
+            decider: PolicyDecider(clock: environment.clock, cacheBytes: all.policyCacheBytes),
             forwarder: forwarder,
             operations: front,
             environment: environment,

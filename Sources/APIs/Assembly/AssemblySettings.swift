@@ -11,6 +11,8 @@ package struct AssemblySettings {
     package var regions: [String] = []
     /// Whether the store is replicated to other members of a cell.
     package var isReplicated: Bool = false
+    /// Sizes the caches of compiled policies. 10,000 buses with ordinary policies need 3 MB.
+    package var policyCacheBytes: Int = 8 << 20
     /// The private networks that accounts may call.
     package var allowedNetworks: [AddressRange] = []
     /// Whether the operator has configured the CAs for the calls of accounts.

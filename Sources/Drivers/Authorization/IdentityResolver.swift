@@ -54,11 +54,14 @@ final class IdentityResolver {
         let attachment: PolicyDocument.Attachment
     }
 
-    private var cache: GenerationCache<Key, Entry> = GenerationCache(limit: 32 << 20)
-    private var policies: GenerationCache<PolicyKey, CompiledPolicy> = GenerationCache(limit: 8 << 20)
+    private var cache: GenerationCache<Key, Entry>
+    private var policies: GenerationCache<PolicyKey, CompiledPolicy>
     private var generations: [AccountID: UInt64] = [:]
 
-    init(_ directory: IdentityDirectory) { self.directory = directory }
+    init(_ directory: IdentityDirectory, cacheBytes: Int) {
+        self.directory = directory
+        (cache, policies) = (GenerationCache(limit: 4 * cacheBytes), GenerationCache(limit: cacheBytes))
+    }
 
     func invalidate(_ account: AccountID) { generations[account, default: 0] += 1 }
 

@@ -34,14 +34,12 @@ public final class PolicyDecider: AccessDecider {
     let clock: any ClockPort
     let identities: IdentityResolver
     /// By the policy's bytes: strings compare by canonical equivalence, so one tenant's policy could stand for another's.
-    private var compiled = GenerationCache<[UInt8], Entry>(limit: cachedPolicyBytes)
+    private var compiled: GenerationCache<[UInt8], Entry>
     /// The latest policies. To hash a long text for every event costs more than the decision.
     private var recent = RecentPolicies<Entry>()
     /// By the spelling in requests.
     private var conditionKeys: [String: ConditionKey] = [:]
     private static let cachedConditionKeys: Int = 4_096
-    /// Bytes of policy texts whose compiled form is kept, twice. 10,000 buses with ordinary policies need 3 MB.
-    private static let cachedPolicyBytes = 8 << 20
 
     /// An explanation decides the request, and then describes what each statement lacks.
     static let explanationPasses: Int = 3
@@ -49,10 +47,11 @@ public final class PolicyDecider: AccessDecider {
     /// The longest policy that is checked for likely mistakes, which takes more than linear time.
     private static let maximumAdvisedBytes: Int = 20 << 10
 
-    /// Creates a decider.
-    public init(clock: any ClockPort, directory: IdentityDirectory = IdentityDirectory()) {
+    /// Creates a decider. Its caches of compiled policies and identities keep at most twelve times `cacheBytes`.
+    public init(clock: any ClockPort, directory: IdentityDirectory = IdentityDirectory(), cacheBytes: Int = 8 << 20) {
         self.clock = clock
-        identities = IdentityResolver(directory)
+        compiled = GenerationCache(limit: cacheBytes)
+        identities = IdentityResolver(directory, cacheBytes: cacheBytes)
     }
 
     /// Makes the next decisions read an account's identities from the ``store`` again.
