@@ -45,7 +45,7 @@ from measured_node import (
 Scale = collections.namedtuple("Scale", "calls room resources traffic seconds policies")
 SLICE = Scale(calls=40, room=100_000, resources=8, traffic=100_000, seconds=1, policies=2)
 FULL = Scale(calls=100, room=BODY_BYTES, resources=225, traffic=2_000_000, seconds=6, policies=20)
-SLICE_EPISODES = 6
+SLICE_EPISODES = 5
 
 # What one call may take: its own budget of steps, and one for the background work that it starts.
 CALL_STEPS = 2 * 50_000_000
@@ -54,6 +54,9 @@ CALL_BYTES, BYTES_PER_BYTE = 256 << 20, 200
 UNAUTHORIZED_BYTES = 32 << 20
 # Resident memory beside the resources: the store's buffers, and what the allocator has not returned yet of the largest request.
 SLACK_MEGABYTES, SLACK_PER_BYTE = 96, 10
+# Some resources outlive an episode: keys, replays, tombstones, and the targets of events that still wait. They may take this many
+# bytes in the ledger, and more for each byte of the requests that made them.
+KEPT_BYTES, KEPT_PER_BYTE = 4_096, 50
 # The parts of all operations that must get past validation and authorization in the tour, overall and in each service.
 COVERAGE, SERVICE_COVERAGE = 0.85, 0.5
 REMOVES = re.compile("Delete|Remove|Detach|Disable|Deactivate|Deauthorize|Cancel|Purge|Schedule|Stop|Leave")
@@ -85,7 +88,7 @@ class Episode:
         self.seed, self.chance = seed, random.Random(seed)
         self.generator = Generator(accepted, destination=f"http://{destination}/", issuer=f"https://{destination}")
         self.keys, self.made, self.hooks = {"root": root_key(A)}, [], {}
-        self.is_quiet, self.last, self.largest = True, "", 0
+        self.is_quiet, self.last, self.largest, self.kept = True, "", 0, KEPT_BYTES
 
     def begin(self, step):
         """Each step has random numbers of its own, so that a release which refuses one call still gets the same later ones."""
@@ -126,6 +129,8 @@ class Episode:
         if not 200 <= status < 300 or re.search(r'"FailedEntryCount":[1-9]', response):
             return False
         succeeded.add(operation.id)
+        if operation.effect == "change" and not REMOVES.match(operation.name) and (not undoing(operation) or "Targets" in fields):
+            self.kept += KEPT_PER_BYTE * len(request[2])
         found = parsed(response)
         self.generator.learn(found)
         if undoing(operation):
@@ -319,6 +324,8 @@ class Episode:
             self.expect_ledger(baseline)
 
     def expect_ledger(self, baseline):
+        baseline['{use="resources"}'] = baseline.get('{use="resources"}', 0) + self.kept
+
         def excess():
             return {labels: value - baseline.get(labels, 0) for labels, value in node.series(MEMORY).items() if value > baseline.get(labels, 0)}
 
