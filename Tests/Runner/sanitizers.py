@@ -54,7 +54,7 @@ def findings(kind: str, logs: Path) -> list[Result]:
     found: dict[str, str] = {}
     for file in sorted(logs.iterdir()):
         for text in re.split(r"^={18,}$", file.read_text(errors="replace"), flags=re.MULTILINE):
-            if text := text.strip():
+            if text := re.sub(r"ThreadSanitizer: reported \d+ warnings", "", text).strip():
                 summary = re.search(r"^SUMMARY: (.+)", text, re.MULTILINE)
                 found.setdefault(summary[1] if summary else text.splitlines()[0], f"Report of {file.name}:\n{text}\n")
     for text in found.values():
