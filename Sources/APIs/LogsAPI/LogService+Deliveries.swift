@@ -70,7 +70,7 @@ extension LogService {
         Resolver([role.rawValue], field: field, length: 1...(role == .delivery ? 64 : 60), pattern: .deliveryName) {
             [logs] name, call in
             let key = role.key(name, beside: call.key(DeliveryPart.kind, ""))
-            return Resolved(address: key, resource: logs.tagged(key))
+            return logs.resolve(key)
         }
     }
 
@@ -267,8 +267,7 @@ extension LogService {
     private var createDelivery: DeclaredOperation {
         let new = Resolver<ResourceKey>(["delivery"]) { [logs] call in
             let id = String(call.requestID.filter { $0 != "-" }.suffix(16))
-            let key = Role.delivery.key(id, beside: call.key(DeliveryPart.kind, ""))
-            return Resolved(address: key, resource: logs.tagged(Role.delivery.key("*", beside: key)))
+            return logs.resolve(newDelivery: Role.delivery.key(id, beside: call.key(DeliveryPart.kind, "")))
         }
         let audit = AuditRule.change("deliverySourceName deliveryDestinationArn recordFields tags")
         return AWSOperation("CreateDelivery", on: new, audit: audit) { input -> Delivery in

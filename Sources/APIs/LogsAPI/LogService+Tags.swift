@@ -24,12 +24,11 @@ extension LogService {
             else {
                 throw .invalid("Invalid resourceArn: \(text) is no resource of this account and region.")
             }
-            return Resolved(address: key, resource: logs.tagged(key))
+            return logs.resolve(key)
         }
         let group = Resolver<ResourceKey>(["log-group"], field: "logGroupName", length: 1...512, pattern: .logGroup) {
             [logs] name, call in
-            let key = call.key(LogGroup.kind, name)
-            return Resolved(address: key, resource: logs.access.resource(StreamAddress(key, "")))
+            logs.resolve(group: call.key(LogGroup.kind, name))
         }
         var older = Self.tags
         older.keysField = "tags"

@@ -49,8 +49,7 @@ package final class LogService: APIService {
             guard let text = names.group ?? names.identifier, names.group == nil || names.identifier == nil else {
                 throw .invalid("Give either logGroupName or logGroupIdentifier.")
             }
-            let address = StreamAddress(try Self.group(text, call), names.stream ?? "")
-            return Resolved(address: address, resource: logs.access.resource(address))
+            return logs.resolve(StreamAddress(try Self.group(text, call), names.stream ?? ""))
         }
     }
 

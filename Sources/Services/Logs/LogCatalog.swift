@@ -27,6 +27,22 @@ package final class LogCatalog {
         router.registerPolicies { [weak self] in self?.storedPolicies ?? [] }
     }
 
+    package func resolve(_ stream: StreamAddress) -> Resolved<StreamAddress> {
+        Resolved(address: stream, resource: access.resource(stream))
+    }
+
+    /// A group as the operations see it that take its name.
+    package func resolve(group key: ResourceKey) -> Resolved<ResourceKey> {
+        Resolved(address: key, resource: access.resource(StreamAddress(key, "")))
+    }
+
+    package func resolve(_ key: ResourceKey) -> Resolved<ResourceKey> { Resolved(address: key, resource: tagged(key)) }
+
+    /// No policy can know the ID of a delivery before it exists.
+    package func resolve(newDelivery key: ResourceKey) -> Resolved<ResourceKey> {
+        Resolved(address: key, resource: tagged(DeliveryPart.Role.delivery.key("*", beside: key)))
+    }
+
     /// A group by the ARN of its tags, or a ``DeliveryPart``.
     package func tagged(_ key: ResourceKey) -> PolicyResource {
         guard key.kind == DeliveryPart.kind else { return access.tagged(key) }

@@ -28,8 +28,6 @@ DIFFERENCES = {
     **{f"lambda:{name}": ([], ["capacityProvider", "code signing config"]) for name in ("ListTags", "TagResource", "UntagResource")},
     "logs:ListTagsForResource": ([], ["anomaly-detector", "destination", "lookup-table"]),
     **dict.fromkeys(["logs:TagResource", "logs:UntagResource"], ([], ["anomaly-detector", "destination", "lookup-table", "scheduled-query"])),
-    # The ends of the delivery are checked with the same action, in the column of further actions.
-    "logs:CreateDelivery": ([], ["delivery-destination", "delivery-source"]),
     # The call names only the delivery, and changes neither end.
     "logs:UpdateDeliveryConfiguration": ([], ["delivery-destination", "delivery-source"]),
     # The reference names a resource that the call does not have.

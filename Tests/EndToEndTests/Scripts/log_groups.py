@@ -41,7 +41,8 @@ if sys.argv[1:]:
     part("the recipes")
     page = (tools.ROOT / "docs/guides/logs.md").read_text()
     terminal = 'aws() { command aws --endpoint-url "$AWS_ENDPOINT_URL" "$@"; }\n'
-    tools.run(["bash", "-ec", terminal + "".join(block.split("```")[0] for block in page.split("```sh\n")[1:])], variables)
+    recipes = "".join(block.split("```")[0] for block in page.split("```sh\n")[1:])
+    subprocess.run(["bash", "-ec", terminal + recipes], env=variables, check=True, stdout=subprocess.DEVNULL)
     equal([json.loads(text)["detail"] for text in messages("/aws/events/orders")], [{"id": 7}])
     harness.put(events, harness.entry(8))
     until("the bus logs the delivery", lambda: messages("/aws/events/orders", filterPattern="INVOCATION_SUCCESS"))
