@@ -251,7 +251,7 @@ equal(contested(west), [])
 busbar(west, "tenant", "add", TENANT, "--force")
 for node in (west, east):
     check(f"account {TENANT}: the cells east and west host it" in until("two hosts", lambda node=node: contested(node))[0])
-busbar(west, "tenant", "remove", TENANT)
+busbar(west, "tenant", "remove", TENANT, "--yes")
 until("one host", lambda: not contested(west) and not contested(east))
 
 part("a stopped node knows only its `cells`, and the doctor finds an edge with the same account after the start")
