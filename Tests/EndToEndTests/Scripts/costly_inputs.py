@@ -17,11 +17,10 @@ import threading
 import time
 from urllib.parse import urlsplit
 
-from botocore.credentials import Credentials
-
 import declared_shapes
 import harness
 import input_languages as languages
+from botocore.credentials import Credentials
 from capped_node import CATALOG_MEGABYTES
 from harness import A, B
 from input_generator import (
