@@ -254,15 +254,6 @@ for node in (west, east):
 busbar(west, "tenant", "remove", TENANT, "--yes")
 until("one host", lambda: not contested(west) and not contested(east))
 
-part("a stopped node knows only its `cells`, and the doctor finds an edge with the same account after the start")
-west.kill()
-west.cells = [dict(east.as_cell, accounts=[TENANT])]
-check(f"Cell east hosts account {TENANT}" in busbar(west, *put, status=1))
-west.cells = []
-check("busbar doctor" in busbar(west, "tenant", "add", EDGE))
-west.start()
-check(f"account {EDGE}: the cells edge and west host it" in until("two hosts", lambda: contested(west), 60)[0])
-
 part("5. it is removed: its key ends, and what is sent to it waits")
 busbar(east, "tenant", "remove", TENANT, "--yes")
 client.call("list_queues")
@@ -283,3 +274,12 @@ busbar(other, "account", "move", GUEST, "--to", "east")
 hosts = {VISITOR: west, GUEST: east}
 equal([place.get(f"/accounts/{account}")["isHosted"] for account, place in hosts.items()], [True, True])
 print(f"figures {len(expected)} sent, {len(twice)} received twice, refusals during the move: {dict(refusals)}")
+
+part("a stopped node knows only its `cells`, and the doctor finds an edge with the same account after the start")
+west.kill()
+west.cells = [dict(east.as_cell, accounts=[TENANT])]
+check(f"Cell east hosts account {TENANT}" in busbar(west, *put, status=1))
+west.cells = []
+check("busbar doctor" in busbar(west, "tenant", "add", EDGE))
+west.start()
+check(f"account {EDGE}: the cells edge and west host it" in until("two hosts", lambda: contested(west), 60)[0])
