@@ -12,6 +12,8 @@ import Testing
             + "tables default due parked payload line visible age message content configuration archive",
         3: "journal 1, log 7, changes 1 [1, 2, 3, 4, 5], "
             + "tables default due parked payload line visible age message content configuration archive",
+        4: "journal 1, log 8, changes 1 [1, 2, 3, 4, 5], "
+            + "tables default due parked payload line visible age message content configuration archive",
     ]
 
     @Test func aFormatNumberNamesOneLayout() {

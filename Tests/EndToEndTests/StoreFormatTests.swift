@@ -36,6 +36,10 @@ extension DurabilityTests {
             expectSuccess(try await runWithOwnNodes("consumer_store.py"))
         }
 
+        @Test func aStoreOfFormat4OpensWhole() async throws {
+            expectSuccess(try await runWithOwnNodes("log_store.py"))
+        }
+
         @Test func aStoreOfFormat2OpensWhole() async throws {
             expectSuccess(try await runWithOwnNodes("identity_store.py"))
         }

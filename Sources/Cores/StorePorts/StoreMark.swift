@@ -6,7 +6,9 @@ import SansIO
 public struct StoreMark: Equatable, Sendable {
     /// The newest format of changes that this version of the program reads. A new ``ChangeKind`` or kind of rows comes with a
     /// higher one.
-    public static let newestFormat: UInt8 = 7
+    public static let newestFormat: UInt8 = 8
+    /// The format that all members must read before log groups are stored. An earlier leader would move an account without them.
+    public static let formatWithLogs: UInt8 = 8
     /// The format that all members must read before values are encrypted or customer keys are stored.
     public static let formatWithEncryption: UInt8 = 7
     /// The format that all members must read before rows of IAM, event sources or edge enrollment are stored.

@@ -135,6 +135,10 @@ package final class NodeCore {
             side: side,
             log: log
         )
+        configure()
+    }
+
+    private func configure() {
         store.refuseRow = { [weak encryption = router.encryption] in encryption?.refusal(ofDirect: $0) }
         router.ledger.capacity.connections = configuration.apiLimits.maximumConnections
         parts.outbound.services = ServiceDirectory(configuration.services)

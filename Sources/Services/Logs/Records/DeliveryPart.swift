@@ -1,5 +1,6 @@
 import EventModel
 import ServiceKit
+import StorePorts
 
 /// A delivery source, a delivery destination, or a delivery that connects two of them (spec: logs §5).
 ///
@@ -16,6 +17,7 @@ package struct DeliveryPart: TaggedRecord {
     }
 
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("log-delivery")
+    package static let minimumLogFormat: UInt8 = StoreMark.formatWithLogs
     package static let pluralName: String = "log deliveries with their sources and destinations"
     package static let maximumTags: Int = 50
     package static let maximumPerRegion: Int = 1_000

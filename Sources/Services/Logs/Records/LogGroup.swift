@@ -1,10 +1,12 @@
 import EventModel
 import SansIO
 import ServiceKit
+import StorePorts
 
 /// A log group as it is stored (spec: logs §1).
 package struct LogGroup: TaggedRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("log-group")
+    package static let minimumLogFormat: UInt8 = StoreMark.formatWithLogs
     package static let pluralName: String = "log groups"
     package static let maximumTags: Int = 50
     package static let maximumPerRegion: Int = 10_000

@@ -1,10 +1,12 @@
 import EventModel
 import SansIO
 import ServiceKit
+import StorePorts
 
 /// A resource policy. It applies to all log groups of its account and region (spec: logs §4).
 package struct LogPolicy: ResourceRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("log-policy")
+    package static let minimumLogFormat: UInt8 = StoreMark.formatWithLogs
     package static let pluralName: String = "resource policies of log groups"
     package static let maximumPerRegion: Int = 10
 
