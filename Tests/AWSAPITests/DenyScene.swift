@@ -169,7 +169,7 @@ final class DenyScene {
         operations[name]?.run(call, then)
     }
 
-    private func call(_ name: String, _ fields: String, asRoot: Bool) -> APIResult {
+    func call(_ name: String, _ fields: String, asRoot: Bool) -> APIResult {
         var result = APIResult.failure(.validation("\(name) did not respond"))
         begin(name, fields, asRoot: asRoot) { result = $0 }
         api.shard.run()

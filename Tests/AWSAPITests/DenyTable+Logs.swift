@@ -31,6 +31,20 @@ extension DenyTable {
         )
         let logged = DenyRow.Resource(arn: bus, isTagged: true)
         all += rows("PutDeliverySource", logged, source, action: "events:AllowVendedLogDeliveryForResource")
+        let connecting = "\(delivery),'id':'\(id)',\(destination(arn("log-group:g")))".replacing(",\(tags),", with: ",")
+        let names = "CreateDelivery UpdateDeliveryConfiguration"
+        all += rows(
+            "\(names) PutDeliveryDestination",
+            logged,
+            connecting,
+            action: "events:AllowVendedLogDeliveryForResource"
+        )
+        all += rows(
+            names,
+            DenyRow.Resource(arn: arn("log-group:g"), isTagged: true),
+            connecting,
+            action: "logs:PutLogEvents"
+        )
         all += rows("CreateDelivery", DenyRow.Resource(arn: arn("delivery:*")), delivery)
         for name in ["delivery-source:s", "delivery-destination:d"] {
             all += rows("CreateDelivery", tagged(name), delivery)

@@ -11,6 +11,17 @@ import Testing
 
     init() { scene.call("CreateLogStream") }
 
+    @Test func aFilterLeavesOutTheStreamsThatAreDenied() throws {
+        let scene = LogScene()
+        for name in ["open", "secret"] {
+            scene.call("CreateLogStream", "'logStreamName':'\(name)'")
+            scene.put(name, to: name)
+        }
+        scene.base.deny("'Action':'logs:*','Resource':'\(scene.arn):log-stream:secret'")
+        let output = try scene.base.call("logs:FilterLogEvents", "'logGroupName':'g'", asRoot: false).get()
+        #expect(LogScene.values("message", in: output ?? [:]) == ["open"])
+    }
+
     @Test(arguments: [
         ("", [0, 1, 2, 3]), ("' '", [0, 1, 2, 3]), ("ERROR", [0, 1]), ("error", []), ("ERROR disk", [0]),
         ("ERROR -disk", [1]), ("?WARN ?disk", [0, 2]), ("'is full'", [0]), ("-'is full'", [1, 2, 3]), ("aab", [3]),

@@ -13,9 +13,13 @@ extension LogService {
     private typealias Source = (resource: String, logType: String, tags: TagList)
     private typealias Destination = (resource: String, format: String?, tags: TagList)
     private typealias Delivery = (source: String, destination: String, fields: [String]?, tags: TagList)
+    private typealias Ends = (source: ResourceKey, destination: ResourceKey)
 
     private static let (tagAction, vendAction): (String, String) = (
         "logs:TagResource", "events:AllowVendedLogDeliveryForResource"
+    )
+    private static let endActions: (bus: DeclaredAction, group: DeclaredAction) = (
+        DeclaredAction(vendAction, on: ["event-bus"]), DeclaredAction("logs:PutLogEvents", on: ["log-stream"])
     )
     private static let ignoredFormats: [IgnoredField] = ["fieldDelimiter", "s3DeliveryConfiguration"].map {
         IgnoredField($0, "log groups get records in JSON")
@@ -47,6 +51,12 @@ extension LogService {
             .requiring("logs:PutLogEvents", on: "log-stream", needsAllow: false) { [logs] request throws(AWSError) in
                 logs.access.resource(StreamAddress(try Self.group(arn: request.fields.resource, request.call), ""))
             }
+            .checking(Self.endActions.bus) { [self] request throws(AWSError) in
+                // The deliveries to a destination follow it to another group.
+                for ends in deliveries(beside: request.address) where ends.destination == request.address {
+                    try checkBus(of: ends.source, request.access)
+                }
+            }
             .run(putDestination),
             createDelivery,
             AWSOperation(
@@ -55,6 +65,9 @@ extension LogService {
                 audit: .change("id recordFields"),
                 decode: Self.recordFields
             )
+            .checking(Self.endActions.bus, Self.endActions.group) { [self] request throws(AWSError) in
+                if let ends = parts[request.address]?.ends(at: request.address) { try check(ends, request.access) }
+            }
             .ignoring(Self.ignoredFormats)
             .run { [self] request, respond throws(AWSError) in
                 let fields = try request.fields.map(Self.checked)
@@ -255,9 +268,7 @@ extension LogService {
         return .array((fields.isEmpty ? VendedLogs.recordFields : fields).map(JSONValue.string))
     }
 
-    private static func ends(_ request: Request<ResourceKey, Delivery>) throws(AWSError) -> (
-        source: ResourceKey, destination: ResourceKey
-    ) {
+    private static func ends(_ request: Request<ResourceKey, Delivery>) throws(AWSError) -> Ends {
         guard let destination = ARN(request.fields.destination).flatMap({ ResourceKey(deliveryPart: $0) }),
             destination.name.hasPrefix(Role.destination.rawValue), request.call.owns(destination)
         else { throw .validation("deliveryDestinationArn must be a delivery destination of this account and region.") }
@@ -288,7 +299,33 @@ extension LogService {
             resource.policy = parts[key]?.policy
             return resource
         }
+        .checking(Self.endActions.bus, Self.endActions.group) { [self] request throws(AWSError) in
+            try check(try Self.ends(request), request.access)
+        }
         .ignoring(Self.ignoredFormats).run(connect)
+    }
+
+    /// Whoever connects a source or changes a delivery must not be denied its bus or its group.
+    private func check(_ ends: Ends, _ access: CallAuthorizer) throws(AWSError) {
+        try checkBus(of: ends.source, access)
+        guard let group = parts[ends.destination]?.group else { return }
+        try access.require(
+            Self.endActions.group.name,
+            on: logs.access.resource(StreamAddress(group, "")),
+            needsAllow: false
+        )
+    }
+
+    private func checkBus(of source: ResourceKey, _ access: CallAuthorizer) throws(AWSError) {
+        guard let bus = parts[source]?.bus.flatMap(BusAddress.init(arn:)) else { return }
+        try access.require(Self.vendAction, on: router.resources.bus(bus).resource, needsAllow: false)
+    }
+
+    /// The deliveries of a part's account and region.
+    private func deliveries(beside key: ResourceKey) -> [Ends] {
+        parts.names(of: key.account, region: key.region).map { key.sibling(key.kind, $0) }.compactMap {
+            parts[$0]?.ends(at: $0)
+        }
     }
 
     private func connect(_ request: Request<ResourceKey, Delivery>, respond: @escaping Respond) throws(AWSError) {

@@ -155,9 +155,14 @@ extension LogService {
         }
         let given = try query.token.map { token throws(AWSError) in try Self.position(in: token, directions: ["f/"]) }
         let end = query.end.map { $0 + .milliseconds(1) } ?? Self.endOfTime
+        let isDenied = { [logs, access = request.access] (name: String) in
+            let stream = logs.access.resource(StreamAddress(group, name))
+            return access.refusal(of: "logs:FilterLogEvents", on: stream, needsAllow: false) != nil
+        }
         let search = try translating { () throws(LogFault) in
             let search = try groups.search(group, from: query.start, before: end, work: request.call.work) { name in
-                names?.contains { $0.utf8.elementsEqual(name.utf8) } ?? name.utf8.starts(with: (prefix ?? "").utf8)
+                (names?.contains { $0.utf8.elementsEqual(name.utf8) } ?? name.utf8.starts(with: (prefix ?? "").utf8))
+                    && !isDenied(name)
             }
             (search.limit, search.filter) = (query.limit, try LogFilter(pattern ?? ""))
             return search
