@@ -272,6 +272,11 @@ import Testing
         }
         var found: [String]?
         var turnsBefore = 0
+        var time: Int64 = 0
+        scene.shard.stopwatch.extraNanoseconds = {
+            time += 5_000_000
+            return time
+        }
         scene.router.deadLetters.queues(of: RouterScene.a) { found = $0.map(\.queue.name) }
         for _ in 0..<10 { _ = scene.shard.schedule(after: .zero) { if found == nil { turnsBefore += 1 } } }
         scene.shard.run()
