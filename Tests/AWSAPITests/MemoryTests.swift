@@ -33,6 +33,20 @@ import Testing
         scene.base.client.script = { _ in .response(HTTPResponse(status: 200, body: Array(body.utf8)), after: delay) }
     }
 
+    @Test func scheduleGroupsCountWithTheirTags() {
+        let before = ledger.bytes(for: .resources)
+        let tags = (0..<50).map { "{'Key':'k\($0)','Value':'\(String(repeating: "v", count: 250))'}" }.joined(
+            separator: ","
+        )
+        scene.base.root("scheduler:CreateScheduleGroup", "'Name':'g','Tags':[\(tags)]")
+        #expect(ledger.bytes(for: .resources) > before + 12_500)
+        ledger.limits.accountResources = 1
+        #expect(scene.base.error("scheduler:CreateScheduleGroup", "'Name':'h'").contains("catalogMegabytes"))
+        scene.base.root("scheduler:DeleteScheduleGroup", "'Name':'g'")
+        scene.base.api.shard.advance(by: .seconds(5))
+        #expect(ledger.bytes(for: .resources) == before)
+    }
+
     @Test(arguments: [1 << 20, 1_000])
     func renderedInputWaitsForMemoryAndAllArrives(limit: Int) {
         ledger.limits[.rendered] = limit

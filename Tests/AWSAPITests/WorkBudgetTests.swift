@@ -118,6 +118,15 @@ import Testing
         #expect(results.allSatisfy { $0["ErrorMessage"]?.string?.contains(Self.limit) ?? true })
     }
 
+    @Test func aLargeEventMayTakeMoreThanItsCallHas() throws {
+        addRanges()
+        let detail = #"{"v":[\#(list(10_000) { _ in "0" })],"text":"\#(String(repeating: "x", count: 100_000))"}"#
+        let entry = JSONValue.object(["Source": "s", "DetailType": "t", "Detail": .string(detail)])
+        let results = try call("events:PutEvents", ["Entries": .array([entry, entry])]).get()?["Entries"]?.array ?? []
+        #expect(results.map { $0.object?["ErrorCode"]?.string ?? "" } == ["", "ThrottlingException"])
+        #expect(meter.steps > 60_000_000)
+    }
+
     @Test func costlyForwardedEventsWaitForLaterTurns() throws {
         addRanges()
         scene.putTarget(scene.arn("sqs", "K"), role: nil)

@@ -111,6 +111,13 @@ public struct BusMatcher: Sendable {
         put(rule)
     }
 
+    /// The steps that matching one event may take, if that is more than a call has. It grows with the event, and with the rules beyond
+    /// the 300 that a bus may have by default.
+    package func extendedLimit(eventBytes: Int) -> Int? {
+        let limit = min(500_000_000, 10_000_000 + 1_000 * eventBytes) * max(1, rules.count / 300)
+        return limit > WorkBudget.standardLimit ? limit : nil
+    }
+
     /// Matches the event that begins at `start`.
     ///
     /// - Parameters:

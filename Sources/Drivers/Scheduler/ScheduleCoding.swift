@@ -69,6 +69,9 @@ struct GroupRow: Sendable, Equatable {
         self.token = token
     }
 
+    /// About what the row takes in memory.
+    var memoryBytes: Int { group.tags.reduce(512) { $0 + 128 + $1.key.utf8.count + $1.value.utf8.count } }
+
     /// The entry's value: a JSON object, and the token behind it in a member.
     var value: [UInt8] {
         let tags = group.tags.map { JSONValue.array([.string($0.key), .string($0.value)]) }

@@ -104,6 +104,7 @@ extension ScheduleDriver {
                 let old = groups.rows[place]?[name]
                 let new = try decide(groups.row(name, at: place))
                 guard new != old else { return finish(.success(new.group)) }
+                if let refusal = refuseRecord(key, new.memoryBytes, place.account) { throw .limit(refusal) }
                 // The change counts at once, so that no schedule comes into a group behind its deletion.
                 groups.set(new, name, at: place)
                 store.configure([ConfigurationChange(key: key, value: new.value)]) { [self] result in

@@ -139,6 +139,14 @@ public final class ScheduleDriver {
         set { groups.onGrowth = newValue }
     }
 
+    /// Is told how much memory the group with a key takes; 0 when it is gone.
+    public var onRecord: (_ key: String, _ bytes: Int, AccountID) -> Void {
+        get { groups.onRecord }
+        set { groups.onRecord = newValue }
+    }
+    /// Why a group may not take so much memory; nil if it may.
+    public var refuseRecord: (_ key: String, _ bytes: Int, AccountID) -> String? = { _, _, _ in nil }
+
     /// A part of a list, and where it ended if there may be more.
     public typealias Page = (schedules: [(address: ScheduleAddress, schedule: Schedule)], next: String?)
 

@@ -51,6 +51,8 @@ final class ScheduleGroups {
     var unsaved: Set<AccountID> = []
     /// Is told by how many bytes the schedules of an account have grown, or shrunk.
     var onGrowth: (AccountID, Int) -> Void = { _, _ in }
+    /// Is told how much memory the group with a key takes; 0 when it is gone.
+    var onRecord: (_ key: String, _ bytes: Int, AccountID) -> Void = { _, _, _ in }
     /// The accounts that changed since the last read began.
     private var changed: Set<AccountID> = []
 
@@ -63,6 +65,7 @@ final class ScheduleGroups {
     func set(_ row: GroupRow?, _ name: String, at place: Place) {
         changed.insert(place.account)
         rows[place, default: [:]][name] = row
+        onRecord(place.key(name), row?.memoryBytes ?? 0, place.account)
         if rows[place]?.isEmpty == true { rows[place] = nil }
     }
 
@@ -93,7 +96,15 @@ final class ScheduleGroups {
             reading.rows = reading.rows.filter { !changed.contains($0.key.account) }
             for (place, groups) in rows where changed.contains(place.account) { reading.rows[place] = groups }
         }
+        for (place, groups) in rows {
+            for name in groups.keys where reading.rows[place]?[name] == nil {
+                onRecord(place.key(name), 0, place.account)
+            }
+        }
         rows = reading.rows
+        for (place, groups) in rows {
+            for (name, row) in groups { onRecord(place.key(name), row.memoryBytes, place.account) }
+        }
         for account in Set(totals.keys).union(reading.totals.keys).subtracting(changed) {
             set(reading.totals[account] ?? ScheduleTotals(), of: account)
         }

@@ -162,6 +162,7 @@ package final class RouterContext {
             guard bytes > budget.bytes(of: key) else { return nil }
             return MemoryLedger.refusal(ofRecord: bytes) ?? budget.refusal(of: [(key, bytes)], for: account)
         }
+        (schedules.onRecord, schedules.refuseRecord) = (queues.onRecord, queues.refuseRecord)
         store.resource = { [weak self] in self?.resource(of: $0) }
         store.payer = { [weak self] in self?.owner(of: $0)?.number }
         clock.onStep = { [weak self] in
