@@ -103,7 +103,6 @@ public final class CellChecker: Checker {
     public func violationsOnceSettled(at world: World) -> [String] {
         let before = figures["acknowledged", default: 0]
         workload.probe()
-        world.run(for: .seconds(2))
         for site in workload.sites { site.process?.read() }
         var texts = violations(at: world) + unfitLeaders
         if figures["acknowledged", default: 0] == before { texts.append("no member serves: \(workload.summary)") }

@@ -21,6 +21,7 @@ public final class CellWorkload: Workload {
     private(set) lazy var ledger: TenantLedger = TenantLedger(self)
     private var administrator: CellAdministrator?
     private let hasMistakes: Bool
+    private(set) var isProbing: Bool = false
     private(set) var sites: [CellSite] = []
     private(set) lazy var checker = CellChecker(workload: self)
     private(set) var world: World?
@@ -128,8 +129,13 @@ public final class CellWorkload: Workload {
         return generator.chance(0.05) ? generator.below(1 << 15) : generator.below(300)
     }
 
-    /// Makes one change while the cell rests.
-    func probe() { submit() }
+    /// Makes one change while the cell rests, and waits for it. The leader's node does not write meanwhile, so that all members can be equal.
+    func probe() {
+        isProbing = true
+        submit()
+        world?.run(for: .seconds(2))
+        isProbing = false
+    }
 
     /// Starts a member again.
     ///

@@ -57,7 +57,12 @@ final class LeaderService {
         write(next) { [former = content.state, state = next.state] in acknowledged(former, state) }
     }
 
-    private func flush() { if !unwritten.isEmpty { write(content) {} } }
+    private func flush() {
+        guard !unwritten.isEmpty else { return }
+        if workload.isProbing { flushLater() } else { write(content) {} }
+    }
+
+    private func flushLater() { _ = site.machine.schedule(after: .milliseconds(100)) { [weak self] in self?.flush() } }
 
     /// A request that comes during a write is refused.
     private func write(_ changed: TenantLedger.Content, acknowledged: @escaping () -> Void) {
@@ -71,10 +76,7 @@ final class LeaderService {
         store.write(CellChange(number: change, size: 100)) { [weak self] isApplied in
             guard let self else { return }
             isWriting = false
-            guard isApplied else {
-                _ = site.machine.schedule(after: .milliseconds(100)) { [weak self] in self?.flush() }
-                return
-            }
+            guard isApplied else { return flushLater() }
             content = next
             if site.mayAnswer { acknowledged() }
             let written = unwritten.prefix(count)
