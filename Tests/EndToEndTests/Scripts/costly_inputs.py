@@ -37,6 +37,7 @@ from measured_node import (
     STEPS,
     Failure,
     MeasuredNode,
+    figures,
     root_key,
     start_destination,
 )
@@ -100,6 +101,7 @@ class Episode:
     def send(self, name, request, key=None, service=None, is_costly=False):
         """Sends a request, and checks what it took."""
         size = len(request[2])
+        figures.inputs += 1
         self.largest = max(self.largest, size)
         headers = {name: value[:60] for name, value in request[3].items()}
         node.activity = f"seed {self.seed}, {name}"
@@ -223,6 +225,7 @@ class Episode:
         self.begin("calls")
         for operation, place, shape, route in self.chance.choices(all_places, [weight(*each[1:3]) for each in all_places], k=scale.calls):
             fields = self.mutate(operation, self.fields(operation, self.chance.choice([0, 0, 1])), place, shape, route)
+            fields = self.generator.retargeted(self.chance, operation, fields)
             self.call(operation, fields, self.chance.choice(["root", "root", "heavy", "none"]), is_costly=True)
             # Deliveries go on in the background, where they would count for the next call.
             if operation.effect == "data" and language(place):
@@ -340,9 +343,10 @@ def guarded(episode, step):
     global node
     try:
         step(episode)
-    except Failure as failure:
-        episode.report(failure)
-        waits.append(node.longest_wait)
+    # A node that ends between two calls fails the next measurement instead.
+    except (Failure, AssertionError, OSError) as failure:
+        episode.report(failure if isinstance(failure, Failure) else repr(failure))
+        node.note_turns()
         node.kill()
         node = MeasuredNode(f"after-{len(findings)}").start()
 
@@ -350,14 +354,21 @@ def guarded(episode, step):
 def crash(episode):
     """The node must come back with a crowd of resources and their waiting work."""
     episode.run(is_last=True)
+    expect_service("before")
+    node.note_turns()
     node.kill()
     node.start()
     episode.last = f"the restart after {episode.last}"
     episode.settle(scale.seconds)
+    expect_service("after")
+
+
+def expect_service(name):
+    """The other account gets an event through a new rule."""
     sqs, events = node.client("sqs", B), node.client("events", B)
-    url = harness.make_queue(sqs, B, "inbox")
-    events.put_rule(Name="inbox", EventPattern='{"source":["shop"]}')
-    events.put_targets(Rule="inbox", Targets=[{"Id": "t", "Arn": harness.queue_arn(B, "inbox")}])
+    url = harness.make_queue(sqs, B, name)
+    events.put_rule(Name=name, EventPattern='{"source":["shop"]}')
+    events.put_targets(Rule=name, Targets=[{"Id": "t", "Arn": harness.queue_arn(B, name)}])
     [event] = harness.put(events, harness.entry(1))
     harness.equal(json.loads(harness.receive(sqs, url, wait=20)["Body"])["id"], event)
 
@@ -382,7 +393,7 @@ operations, destination = declared_shapes.load(options.shapes), start_destinatio
 all_places = [(operation, *place) for operation in operations.values() for place in places(operation.shape, operation.id)]
 # What the tour learns: the plain call that succeeds for each operation, the kinds of its ARNs, and the order of the creations.
 attempts, accepted, creations = {}, {}, []
-reached, succeeded, findings, waits = set(), set(), [], []
+reached, succeeded, findings = set(), set(), []
 node = MeasuredNode("main-1").start()
 Episode(0).tour()
 seeds = itertools.takewhile(lambda _: time.monotonic() < end, itertools.count(1)) if options.minutes else range(1, SLICE_EPISODES)
@@ -391,5 +402,7 @@ for seed in chosen or seeds:
     guarded(Episode(seed), Episode.run)
 guarded(Episode(seed + 1), crash)
 check_coverage()
-print(f"last seed {seed + 1}; the other account's longest wait:", "{:.3f} s, with {:.2f} s of CPU time, in {}".format(*max([*waits, node.longest_wait])))
+print(f"last seed {seed + 1}")
+node.note_turns()
+figures.show()
 sys.exit("\n".join(findings) or None)

@@ -123,6 +123,11 @@ class Generator:
         self.chosen[place] = self.accepted.get(place, kind)
         return arns.get(self.chosen[place], "arn:aws:sqs:us-east-1:111122223333:r0")
 
+    def retargeted(self, chance, operation, fields):
+        """A call that takes any resource of its service gets one of any kind, since each kind may have a handler of its own."""
+        arns = [arn for kind, arn in sorted(self.arns.items()) if kind.startswith(f"{operation.service}:")]
+        return fields | {name: chance.choice(arns) for name, value in fields.items() if "resource" in name.lower() and value in arns}
+
     def plain(self, chance, shape, place, number=0, optional=0.0):
         """A value that is probably valid. An object has each optional field with the probability `optional`."""
         kind, name = shape["kind"], place.rpartition(".")[2]
@@ -155,7 +160,7 @@ class Generator:
         """A value at its declared limit, just above it, or as large as `room` bytes allow."""
         kind, limit = shape["kind"], shape.get("max")
         if kind in ("list", "map"):
-            count = chance.choice([limit, limit, limit + 1, 30_000] if limit else [10, 50, 1_000, 30_000, 30_000, 400_000])
+            count = chance.choice([limit, limit, limit + 1, 30_000, 400_000] if limit else [10, 50, 1_000, 30_000, 30_000, 400_000])
             member, is_distinct = shape["member"], chance.random() < 0.8
             first = self.filled(chance, member, place, room // count) if count <= 300 else self.plain(chance, member, place)
             text = compact(first)

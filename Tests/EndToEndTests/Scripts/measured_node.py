@@ -1,6 +1,7 @@
 """A capped node whose calls are measured, with a slow destination and a second account that keeps calling."""
 
 import contextlib
+import heapq
 import http.client
 import os
 import re
@@ -25,6 +26,27 @@ STEPS, MEMORY = "busbar_account_steps_total", "busbar_memory_reserved_bytes"
 
 class Failure(Exception):
     """The node cannot go on."""
+
+
+class Figures:
+    """What all nodes of a run have measured."""
+
+    def __init__(self):
+        self.inputs, self.peak_kilobytes = 0, 0
+        # The other account's waits: seconds by the clock, seconds of the node's CPU time, and what ran meanwhile.
+        self.waits = []
+        # The turns that the node has logged as long: milliseconds and operation.
+        self.turns = []
+
+    def show(self):
+        print(f"{self.inputs} inputs; at most {self.peak_kilobytes >> 10} MB of resident memory; {len(self.waits)} calls of the other account")
+        for wait in [max(self.waits), *heapq.nlargest(5, self.waits, key=lambda wait: wait[1])]:
+            print("the other account waited for {:.3f} s, with {:.2f} s of CPU time, in {}".format(*wait))
+        for turn in heapq.nlargest(5, self.turns):
+            print("a turn took {} ms, in {}".format(*turn))
+
+
+figures = Figures()
 
 
 class SlowDestination(BaseHTTPRequestHandler):
@@ -70,8 +92,7 @@ class MeasuredNode(CappedNode):
         # The node's CPU time at the start of each thread's open call.
         self.open_calls = {}
         self.has_stalled = False
-        # The other account's longest wait in seconds, by the clock and in the node's CPU time, and what ran meanwhile.
-        self.longest_wait, self.activity = (0, 0, ""), ""
+        self.activity = ""
 
     @property
     def configuration(self):
@@ -88,6 +109,15 @@ class MeasuredNode(CappedNode):
         for task in (self.keep_calling, self.end_stalls):
             threading.Thread(target=task, args=[self.process], daemon=True).start()
         return self
+
+    def peak(self, process):
+        kilobytes = super().peak(process)
+        figures.peak_kilobytes = max(figures.peak_kilobytes, kilobytes)
+        return kilobytes
+
+    def note_turns(self):
+        """Call it once before each end of the process."""
+        figures.turns += [(int(line["milliseconds"]), line["operation"]) for line in self.log() if line["message"] == "a turn took long"]
 
     def allocated(self):
         return struct.unpack("QQ", self.counts.read_bytes())[1]
@@ -134,7 +164,7 @@ class MeasuredNode(CappedNode):
                 start, used, activity = time.monotonic(), self.cpu_seconds(), self.activity
                 self.call_as_other_account()
                 wait = (time.monotonic() - start, self.cpu_seconds() - used, activity if activity == self.activity else f"{activity} or later")
-                self.longest_wait = max(self.longest_wait, wait)
+                figures.waits.append(wait)
                 threading.Event().wait(0.1)
 
     def end_stalls(self, process):
