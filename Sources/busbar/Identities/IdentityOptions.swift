@@ -30,7 +30,8 @@ struct AccountCommand: AsyncParsableCommand {
     struct Put: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "put",
-            abstract: "Create an account, or replace its organization and the named quotas."
+            abstract: "Create an account, or replace its organization and the named quotas.",
+            discussion: CommandScope.cell.help("The change takes effect with the next reload.")
         )
 
         @Argument(help: "The account ID.")

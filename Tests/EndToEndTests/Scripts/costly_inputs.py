@@ -49,6 +49,8 @@ SLICE_EPISODES = 5
 
 # What one call may take: its own budget of steps, and one for the background work that it starts.
 CALL_STEPS = 2 * 50_000_000
+# Matching a large event may take more: so many steps for each byte, up to a maximum.
+EVENT_STEPS = (1_000, 500_000_000)
 CALL_BYTES, BYTES_PER_BYTE = 256 << 20, 200
 # Authorization comes before expensive work.
 UNAUTHORIZED_BYTES = 32 << 20
@@ -116,7 +118,7 @@ class Episode:
             print(f"{status} {allocated >> 20} MB, {steps} steps, {node.cpu_seconds() - used:.2f} of {time.monotonic() - start:.2f} s: {self.last} -> {response[:300]!r}", flush=True)
         if self.is_quiet and allocated > (UNAUTHORIZED_BYTES if key is self.keys.get("none", "") else CALL_BYTES) + BYTES_PER_BYTE * size:
             self.report(f"{allocated >> 20} MB allocated")
-        if steps > CALL_STEPS:
+        if steps > CALL_STEPS + (min(EVENT_STEPS[0] * size, EVENT_STEPS[1]) if "PutEvents" in name else 0):
             self.report(f"{steps} steps")
         return status, response
 
