@@ -38,11 +38,11 @@ import Testing
         let tags = (0..<50).map { "{'Key':'k\($0)','Value':'\(String(repeating: "v", count: 250))'}" }.joined(
             separator: ","
         )
-        scene.base.root("scheduler:CreateScheduleGroup", "'Name':'g','Tags':[\(tags)]")
+        scene.base.root("scheduler:CreateScheduleGroup", "'Name':'tagged','Tags':[\(tags)]")
         #expect(ledger.bytes(for: .resources) > before + 12_500)
         ledger.limits.accountResources = 1
         #expect(scene.base.error("scheduler:CreateScheduleGroup", "'Name':'h'").contains("catalogMegabytes"))
-        scene.base.root("scheduler:DeleteScheduleGroup", "'Name':'g'")
+        scene.base.root("scheduler:DeleteScheduleGroup", "'Name':'tagged'")
         scene.base.api.shard.advance(by: .seconds(5))
         #expect(ledger.bytes(for: .resources) == before)
     }
