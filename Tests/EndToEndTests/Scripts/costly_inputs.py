@@ -175,6 +175,9 @@ class Episode:
             self.must("iam:CreateUser", UserName=name)
             known = self.must("iam:CreateAccessKey", UserName=name)
             self.keys[name] = Credentials(known["accesskeyid"], known["secretaccesskey"])
+        # The policies of the episode's resources allow everybody, so only a Deny leaves this key without permissions.
+        denial = {"Version": "2012-10-17", "Statement": [{"Effect": "Deny", "Action": "*", "Resource": "*"}]}
+        self.must("iam:PutUserPolicy", UserName="none", PolicyName="nothing", PolicyDocument=json.dumps(denial))
         document = languages.policy(self.chance, 6_144, "iam")
         for number in range(policies):
             arn = self.must("iam:CreatePolicy", PolicyName=f"heavy{number}", PolicyDocument=document)["arn"]

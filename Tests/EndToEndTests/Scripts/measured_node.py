@@ -32,14 +32,15 @@ class Figures:
     """What all nodes of a run have measured."""
 
     def __init__(self):
-        self.inputs, self.peak_kilobytes = 0, 0
+        self.inputs, self.peak_kilobytes, self.peak_activity = 0, 0, ""
         # The other account's waits: seconds by the clock, seconds of the node's CPU time, and what ran meanwhile.
         self.waits = []
         # The turns that the node has logged as long: milliseconds and operation.
         self.turns = []
 
     def show(self):
-        print(f"{self.inputs} inputs; at most {self.peak_kilobytes >> 10} MB of resident memory; {len(self.waits)} calls of the other account")
+        print(f"{self.inputs} inputs; {len(self.waits)} calls of the other account")
+        print(f"at most {self.peak_kilobytes >> 10} MB of resident memory, in {self.peak_activity}")
         for wait in [max(self.waits), *heapq.nlargest(5, self.waits, key=lambda wait: wait[1])]:
             print("the other account waited for {:.3f} s, with {:.2f} s of CPU time, in {}".format(*wait))
         for turn in heapq.nlargest(5, self.turns):
@@ -112,7 +113,8 @@ class MeasuredNode(CappedNode):
 
     def peak(self, process):
         kilobytes = super().peak(process)
-        figures.peak_kilobytes = max(figures.peak_kilobytes, kilobytes)
+        if kilobytes > figures.peak_kilobytes:
+            figures.peak_kilobytes, figures.peak_activity = kilobytes, self.activity
         return kilobytes
 
     def note_turns(self):
