@@ -68,6 +68,12 @@ def cpu_seconds():
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
+def cpu_in_a_second():
+    before, end = cpu_seconds(), time.monotonic() + 1
+    until("a second has passed", lambda: time.monotonic() > end)
+    return cpu_seconds() - before
+
+
 def connections():
     check(has_logged("the limit on open files reduces the connections"))
     equal(resource.prlimit(edge.process.pid, resource.RLIMIT_NOFILE), (DESCRIPTORS, DESCRIPTORS))
@@ -82,9 +88,8 @@ def connections():
         resource.prlimit(edge.process.pid, resource.RLIMIT_NOFILE, (3, DESCRIPTORS))
         stack.enter_context(socket.create_connection(address))
         until("it warns", lambda: has_logged("cannot accept connections"))
-        before, end = cpu_seconds(), time.monotonic() + 1
-        until("a second has passed", lambda: time.monotonic() > end)
-        check(cpu_seconds() - before < 0.2, cpu_seconds() - before)
+        # The node may still be busy with the connections, but a loop that spins never rests.
+        until("it rests for a second", lambda: cpu_in_a_second() < 0.1, 30)
         resource.prlimit(edge.process.pid, resource.RLIMIT_NOFILE, (DESCRIPTORS, DESCRIPTORS))
 
 

@@ -26,6 +26,10 @@ class Collector(BaseHTTPRequestHandler):
 
     def do_POST(self):
         body = json.loads(self.rfile.read(int(self.headers["content-length"])))
+        if self.server.socket.fileno() < 0:
+            # A connection outlives the listener.
+            self.close_connection = True
+            return
         status = 200
         if self.path == "/hook":
             hooks.append(self.headers["traceparent"])

@@ -167,10 +167,15 @@ public final class HTTPServer: Sendable {
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .serverChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    // A failed accept leaves the socket readable, so the loop would try again without end.
+                    // A failed accept leaves the socket readable, so the loop would try again without end. SwiftNIO's
+                    // own backoff only delays the next read, and the failed one is still pending.
                     let backoff = AcceptBackoffHandler(shouldForwardIOErrorCaught: false) { error in
                         members.first?.limits.onAcceptFailure.withLock { $0 }?(error)
-                        return .milliseconds(100)
+                        _ = channel.setOption(.autoRead, value: false)
+                        channel.eventLoop.scheduleTask(in: .milliseconds(100)) {
+                            _ = channel.setOption(.autoRead, value: true)
+                        }
+                        return nil
                     }
                     try channel.pipeline.syncOperations.addHandler(backoff)
                 }
