@@ -18,8 +18,11 @@ POLICY = {"Statement": [{"Effect": "Allow", "Principal": {"Service": "events.ama
 
 def contents(node):
     logs = node.client("logs", A)
+    (group,) = logs.describe_log_groups()["logGroups"]
+    # It is measured only from time to time.
+    del group["storedBytes"]
     return {
-        "groups": logs.describe_log_groups()["logGroups"],
+        "groups": [group],
         "tags": logs.list_tags_log_group(logGroupName=GROUP)["tags"],
         "streams": logs.describe_log_streams(logGroupName=GROUP)["logStreams"],
         "events": logs.get_log_events(logGroupName=GROUP, logStreamName="s", startFromHead=True)["events"],
