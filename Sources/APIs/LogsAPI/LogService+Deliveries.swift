@@ -93,6 +93,10 @@ extension LogService {
         var output = part.fields
         output["arn"] = .string(key.logsARN)
         if !part.tags.isEmpty { output["tags"] = Self.tags.json(part.tags) }
+        if part.fields["id"] != nil {
+            // Version 5 of Terraform's provider fails without it.
+            output["s3DeliveryConfiguration"] = .object(["suffixPath": "", "enableHiveCompatiblePath": .bool(false)])
+        }
         if part.fields["logType"] != nil {
             let exists = part.bus.flatMap(BusAddress.init(arn:)).flatMap(router.catalog.state.bus) != nil
             output["status"] = exists ? "ACTIVE" : "INACTIVE"
