@@ -52,8 +52,7 @@ extension FuzzChecks {
         let keys = [try definition.key(of: secret, digest: Digest())]
         let isAuthentic = (try? definition.verify(request, keys: keys, now: now, digest: Digest())) != nil
         try require(!isAuthentic, "a request passes without the secret")
-        // A node finds no source under any other region than the one in which it was created.
-        guard let path = SourcePath(request.target), path.region == "us-east-1" else { return }
+        guard let path = SourcePath(request.target) else { return }
         for event in (try? definition.events(of: request, at: path)) ?? [] {
             try require(definition.sources.contains(event.source), "the source \(event.source) is not allowed")
             let envelope = EventEnvelope(
@@ -62,7 +61,8 @@ extension FuzzChecks {
                 source: event.source,
                 account: path.account,
                 time: event.time ?? now,
-                region: event.region ?? path.region,
+                // A node takes the region of the stored source, not the text of the path.
+                region: event.region ?? "us-east-1",
                 resources: event.resources
             )
             guard let bytes = try? envelope.bytes(detail: event.detail, after: []) else { continue }

@@ -88,8 +88,8 @@ def connections():
         resource.prlimit(edge.process.pid, resource.RLIMIT_NOFILE, (3, DESCRIPTORS))
         stack.enter_context(socket.create_connection(address))
         until("it warns", lambda: has_logged("cannot accept connections"))
-        # The node may still be busy with the connections, but a loop that spins never rests.
-        until("it rests for a second", lambda: cpu_in_a_second() < 0.1, 30)
+        used = cpu_in_a_second()
+        check(used < 0.2, used)
         resource.prlimit(edge.process.pid, resource.RLIMIT_NOFILE, (DESCRIPTORS, DESCRIPTORS))
 
 
