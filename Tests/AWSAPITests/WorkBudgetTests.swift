@@ -127,6 +127,23 @@ import Testing
         #expect(meter.steps > 60_000_000)
     }
 
+    @Test func aLargeEventMatchesInAReplayToo() throws {
+        addRanges()
+        scene.putTarget(scene.arn("sqs", "K"), role: nil)
+        let bus = scene.arn("events", "event-bus/default")
+        scene.root("events:CreateArchive", "'ArchiveName':'large','EventSourceArn':'\(bus)'")
+        let detail = #"{"v":[\#(list(10_000) { _ in "0" })],"text":"\#(String(repeating: "x", count: 100_000))"}"#
+        let entry = JSONValue.object(["Source": "s", "DetailType": "t", "Detail": .string(detail)])
+        let now = scene.api.shard.now.milliseconds / 1_000
+        _ = try call("events:PutEvents", ["Entries": .array([entry])]).get()
+        scene.api.shard.advance(by: .seconds(120))
+        let archive = "'EventSourceArn':'\(scene.arn("events", "archive/large"))'"
+        let times = "'EventStartTime':\(now - 120),'EventEndTime':\(now + 60)"
+        scene.root("events:StartReplay", "'ReplayName':'again',\(archive),\(times),'Destination':{'Arn':'\(bus)'}")
+        scene.api.shard.advance(by: .seconds(120))
+        #expect(scene.receive("K").ranges(of: "MessageId").count == 2)
+    }
+
     @Test func costlyForwardedEventsWaitForLaterTurns() throws {
         addRanges()
         scene.putTarget(scene.arn("sqs", "K"), role: nil)
