@@ -174,18 +174,44 @@ import Testing
         #expect(scene.receive("dead").contains("Transforming the input \(Self.limit)"))
     }
 
-    @Test func theFiltersOfAPipeShareABudgetAndKeepAnUndecidedMessage() {
+    @Test func aMessageThatIsTooCostlyForTheShardIsStillFiltered() {
         let pipe = PipeScene()
         let filters = list(5) { filter in
             let ranges = list(100) { "{'numeric':['>',\(filter * 100 + $0)]}" }
             return "{'Pattern':\(PipeScene.quoted("{'body':{'v':[\(ranges)]}}"))}"
         }
         pipe.create("'SourceParameters':{'FilterCriteria':{'Filters':[\(filters)]}}")
-        // One filter alone could decide the last message.
-        pipe.send("{'v':[1]}", "{'v':[0]}", "{'v':[\(list(50_000) { _ in "0" })]}")
-        #expect(pipe.arrived().count == 1 && pipe.left == [0, 1])
+        let zeros = list(50_000) { _ in "0" }
+        pipe.send("{'v':[1]}", "{'v':[0]}", "{'v':[\(zeros)]}", "{'v':[\(zeros),1]}")
+        #expect(pipe.arrived().count == 2 && pipe.left == [0, 0])
         let meter = pipe.base.router.context.ledger[pipe.base.api.accounts[0]].work
-        #expect(meter.exhaustions == 1 && meter.mostSteps == WorkBudget.standardLimit + 1)
+        #expect(meter.exhaustions == 0 && meter.mostSteps > WorkBudget.standardLimit)
+    }
+
+    @Test func aMessageThatNoBudgetDecidesStaysInItsQueue() {
+        let pipe = PipeScene()
+        let pattern = "{'body':{'v':[{'anything-but':[\(list(600) { "'\($0)'" })]}]}}"
+        pipe.create("'SourceParameters':{'FilterCriteria':{'Filters':[{'Pattern':\(PipeScene.quoted(pattern))}]}}")
+        pipe.send("{'v':[0]}", "{'v':[\(list(20_000) { _ in "0" })]}")
+        #expect(pipe.arrived().count == 1 && pipe.left == [0, 1])
+        #expect(pipe.base.router.context.ledger[pipe.base.api.accounts[0]].work.exhaustions == 1)
+    }
+
+    @Test func aPatternTestMayTakeAsMuchAsAnEvent() throws {
+        let pattern = #"{"v":[\#(list(150) { #"{"numeric":[">",\#($0)]}"# })]}"#
+        let event = #"{"v":[\#(list(100_000) { _ in "0" })]}"#
+        let output = try call("events:TestEventPattern", ["EventPattern": .string(pattern), "Event": .string(event)])
+        #expect(try output.get()?["Result"] == .bool(false) && meter.steps > 60_000_000)
+    }
+
+    @Test func listsInParametersThatAreOnlyStoredHaveTheDefaultMaximum() {
+        scene.root("events:PutRule", "'Name':'r','EventPattern':'{\\'source\\':[\\'s\\']}'")
+        for count in [10_000, 10_001] {
+            let target =
+                "'Id':'t','Arn':'\(scene.arn("sqs", "q"))','EcsParameters':{'a':{'b':[\(list(count) { _ in "0" })]}}"
+            let error = scene.error("events:PutTargets", "'Rule':'r','Targets':[{\(target)}]")
+            #expect(error.contains("less than or equal to 10000") == (count > 10_000), "\(error)")
+        }
     }
 
     @Test func aCostlySimulationEndsItsPageEarly() throws {

@@ -169,4 +169,15 @@ import Testing
         shard.base.run()
         #expect(shard.turns.nanoseconds(of: a) == 15_000_000)
     }
+
+    @Test func aResultCountsForTheWorkThatAskedForIt() {
+        let shard = Shard()
+        var long: [ShardTurns.Turn] = []
+        shard.turns.onLongTurn = { long.append($0) }
+        let handle = shard.turns.run(for: Self.owner("a"), as: "FilterLogEvents") {
+            shard.turns.continuing { shard.work("a", microseconds: $0) }
+        }
+        shard.turns.run(for: .node, as: "store result") { handle(60_000) }
+        #expect(long.map(\.work) == ["FilterLogEvents"] && shard.turns.nanoseconds(of: Self.owner("a")) == 60_000_000)
+    }
 }

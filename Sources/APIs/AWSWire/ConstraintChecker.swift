@@ -258,6 +258,19 @@ public struct ConstraintChecker {
         return Array(elements.prefix(length.upperBound))
     }
 
+    /// Applies the default length to the lists at any depth of a member that is stored without being read.
+    package mutating func limitLists(in name: String) {
+        func longest(_ value: JSONValue) -> Int {
+            let children = value.array ?? value.object?.members.map(\.value) ?? []
+            return children.reduce(children.count) { max($0, longest($1)) }
+        }
+        let most = Self.defaultListLength.upperBound
+        guard let value = present(name), longest(value) > most else { return }
+        violations.add(
+            "Value at '\(place(of: name))' failed to satisfy constraint: Lists must have length less than or equal to \(most)"
+        )
+    }
+
     /// The elements as a violation prints them, up to the first one that it has no room for.
     private static func text(of elements: [JSONValue], _ print: (JSONValue) -> String) -> String {
         var text = "["

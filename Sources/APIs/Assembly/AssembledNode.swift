@@ -52,7 +52,8 @@ package final class AssembledNode {
         let (router, front) = Self.core(accounts, settings, environment)
         (self.router, self.front) = (router, front)
         // Services load in this order, and an account's data is removed in the reverse one.
-        pollers = PollerRegistry(router, api: InternalQueueClient(front: front, readReceipt: QueueService.messageKey))
+        let queues = InternalQueueClient(front: front, readReceipt: QueueService.messageKey)
+        pollers = PollerRegistry(router, api: queues, side: environment.side)
         iam = IAMStore(router)
         outbound = OutboundTargets(router, clients: environment.clients, digest: environment.digest)
         functions = FunctionCatalog(router, inspector: environment.codeInspector)

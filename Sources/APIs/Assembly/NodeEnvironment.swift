@@ -22,6 +22,8 @@ package protocol NodeEnvironment: RouterEnvironment {
     /// Compresses large payloads before they are encrypted.
     var compressor: (any CompressionPort)? { get }
     var digest: any SigV4Digest { get }
+    /// Runs what would hold the shard for too long.
+    var side: any SidePort { get }
     var codeInspector: CodeInspector { get }
     /// Keeps the identities of accounts that move.
     var identities: (any IdentityKeeper)? { get }

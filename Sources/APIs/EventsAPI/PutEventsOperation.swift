@@ -114,7 +114,9 @@ extension EventService {
         if router.isStrict, let fault = EventValidation.check(bytes) { throw .validation(fault.message) }
         // Otherwise, a part of an event is as good as a whole one.
         let matches: Bool?
-        do { matches = try pattern.matches(bytes, work: request.call.work) } catch {
+        do {
+            matches = try request.call.work.matching(eventBytes: bytes.count) { try pattern.matches(bytes, work: $0) }
+        } catch {
             throw .validation(EventFault.notAnEvent.message)
         }
         guard let matches else {

@@ -3,7 +3,13 @@ import EventModel
 
 /// The service model's constraints on a target of PutTargets (spec: control §4.3).
 enum TargetConstraints {
+    /// Parameters of kinds of targets that Busbar does not have. They are stored, and never used.
+    static let unusedParameters: [String] = [
+        "AppSync", "Batch", "Ecs", "RedshiftData", "RunCommand", "SageMakerPipeline",
+    ].map { $0 + "Parameters" }
+
     static func check(_ checker: inout ConstraintChecker) {
+        for name in unusedParameters { checker.limitLists(in: name) }
         _ = checker.string("Id", required: true, length: 1...64, pattern: .name)
         _ = checker.string("Arn", required: true, length: 1...1_600)
         _ = checker.string("RoleArn", length: 1...1_600)

@@ -19,9 +19,7 @@ extension EventService {
             .targetParameters("Targets.KinesisParameters") { $0.service == "kinesis" },
             .targetParameters("Targets.SqsParameters") { $0.service == "sqs" || $0.service == "sns" },
         ]
-        + ["AppSync", "Batch", "Ecs", "RedshiftData", "RunCommand", "SageMakerPipeline"].map {
-            .targetParameters("Targets.\($0)Parameters")
-        }
+        + TargetConstraints.unusedParameters.map { .targetParameters("Targets.\($0)") }
 
     var targetOperations: [DeclaredOperation] {
         let key = "events:TargetArn"

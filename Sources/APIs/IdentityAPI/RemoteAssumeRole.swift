@@ -145,7 +145,7 @@ struct RemoteAssumeRole {
             now: router.now,
             input: input,
             endpoint: "",
-            work: WorkBudget(),
+            work: incoming.work,
             isSecure: body["secure"]?.bool ?? false
         )
     }

@@ -13,7 +13,7 @@ enum QueueURL {
     static func key(_ url: String, region: String, caller: AccountID) -> QueueKey? {
         let (bytes, slash) = (url.utf8, UInt8(ascii: "/"))
         let name = name(in: url)
-        guard !name.isEmpty else { return nil }
+        guard (1...2_048).contains(name.utf8.count) else { return nil }
         let path = bytes.dropLast(name.utf8.count + 1)
         guard !path.isEmpty else { return QueueKey(region: region, account: caller, name: name) }
         let start = path.lastIndex(of: slash).map(path.index(after:)) ?? path.startIndex

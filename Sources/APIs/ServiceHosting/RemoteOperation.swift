@@ -73,7 +73,7 @@ extension RemoteOperation {
             now: now,
             input: input,
             endpoint: String((fields["endpoint"]?.string ?? "").unicodeScalars.prefix(1_024)),
-            work: WorkBudget(),
+            work: incoming.work,
             isSecure: fields["isSecure"]?.bool == true,
             userAgent: fields["userAgent"]?.string ?? "",
             referer: fields["referer"]?.string ?? "",

@@ -1,4 +1,5 @@
 import DequeModule
+import SansIO
 import StorePorts
 
 /// The store of a cell with one node: an intake journal in front of RocksDB (architecture §10).
@@ -44,6 +45,8 @@ public final class EmbeddedStore: StorePort {
 
     /// Tells the account whose turn an operation uses.
     public var payer: ((StorePlace) -> UInt64?)?
+    /// Charges the handling of a result to the account that asked for it.
+    public var shardTurns: ShardTurns?
 
     /// Can refuse a change of the configuration before it is written.
     package var refuseRow: (ConfigurationChange) -> StoreError? = { _ in nil }
@@ -332,6 +335,7 @@ public final class EmbeddedStore: StorePort {
         let bytes = max(bytes, Self.leastBytes)
         let demand = isUrgent ? demand(at: place) : .much
         let goesFirst = begin(.rows, of: demand)
+        let completion = shardTurns?.continuing(completion) ?? completion
         operations[number] = { [unowned self] in
             busy.rocks.end(bytes)
             if goesFirst { precedence.end(.rows) }

@@ -61,9 +61,6 @@ public final class AccountUsage {
         if pacer == nil { pacer = Pacer(rate: rate, now: now) } else { pacer?.change(rate: rate, now: now) }
     }
 
-    /// Whether other accounts were active lately, too.
-    public var hasNeighbours: Bool { node.isShared(by: account) }
-
     func refuse(_ quota: Quota, _ limit: Int, isShare: Bool = false) -> QuotaExcess {
         if refusals.isEmpty { node.refused.append(account) }
         refusals[quota, default: 0] += 1

@@ -29,11 +29,6 @@ enum PatternCost {
         case .anythingBut(.equalsIgnoreCase(let list)): (3 * lookup * list.count, 0)
         }
     }
-
-    /// The limit of the library's own entry points. It grows with the rules beyond the 300 that a bus may have by default.
-    static func libraryLimit(eventBytes: Int, rules: Int) -> Int {
-        min(500_000_000, 10_000_000 + 1_000 * eventBytes) * max(1, rules / 300)
-    }
 }
 
 extension WorkBudget {
@@ -91,7 +86,7 @@ extension Pattern {
     /// - Returns: whether it matches; nil if deciding that takes too many comparisons.
     /// - Throws: ``JSONError`` when the text is not a JSON object.
     public func matchesWithLimitedWork(_ event: [UInt8]) throws(JSONError) -> Bool? {
-        try matches(event, work: WorkBudget(limit: PatternCost.libraryLimit(eventBytes: event.count, rules: 1)))
+        try matches(event, work: WorkBudget(limit: WorkBudget.matchingLimit(eventBytes: event.count)))
     }
 
     /// Whether the pattern matches an event; nil if the budget runs out.

@@ -61,7 +61,7 @@ extension Pattern {
         let numbers = numbers(in: event.filter)
         let matches = PatternEvaluator.matches(self, event, numbers: numbers)
         var explanation = PatternExplanation(matches: matches, branches: [])
-        let limit = PatternCost.libraryLimit(eventBytes: event.storage.count, rules: 1)
+        let limit = WorkBudget.matchingLimit(eventBytes: event.storage.count)
         let work = WorkBudget(limit: limit)
         explanation.branches = outcomes(branches.count, event, numbers, work)
         if explanation.branches.isEmpty { explanation.branches = outcomes(1, event, numbers, .unlimited) }

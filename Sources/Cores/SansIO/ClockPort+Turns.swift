@@ -3,10 +3,10 @@ extension ClockPort {
     ///
     /// - Parameters:
     ///   - owner: whose work it is.
-    ///   - work: what the log calls it if it takes long.
+    ///   - work: what the log calls it if it takes long, unless it continues work of the same account.
     ///   - action: what to run.
     public func yield(for owner: WorkOwner, as work: String = #fileID, then action: @escaping () -> Void) {
-        turns.add(for: owner, as: work, action)
+        turns.add(for: owner, as: turns.work(of: owner) ?? work, action)
     }
 
     /// Runs `action` inside this call if its owner has used little, and otherwise in a later turn.

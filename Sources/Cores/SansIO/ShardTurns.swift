@@ -148,6 +148,12 @@ public final class ShardTurns {
     /// Whose work is running.
     public var owner: WorkOwner { current?.owner ?? .node }
 
+    /// Wraps the handler of a result, so that it counts as a part of the work that is running now.
+    public func continuing<Value>(_ handle: @escaping (Value) -> Void) -> (Value) -> Void {
+        guard let owner = current?.owner, owner != .node else { return handle }
+        return { [self, work] value in run(for: owner, as: work) { handle(value) } }
+    }
+
     /// Names the work that is running, once its operation is known.
     public func name(_ work: String) { self.work = work }
 

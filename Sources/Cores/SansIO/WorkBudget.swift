@@ -38,6 +38,29 @@ public final class WorkBudget {
     /// A new budget of the same account, for work that goes on after this call or step.
     package func successor() -> WorkBudget { WorkBudget(meter: meter) }
 
+    /// The steps that matching one event may take. They grow with the event, and with the rules beyond the 300 that a bus may have
+    /// by default.
+    package static func matchingLimit(eventBytes: Int, rules: Int = 1) -> Int {
+        min(500_000_000, 10_000_000 + 1_000 * eventBytes) * max(1, rules / 300)
+    }
+
+    /// Matches one event, which may take more steps than are left here. It is then the last work of this budget.
+    package func matching<Value, Failure>(
+        eventBytes: Int,
+        rules: Int = 1,
+        _ match: (WorkBudget) throws(Failure) -> Value
+    ) throws(Failure) -> Value {
+        let limit = Self.matchingLimit(eventBytes: eventBytes, rules: rules)
+        guard limit > Self.standardLimit, !isExhausted else { return try match(self) }
+        let extended = WorkBudget(limit: limit)
+        defer {
+            let beyond = extended.spent - remaining - 1
+            spend(extended.spent)
+            if beyond > 0 { meter?.budget(limit: beyond).spend(beyond) }
+        }
+        return try match(extended)
+    }
+
     /// The reason for a refusal, about an activity such as "Matching the event".
     package static func excess(_ activity: String) -> String {
         "\(activity) exceeds the limit of comparisons (\(standardLimit) steps)"

@@ -4,7 +4,7 @@ import Router
 import SansIO
 
 /// The filter criteria of a mapping or a pipe (spec: pipes §4). A message passes if any pattern matches, or if there is none.
-package struct MessageFilter {
+package struct MessageFilter: Sendable {
     package struct Fault: Error, Equatable {
         package let message: String
     }
@@ -58,6 +58,11 @@ package struct MessageFilter {
         set = PatternSet(patterns)
         textBytes = texts.reduce(0) { $0 + $1.utf8.count }
         footprint = zip(patterns, texts).reduce(0) { $0 + PatternExpansion.footprint(of: $1.0, text: $1.1) }
+    }
+
+    /// The steps that a message may take beside the shard.
+    func extendedLimit(for message: PolledMessage) -> Int {
+        WorkBudget.matchingLimit(eventBytes: message.encoded.count) * set.patterns.count
     }
 
     func verdict(on message: PolledMessage, work: WorkBudget) -> Verdict {

@@ -2,7 +2,7 @@ import EventModel
 import Queues
 
 /// A received message, with the record that functions and pipes get for it (spec: pipes §3).
-package struct PolledMessage {
+package struct PolledMessage: Sendable {
     package let id: String
     package let body: String
     /// The message group; nil unless the queue is a FIFO queue.

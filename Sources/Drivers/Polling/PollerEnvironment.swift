@@ -5,14 +5,17 @@ import SansIO
 /// What the pollers of a node have in common.
 final class PollerEnvironment {
     let clock: any ClockPort
+    let side: any SidePort
+    /// The messages that are filtered on ``side``: one at a time, and accounts take turns.
+    let costlyMessages: SerialChanges = SerialChanges()
     let tallies: Tallies
     var generator: SeededGenerator
     var notice: (ServiceNotice) -> Void = { _ in }
     /// They include pollers that were removed.
     var totals: [PollerDefinition.Kind: PollerCounts] = [:]
 
-    init(clock: any ClockPort, tallies: Tallies, seed: UInt64) {
-        self.clock = clock
+    init(clock: any ClockPort, side: any SidePort, tallies: Tallies, seed: UInt64) {
+        (self.clock, self.side) = (clock, side)
         self.tallies = tallies
         generator = SeededGenerator(seed: seed)
     }

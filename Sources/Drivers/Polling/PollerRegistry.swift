@@ -23,12 +23,17 @@ package final class PollerRegistry {
     private var readers: [QueueKey: [QueuePoller]] = [:]
     private var isServing: Bool = false
 
-    package init(_ router: EventRouter, api: any QueueAPIPort) {
+    package init(_ router: EventRouter, api: any QueueAPIPort, side: any SidePort) {
         self.api = api
         context = router.context
         // A copy, so that installing the service does not shift the router's own sequence.
         var generator = context.generator
-        environment = PollerEnvironment(clock: router.clock, tallies: router.queues.tallies, seed: ~generator.next())
+        environment = PollerEnvironment(
+            clock: router.clock,
+            side: side,
+            tallies: router.queues.tallies,
+            seed: ~generator.next()
+        )
         environment.notice = { [weak context] in context?.notice(.service($0)) }
         router.durableServices.add(self)
         router.calls.register(OutcomeReport.method) { [unowned router] call, respond in

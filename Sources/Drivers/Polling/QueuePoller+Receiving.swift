@@ -146,7 +146,8 @@ extension QueuePoller {
         }
         let bytes = values.reduce(0) { $0 + ($1.object?["Body"]?.string?.utf8.count ?? 0) }
         let isCostly = bytes * (definition.filter?.textBytes ?? 0) > WorkBudget.lowMark
-        var judged: [(PolledMessage, MessageFilter.Verdict)] = []
+        let filter = definition.filter
+        var judged: [Judged] = []
         clock.inPieces(
             values[...],
             for: owner,
@@ -154,19 +155,55 @@ extension QueuePoller {
             of: bytes > Self.bytesPerTurn || isCostly ? 1 : Self.messagesPerCall
         ) { [self] value in
             guard let message = PolledMessage(value, from: definition.queue) else { return }
-            judged.append((message, definition.filter?.verdict(on: message, work: share.work.budget()) ?? .passes))
+            // Running out of these steps refuses nothing, so the meter gets only their number.
+            let work = WorkBudget(limit: WorkBudget.lowMark)
+            judged.append((message, filter?.verdict(on: message, work: work) ?? .passes))
+            share.work.budget().spend(work.spent)
         } then: { [self] in
             guard judged.count == values.count else {
                 receiveFailed(.malformedResponse)
                 return end(0)
             }
             (health.sourceFailure, health.failedReceives) = (nil, 0)
-            if !judged.isEmpty, mode != .suspended { hold(judged) }
-            end(judged.count)
+            judgeCostly(judged, from: 0, by: filter) { [self] judged in
+                if !judged.isEmpty, mode != .suspended { hold(judged) }
+                end(judged.count)
+            }
         }
     }
 
-    private func hold(_ judged: [(PolledMessage, MessageFilter.Verdict)]) {
+    private typealias Judged = (PolledMessage, MessageFilter.Verdict)
+
+    /// Filters on another thread the messages that would have held the shard for too long.
+    private func judgeCostly(
+        _ judged: [Judged],
+        from start: Int,
+        by filter: MessageFilter?,
+        then: @escaping ([Judged]) -> Void
+    ) {
+        guard let filter, let index = judged[start...].firstIndex(where: { $0.1 == .undecided }) else {
+            return then(judged)
+        }
+        let (environment, message) = (share.environment, judged[index].0)
+        let limit = filter.extendedLimit(for: message)
+        environment.costlyMessages.run(for: definition.account.number) { [self] end in
+            environment.side.run { () -> (MessageFilter.Verdict, Int) in
+                let work = WorkBudget(limit: limit)
+                return (filter.verdict(on: message, work: work), work.spent)
+            } then: { [self] verdict, steps in
+                var judged = judged
+                judged[index].1 = verdict
+                share.work.budget(limit: limit).spend(steps)
+                end {
+                    clock.yield(for: owner, as: definition.arn) { [self] in
+                        judgeCostly(judged, from: index + 1, by: filter, then: then)
+                    }
+                }
+            }
+        }
+    }
+
+    private func hold(_ judged: [Judged]) {
         mayHaveMessages = true
         receives.messageBytes = judged.reduce(1) { max($0, $1.0.footprint) }
         var removed: [String: [PolledMessage]] = [:]

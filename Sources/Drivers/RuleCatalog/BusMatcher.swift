@@ -111,13 +111,6 @@ public struct BusMatcher: Sendable {
         put(rule)
     }
 
-    /// The steps that matching one event may take, if that is more than a call has. It grows with the event, and with the rules beyond
-    /// the 300 that a bus may have by default.
-    package func extendedLimit(eventBytes: Int) -> Int? {
-        let limit = min(500_000_000, 10_000_000 + 1_000 * eventBytes) * max(1, rules.count / 300)
-        return limit > WorkBudget.standardLimit ? limit : nil
-    }
-
     /// Matches the event that begins at `start`.
     ///
     /// - Parameters:
@@ -130,7 +123,7 @@ public struct BusMatcher: Sendable {
         -> Outcome
     {
         guard matcher.count > 0 else { return Outcome() }
-        return outcome(of: scratch.matching(bytes, from: start, matcher, work: work), only: names)
+        return outcome(of: matching(bytes, from: start, work), only: names)
     }
 
     /// The same, and writes an excerpt of the event with what the rules read.
@@ -145,7 +138,16 @@ public struct BusMatcher: Sendable {
             excerpt.write(beginningOf: bytes[start...])
             return Outcome()
         }
-        return outcome(of: scratch.matching(bytes, from: start, matcher, excerpt: &excerpt, work: work), only: names)
+        let matching = work.matching(eventBytes: bytes.count - start, rules: rules.count) {
+            scratch.matching(bytes, from: start, matcher, excerpt: &excerpt, work: $0)
+        }
+        return outcome(of: matching, only: names)
+    }
+
+    private func matching(_ bytes: [UInt8], from start: Int, _ work: WorkBudget) -> [UInt32]? {
+        work.matching(eventBytes: bytes.count - start, rules: rules.count) {
+            scratch.matching(bytes, from: start, matcher, work: $0)
+        }
     }
 
     private func outcome(of matching: [UInt32]?, only names: Set<String>?) -> Outcome {
@@ -176,7 +178,7 @@ public struct BusMatcher: Sendable {
         work: WorkBudget
     ) -> [(name: String, targets: [UInt64])]? {
         guard matcher.count > 0 else { return [] }
-        return scratch.matching(bytes, from: start, matcher, work: work)?.compactMap { number in
+        return matching(bytes, from: start, work)?.compactMap { number in
             guard let rule = rules[Int(number)], rule.isEnabled, names?.contains(rule.name) ?? true else { return nil }
             return (rule.name, rule.targets)
         }

@@ -25,6 +25,7 @@ package struct MemoryEnvironment: NodeEnvironment {
     package var cipher: any CipherPort
     package var compressor: (any CompressionPort)?
     package var digest: any SigV4Digest = WeakDigest()
+    package var side: any SidePort = InlineWork()
     package var codeInspector: CodeInspector = CodeInspector(side: InlineWork(), digest: WeakDigest()) { _ in nil }
     package var history: (any HistoryPort)?
     package var tracer: Tracer?

@@ -14,7 +14,7 @@ extension RuleMatcher {
     ///   In these cases, there are no matches.
     @discardableResult
     public func match(_ event: UnsafeBufferPointer<UInt8>, scratch: inout MatchScratch) -> Bool {
-        let limit = limitsWork ? PatternCost.libraryLimit(eventBytes: event.count, rules: storage.count) : .max / 2
+        let limit = limitsWork ? WorkBudget.matchingLimit(eventBytes: event.count, rules: storage.count) : .max / 2
         return match(event, scratch: &scratch, steps: limit)
     }
 

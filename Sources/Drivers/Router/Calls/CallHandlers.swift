@@ -16,6 +16,8 @@ package struct IncomingCall {
     package let scope: AccountScope
     package let node: NodeIdentity
     package let body: [UInt8]
+    /// The budget of the call, which counts for the account that is called.
+    package let work: WorkBudget
 }
 
 /// The handlers for calls from other cells (architecture §7), by method.
@@ -74,7 +76,8 @@ package final class CallHandlers {
             ),
             scope: scope,
             node: node,
-            body: frame.body
+            body: frame.body,
+            work: context.work(of: frame.account)
         )
         if let source { context.statedOrganizations.note(call.organization, of: source) }
         let end = { [self] (response: CallResponse) -> Void in

@@ -223,21 +223,6 @@ package final class BusIntake {
 
     private func match(_ event: ArrivingEvent, by path: IntakePath, _ place: IntakePlace) -> BusMatcher.Outcome {
         let work = path.work
-        guard let limit = place.matcher.extendedLimit(eventBytes: event.bytes.count - event.start) else {
-            return match(event, by: path, place, work: work)
-        }
-        let extended = WorkBudget(limit: limit)
-        let outcome = match(event, by: path, place, work: extended)
-        // An event that takes more than its call has left is the last one of that call.
-        let beyond = extended.spent - work.remaining - 1
-        work.spend(extended.spent)
-        if beyond > 0 { path.usage?.work.budget(limit: beyond).spend(beyond) }
-        return outcome
-    }
-
-    private func match(_ event: ArrivingEvent, by path: IntakePath, _ place: IntakePlace, work: WorkBudget)
-        -> BusMatcher.Outcome
-    {
         guard let history = context.history else {
             return place.matcher.match(event.bytes, from: event.start, only: path.rules, work: work)
         }

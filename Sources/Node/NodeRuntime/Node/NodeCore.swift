@@ -88,6 +88,7 @@ package final class NodeCore {
             work in
             eventLoop.execute { loopClock.value.take(work) }
         }
+        store.shardTurns = clock.turns
         audit = NodeAudit(configuration, eventLoop: eventLoop, clock: cellClock, log: log)
         let side = SideWork(eventLoop: eventLoop)
         let reloads = ReloadEndpoint(side: side)

@@ -34,6 +34,7 @@ final class SystemEnvironment: NodeEnvironment {
     let cipher: any CipherPort = OpenSSLCipher()
     let compressor: (any CompressionPort)? = ZstdCompressor()
     let digest: any SigV4Digest = OpenSSLDigest()
+    let side: any SidePort
     let codeInspector: CodeInspector
     let memoryGauge: (any MemoryGauge)?
     let identities: (any IdentityKeeper)?
@@ -62,7 +63,7 @@ final class SystemEnvironment: NodeEnvironment {
     ) {
         (self.clock, disk, historyFiles) = (clock, store, history)
         (self.network, self.identities, self.board) = (network, identities, board)
-        codeInspector = .beside(eventLoop)
+        (side, codeInspector) = (SideWork(eventLoop: eventLoop), .beside(eventLoop))
         memoryGauge = ProcessMemory(limitBytes: configuration.memory.totalBytes)
         calls = OutboundCalls(configuration, shard: eventLoop, log: log)
         notices = RouterLog(log: log, clock: SteadyClock(clock))

@@ -222,15 +222,12 @@ final class ReplayPutter {
         switch router.intake.rules.admit(event, by: path) {
         case .failure(let refusal): return .refused(refusal)
         case .success(let place):
-            // What the bus has accepted once must match again.
-            let limit = place.matcher.extendedLimit(eventBytes: event.bytes.count - event.start)
-            let extended = limit.map { path.usage?.work.budget(limit: $0) ?? WorkBudget(limit: $0) }
             guard
                 let rules = place.matcher.rules(
                     matching: event.bytes,
                     from: event.start,
                     only: ruleNames,
-                    work: extended ?? path.work
+                    work: path.work
                 )
             else {
                 return .refused(IntakeRefusal(unmatchable: event))
