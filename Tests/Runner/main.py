@@ -178,7 +178,7 @@ class Run:
     def run_with_sanitizers(self) -> None:
         options = self.options
         for kind in options.sanitize:
-            with sanitizers.watching(kind, self.report) as variables:
+            with self.preloaded(sanitizers.LIBRARIES.get(kind)), sanitizers.watching(kind, self.report) as variables:
                 environment = {**self.environment, **variables}
                 if not options.selects_everything and options.targets != [END_TO_END]:
                     self.run_sanitized_modules(kind, environment)
@@ -267,16 +267,26 @@ class Run:
     @contextlib.contextmanager
     def shifted_clock(self) -> Iterator[None]:
         """Preloads the library that implements BUSBAR_CLOCK_AHEAD_DAYS into the tests."""
-        with tempfile.TemporaryDirectory() as folder:
-            if days := os.environ.get("BUSBAR_CLOCK_AHEAD_DAYS"):
-                library, source = f"{folder}/clock.so", "Tests/EndToEndTests/Scripts/clock.c"
-                if self.command("clock library", "clang", "-shared", "-fPIC", "-O2", "-o", library, source):
-                    # Some tests start programs as another user.
-                    for path in (folder, library):
-                        os.chmod(path, 0o755)
-                    self.environment["LD_PRELOAD"] = library
-                    print(f"The clock of the tests is {days} days ahead.")
+        if days := os.environ.get("BUSBAR_CLOCK_AHEAD_DAYS"):
+            print(f"The clock of the tests is {days} days ahead.")
+        with self.preloaded(ROOT / "Tests/EndToEndTests/Scripts/clock.c" if days else None):
             yield
+
+    @contextlib.contextmanager
+    def preloaded(self, source: Path | None) -> Iterator[None]:
+        """Compiles a library, and preloads it into the tests."""
+        former = self.environment
+        with tempfile.TemporaryDirectory() as folder:
+            library = f"{folder}/library.so"
+            if source and self.command(f"{source.stem} library", "clang", "-shared", "-fPIC", "-O2", "-o", library, source):
+                # Some tests start programs as another user.
+                for path in (folder, library):
+                    os.chmod(path, 0o755)
+                self.environment = {**former, "LD_PRELOAD": f"{library} {former.get('LD_PRELOAD', '')}".strip()}
+            try:
+                yield
+            finally:
+                self.environment = former
 
 
 def main() -> int:

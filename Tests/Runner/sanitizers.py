@@ -10,6 +10,7 @@ from results import Report, Result
 
 KINDS: list[str] = ["thread", "address"]
 SUPPRESSIONS: Path = Path(__file__).with_name("thread-suppressions.txt")
+LIBRARIES: dict[str, Path] = {"thread": Path(__file__).with_name("mutex.c")}
 # The end-to-end tests with the most threads and unsafe code. They run unless others are selected.
 DEFAULT_TESTS: list[str] = [
     "aNodeServesAlikeWithAnyNumberOfThreads",
@@ -42,7 +43,9 @@ def watching(kind: str, report: Report) -> Iterator[dict[str, str]]:
         try:
             yield {
                 "TSAN_OPTIONS": f"log_path={logs}/process:suppressions='{SUPPRESSIONS}'",
-                "ASAN_OPTIONS": f"log_path={logs}/process",
+                # The leak check does not recognize pointers in which Swift keeps an enum's case or flags, so it reports live objects.
+                "ASAN_OPTIONS": f"log_path={logs}/process:detect_leaks=0",
+                "BUSBAR_SLOWDOWN": "5",
                 "BUSBAR_IO_THREADS": "4",
             }
         finally:

@@ -104,6 +104,8 @@ class PhaseTests(unittest.TestCase):
             self.assertEqual(executor.environment["BUSBAR_IO_THREADS"], "4")
             kind = executor.environment["BUSBAR_BINARY"].split("/")[-3].removeprefix(".build-")
             options = executor.environment[{"thread": "TSAN_OPTIONS", "address": "ASAN_OPTIONS"}[kind]]
+            libraries = [Path(name).read_bytes() for name in executor.environment.get("LD_PRELOAD", "").split()]
+            self.assertEqual(any(b"__tsan_acquire" in library for library in libraries), kind == "thread")
             prefix = options.split(":")[0].removeprefix("log_path=")
             if kind == "thread":
                 line = "=" * 18

@@ -21,6 +21,8 @@ REGION = "us-east-1"
 ENDPOINT = os.environ.get("BUSBAR_ENDPOINT", "")
 WORK = os.environ["BUSBAR_WORK"]
 LONG = os.environ.get("BUSBAR_LONG") == "1"
+# The factor by which deadlines are extended for nodes with a sanitizer.
+SLOWDOWN = int(os.environ.get("BUSBAR_SLOWDOWN", "1"))
 
 # Programs that the scripts start act on these signals, also if the tests were started in the background or with nohup.
 for number in (signal.SIGHUP, signal.SIGINT):
@@ -30,7 +32,7 @@ for number in (signal.SIGHUP, signal.SIGINT):
 # Each session would parse the models of AWS's services again, which takes longer than most calls.
 botocore.session.create_loader = functools.cache(botocore.session.create_loader)
 
-_once = Config(retries={"total_max_attempts": 1}, connect_timeout=5, read_timeout=40)
+_once = Config(retries={"total_max_attempts": 1}, connect_timeout=5, read_timeout=40 * SLOWDOWN)
 
 
 def client(service, profile, endpoint=None, **options):
@@ -96,10 +98,13 @@ def put(events, *entries):
 
 def receive(sqs, url, wait=10, **options):
     """One message, which is deleted; fails when none comes."""
-    answer = sqs.receive_message(
-        QueueUrl=url, WaitTimeSeconds=wait, MessageAttributeNames=["All"], MessageSystemAttributeNames=["All"], **options
-    )
-    check("Messages" in answer, f"no message in {url} within {wait} s")
+    for _ in range(SLOWDOWN):
+        answer = sqs.receive_message(
+            QueueUrl=url, WaitTimeSeconds=wait, MessageAttributeNames=["All"], MessageSystemAttributeNames=["All"], **options
+        )
+        if "Messages" in answer:
+            break
+    check("Messages" in answer, f"no message in {url} within {wait * SLOWDOWN} s")
     message = answer["Messages"][0]
     sqs.delete_message(QueueUrl=url, ReceiptHandle=message["ReceiptHandle"])
     return message
@@ -185,7 +190,7 @@ def fails(code, text, call, **arguments):
 def page(path, endpoint=None):
     """Status and text of a page such as /readyz."""
     try:
-        with urllib.request.urlopen((endpoint or ENDPOINT) + path, timeout=10) as answer:
+        with urllib.request.urlopen((endpoint or ENDPOINT) + path, timeout=10 * SLOWDOWN) as answer:
             return answer.status, answer.read().decode()
     except urllib.error.HTTPError as failure:
         return failure.code, failure.read().decode()
@@ -200,6 +205,7 @@ def metrics(endpoint=None):
 def until(what, condition, seconds=20):
     """Asks again and again until `condition` gives something true, and returns it."""
     pause = threading.Event()
+    seconds *= SLOWDOWN
     tries = int(seconds / 0.05)
     for _ in range(tries):
         value = condition()

@@ -21,6 +21,8 @@ final class ChildProcess: @unchecked Sendable {
     /// Held while a process starts. Foundation learns of the end of a process when the last copy of a socket closes, and a
     /// process that starts at the same moment would inherit a copy.
     private static let starting = NSLock()
+    /// The factor by which deadlines are extended for nodes with a sanitizer.
+    private static let slowdown: Double = Double(TestScale.variable("BUSBAR_SLOWDOWN") ?? 1)
 
     let name: String
     private let process = Process()
@@ -106,7 +108,7 @@ final class ChildProcess: @unchecked Sendable {
         within seconds: TimeInterval,
         _ found: (String) -> Value?
     ) throws -> Value {
-        let deadline = Date(timeIntervalSinceNow: seconds)
+        let deadline = Date(timeIntervalSinceNow: seconds * Self.slowdown)
         condition.lock()
         defer { condition.unlock() }
         while true {
@@ -114,7 +116,9 @@ final class ChildProcess: @unchecked Sendable {
             let hasEnded = status != nil && openPipes == 0
             if hasEnded || !condition.wait(until: deadline) {
                 let text = String(decoding: output + errors, as: UTF8.self) + (hasEnded ? "" : nativeStacks())
-                throw TimedOut(description: "\(name): no \(what) within \(seconds) s; it said:\n\(text)")
+                throw TimedOut(
+                    description: "\(name): no \(what) within \(seconds * Self.slowdown) s; it said:\n\(text)"
+                )
             }
         }
     }
@@ -122,7 +126,7 @@ final class ChildProcess: @unchecked Sendable {
     /// Waits for the end of the process.
     @discardableResult
     func wait(within seconds: TimeInterval) throws -> Result {
-        let deadline = Date(timeIntervalSinceNow: seconds)
+        let deadline = Date(timeIntervalSinceNow: seconds * Self.slowdown)
         condition.lock()
         defer { condition.unlock() }
         while status == nil || openPipes > 0 {
@@ -138,7 +142,9 @@ final class ChildProcess: @unchecked Sendable {
             while openPipes > 0, condition.wait(until: grace) {}
             if self.status == nil { kill(process.processIdentifier, SIGKILL) }
             let text = String(decoding: output + errors, as: UTF8.self)
-            throw TimedOut(description: "\(name) did not end within \(seconds) s; it said:\n\(text)\n\(stacks)")
+            throw TimedOut(
+                description: "\(name) did not end within \(seconds * Self.slowdown) s; it said:\n\(text)\n\(stacks)"
+            )
         }
         return Result(
             status: status,
