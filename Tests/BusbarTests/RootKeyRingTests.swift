@@ -150,7 +150,8 @@ import Testing
         await cache.check()
         try FileManager.default.removeItem(atPath: folder + "/b.key")
         await cache.check()
-        #expect(cache.status.failure?.description.contains("previousRootKeys") == true)
+        let reason = try #require(cache.status.failure).description
+        #expect(reason.contains("previousRootKeys") && !reason.contains("\n"))
         #expect(try await cache.key() == key)
         _ = try configured()
         await cache.check()

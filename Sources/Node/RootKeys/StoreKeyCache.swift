@@ -130,7 +130,14 @@ package final class StoreKeyCache: Sendable {
     private func reload() -> RootKeyFailure? {
         guard let file else { return nil }
         let settings: EncryptionSettings?
-        do { settings = try EncryptionSettings.load(from: file) } catch { return RootKeyFailure("\(error)") }
+        do {
+            settings = try EncryptionSettings.load(from: file)
+        } catch let error as ConfigurationFile.Invalid {
+            // On one line, because commands escape the line breaks in a node's response.
+            return RootKeyFailure("\(file): \(error.problems.joined(separator: "; "))")
+        } catch {
+            return RootKeyFailure("\(error)")
+        }
         ring.withLock {
             if $0.settings != settings { $0 = RootKeyRing(settings, proxy: proxy, dataDirectory: dataDirectory) }
         }
