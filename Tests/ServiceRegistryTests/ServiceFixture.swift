@@ -29,7 +29,7 @@ struct ServiceFixture: Sendable {
         "remote-targets": remoteTargets, "pipe": pipes, "pollers": mappings, "event-source-mapping": mappings,
         "log-group": logs, "log-stream": logs, "log-events": logs, "log-policy": logs, "log-delivery": logs,
         "webhook-source": webhookSources, "webhook-receipts": webhookSources,
-        "service-event-grants": serviceEventGrants, "signed-webhooks": signingConnections,
+        "service-event-grants": serviceEventGrants, "signed-webhooks": signingConnections, "calls": calls,
     ]
 
     private static let start = VirtualShard().now.milliseconds / 1_000
@@ -53,6 +53,18 @@ struct ServiceFixture: Sendable {
         try $0.call("sqs", "SendMessage", "'QueueUrl':'q','MessageBody':'hello'")
     } read: {
         try $0.send("sqs", "GetQueueAttributes", "'QueueUrl':'q','AttributeNames':['All']").body
+    }
+
+    /// A request without effect shows whether its key is known, and leaves no record.
+    static let calls = Self(evidence: "Idempotency-Key") {
+        var client = $0
+        client.unsignedHeaders = [HTTPField("idempotency-key", "k")]
+        try catalog.fill(client)
+        try client.putEvent()
+    } read: {
+        var client = $0
+        client.unsignedHeaders = [HTTPField("idempotency-key", "k")]
+        return try client.send("events", "PutEvents", "'Entries':[{'Source':'s'}]").body
     }
 
     /// Each account is its own partner.

@@ -1,6 +1,7 @@
 import Authorization
 import EventModel
 import SansIO
+import ServiceKit
 
 /// The principal that makes an API call: the one that its signature proves, or the role that a schedule uses.
 public struct Caller: Sendable, Equatable {
@@ -79,6 +80,8 @@ public struct APICall {
     public var traceHeader: String
     /// For a call that brings CloudEvents: the attributes of each entry that PutEvents has no field for, as JSON.
     package var cloudAttributes: [[UInt8]] = []
+    /// What the attempts of the call have in common, for the operations that take effect once.
+    package var token: CallToken?
     /// Shared by all decisions, compilations and continuations of the call.
     package let work: WorkBudget
     package internal(set) var output: CallOutput = CallOutput()

@@ -1,6 +1,7 @@
 import Accounting
 import EventModel
 import SansIO
+import ServiceKit
 import SigV4
 
 /// Handles the requests of the API listener: finds the service, verifies the signature, reads the members, runs the operation
@@ -15,6 +16,8 @@ public final class APIFront: HTTPRequestHandler {
         /// For the audit log; nil while the caller has not proven who it is.
         package var audited: AuditedCall?
         var deferredOutput: CallOutput.Deferred?
+        /// What the token of the call is made of.
+        var retry: (headers: RetryHeaders, bodyHash: SHA256Hash)?
 
         package init(
             request: HTTPRequest,
@@ -69,6 +72,9 @@ public final class APIFront: HTTPRequestHandler {
 
     /// The operations for which floods of other accounts pause. They wait for one write to the disk.
     private static let shortWrites = ["PutEvents", "SendMessage", "SendMessageBatch"]
+
+    /// The operations that take effect once, however often a client retries.
+    private static let rememberedCalls: [String] = shortWrites + ["PutPartnerEvents"]
 
     /// To verify a body of this size takes more than a millisecond, so other accounts get a turn before the call runs.
     private static let largeBytes = 256 << 10
@@ -142,7 +148,7 @@ public final class APIFront: HTTPRequestHandler {
                 try count(exchange, service, usage)
                 return takeTurn(exchange, usage, putsEvents: putsEvents) { [self] in verify(parsed, exchange, usage) }
             }
-            let (service, caller, region) = try authenticate(parsed, exchange.route)
+            let (service, caller, region) = try authenticate(parsed, exchange.route, for: exchange)
             let usage = try admit(exchange, service, by: caller)
             takeTurn(exchange, usage, putsEvents: putsEvents) { [self] in
                 begin(exchange, service, by: caller, region: region, usage)
@@ -166,7 +172,7 @@ public final class APIFront: HTTPRequestHandler {
     /// Verifies the signature of a call that counts for an account already, and runs the call.
     private func verify(_ parsed: Result<SignedRequest, SigV4Failure>, _ exchange: Exchange, _ usage: AccountUsage) {
         do throws(AWSError) {
-            let (service, caller, region) = try authenticate(parsed, exchange.route)
+            let (service, caller, region) = try authenticate(parsed, exchange.route, for: exchange)
             guard caller.account == usage.account else {
                 // The key became one of another account while the call waited.
                 throw AWSError(service.model.throttling, "The access key has changed. Try again.")
@@ -260,18 +266,22 @@ public final class APIFront: HTTPRequestHandler {
         throw AWSError(service.model.throttling, text)
     }
 
-    /// Verifies the signature.
+    /// Verifies the signature. `exchange` gets what the token of its call needs.
     package func authenticate(
         _ parsed: Result<SignedRequest, SigV4Failure>,
-        _ route: ServiceRoute
+        _ route: ServiceRoute,
+        for exchange: Exchange? = nil
     ) throws(AWSError) -> (service: ServedService, caller: Caller, region: String) {
         var failure = SigV4Failure.missingAuthentication
         switch parsed {
         case .failure(let fault): failure = fault
-        case .success(let signed):
+        case .success(var signed):
             // A signature always leads to a service, or the route has refused it.
             guard let service = route.service else { break }
             let key = key(of: signed)
+            if key != nil, let exchange, let headers = RetryHeaders(exchange.request) {
+                exchange.retry = (headers, signed.keepBodyHash(digest: digest))
+            }
             var (verifier, region) = (verifier, signed.region)
             if service.model.isGlobal, verifier.validRegions?.contains(region) == false {
                 (verifier.validRegions, region) = (nil, defaultRegion)
@@ -372,6 +382,7 @@ public final class APIFront: HTTPRequestHandler {
             },
             onClientEnd: { reply.onClientEnd = $0 }
         )
+        call.token = token(of: call, called.name, exchange)
         if called.operation.audit.kind == .data, exchange.route.wire.jsonVersion != nil {
             call.output.exchange = exchange
         }
@@ -386,6 +397,13 @@ public final class APIFront: HTTPRequestHandler {
                 case .failure(let error): refuse(exchange, operation: called.name, error)
                 }
             }
+        }
+    }
+
+    private func token(of call: APICall, _ operation: String, _ exchange: Exchange) -> CallToken? {
+        guard let (headers, bodyHash) = exchange.retry, Self.rememberedCalls.contains(operation) else { return nil }
+        return bodyHash.withBytes {
+            headers.token(of: call, operation: operation, target: exchange.request.target, body: $0, digest: digest)
         }
     }
 

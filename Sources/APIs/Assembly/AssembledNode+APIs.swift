@@ -58,6 +58,7 @@ extension AssembledNode {
             keys: router.keys,
             isStrict: router.isStrict
         )
+        api.callMemory = router.callMemory
         api.onDoubtfulPolicy = { router.notice(.doubtfulPolicy(resource: $0, warning: $1)) }
         return api
     }

@@ -3,6 +3,7 @@ import Accounting
 import EventModel
 import HTTPTargets
 import SansIO
+import ServiceKit
 import SigV4
 
 /// `POST /cloudevents/BUS`: takes CloudEvents as PutEvents takes its entries.
@@ -75,6 +76,12 @@ extension APIFront {
                 traceHeader: request.traceHeader
             )
             call.cloudAttributes = brought.events.map(\.keptAttributes)
+            call.token = RetryHeaders(request).map { headers in
+                // In binary mode, an event is in the headers too.
+                (JSONValue.object(call.input).bytes + call.cloudAttributes.joined()).withUnsafeBytes {
+                    headers.token(of: call, operation: "PutEvents", target: request.target, body: $0, digest: digest)
+                }
+            }
             let called = NamedOperation(name: "PutEvents", operation: operation)
             exchange.audited = trail.map { _ in AuditedCall(called, call) }
             let pass = goFirst(usage)

@@ -117,7 +117,11 @@ extension EventService {
         }
         let trace = TraceHeader(call)
         for index in entries.indices { entries[index].traceHeader = trace.ofEvent(nil) }
-        partners.events.put(entries, by: call.caller.account, region: call.region) { results in
+        partners.events.put(entries, by: call.caller.account, region: call.region, token: call.token) { results in
+            guard let results else {
+                count(.refused(isThrottled: false))
+                return answer(.failure(.validation(CallToken.reuseText)))
+            }
             let throttles = results.compactMap { result -> String? in
                 if case .refused(EntryCode.throttled, let message) = result { message } else { nil }
             }

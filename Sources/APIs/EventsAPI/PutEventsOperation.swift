@@ -62,6 +62,7 @@ extension EventService {
     private static func kind(of failure: PutEventsFailure) -> AWSErrorKind {
         switch failure {
         case .denied: .accessDenied
+        case .keyReused: .validation
         case .throttled, .draining, .overQuota: .throttling
         case .store(let error): AWSErrorKind(error)
         }
@@ -162,7 +163,7 @@ extension APICall {
     /// Who puts events, for the router.
     fileprivate var putter: EventPutter {
         var putter = EventPutter(account: caller.account, arn: caller.arn, region: region, now: now, from: origin)
-        putter.work = work
+        (putter.work, putter.token) = (work, token)
         if let session = caller.subject.roleSession {
             (putter.arn, putter.session, putter.subject) = (session.role, session.name, caller.subject)
         }

@@ -29,12 +29,12 @@ extension QueueService {
         if let excess = driver.refusals(of: [message], to: queue.key)[0] {
             throw Self.error(.overQuota(excess), queue: queue.key.name)
         }
-        driver.send([message.traced(by: call)], to: queue.key) { [output = call.output] result in
-            Self.answer(result, queue: queue.key.name, reply) { ids in
-                .success(
+        send([(0, message)], to: queue, by: call) { [output = call.output] result in
+            reply(
+                result.map { ids in
                     output.deferred(bytes: 128, hashing: message.body.count) { QueueService.sent(message, ids.first) }
-                )
-            }
+                }
+            )
         }
     }
 
@@ -67,9 +67,9 @@ extension QueueService {
         try limit(&messages, of: &batch, to: queue.key)
         guard !messages.isEmpty else { return reply(.success(batch.output)) }
         let (checked, accepted, bytes) = (batch, messages, total)
-        driver.send(messages.map { $0.message.traced(by: call) }, to: queue.key) { [output = call.output] result in
-            Self.answer(result, queue: queue.key.name, reply) { ids in
-                let members = output.deferred(bytes: 160 * ids.count, hashing: bytes) {
+        send(messages, to: queue, by: call) { [output = call.output] result in
+            let members = result.map { ids -> JSONObject? in
+                output.deferred(bytes: 160 * ids.count, hashing: bytes) {
                     var batch = checked
                     let digests = MD5.hexDigests(of: accepted.map(\.message.body))
                     for ((sent, id), digest) in zip(zip(accepted, ids), digests) {
@@ -77,8 +77,8 @@ extension QueueService {
                     }
                     return batch.output
                 }
-                return .success(members)
             }
+            reply(members)
         }
     }
 
@@ -136,7 +136,7 @@ extension QueueService {
 
 extension OutgoingMessage {
     /// The message with the trace of its call, unless the sender gave it a trace of its own.
-    fileprivate func traced(by call: APICall) -> OutgoingMessage {
+    func traced(by call: APICall) -> OutgoingMessage {
         guard traceHeader == nil, let header = TraceHeader(call).ofCall else { return self }
         var message = self
         message.traceHeader = header

@@ -3,6 +3,7 @@ import Authorization
 import EventModel
 import KeyManagement
 import Queues
+import ServiceKit
 import SigV4
 
 /// The SQS operations that Busbar has (spec: control §13), over one shard's ``QueueDriver``.
@@ -20,6 +21,8 @@ public final class QueueService: APIService {
     let isStrict: Bool
     /// The keys of queues; nil if no queue can have one.
     let keys: KeyCatalog?
+    /// Recognizes retries; without it, each attempt of a call counts.
+    package var callMemory: CallMemory?
     /// Is told of each new queue policy that probably does not do what its author wants.
     public var onDoubtfulPolicy: (_ queue: String, _ warning: String) -> Void = { _, _ in }
 

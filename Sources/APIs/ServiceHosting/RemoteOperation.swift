@@ -4,6 +4,7 @@ import EventModel
 import Queues
 import Router
 import SansIO
+import ServiceKit
 
 /// The formats in which an API call and its result travel between cells.
 ///
@@ -37,6 +38,7 @@ struct RemoteOperation {
         fields.put("referer", call.referer)
         fields.put("traceHeader", call.traceHeader)
         fields.put("checkedKey", checkedKey)
+        fields["token"] = call.token?.json
         fields["isSecure"] = .bool(call.isSecure)
         fields["input"] = .object(call.input)
         return JSONValue.object(fields).bytes
@@ -79,6 +81,7 @@ extension RemoteOperation {
             referer: fields["referer"]?.string ?? "",
             traceHeader: trace
         )
+        call.token = CallToken(fields["token"])
     }
 
     static func encode(_ result: APIResult) -> [UInt8] {

@@ -61,7 +61,7 @@ public struct SHA256Hash: Hashable, Sendable {
         return difference == 0
     }
 
-    func withBytes<Value>(_ body: (UnsafeRawBufferPointer) -> Value) -> Value {
+    package func withBytes<Value>(_ body: (UnsafeRawBufferPointer) -> Value) -> Value {
         withUnsafeBytes(of: words) { body($0) }
     }
 

@@ -34,6 +34,12 @@ extension SignedRequest {
         precomputed = (hash, stringToSign(payload: payload, digest: digest))
     }
 
+    /// The hash of the body, which verification then does not compute again.
+    package mutating func keepBodyHash(digest: some SigV4Digest) -> SHA256Hash {
+        if precomputed == nil { precompute(digest: digest) }
+        return bodyHash(digest)
+    }
+
     func bodyHash(_ digest: some SigV4Digest) -> SHA256Hash { precomputed?.bodyHash ?? digest.hash(request.body) }
 
     private func payload(_ digest: some SigV4Digest) -> Payload {

@@ -99,6 +99,19 @@ public struct QueueSend: Sendable, Equatable {
     public var durable: Bool
     /// A hint that consumers keep up with the queue, so that a store can avoid work for the long term. It changes no result.
     package var isShortLived: Bool = false
+    /// A configuration row for the same atomic write. Only for durable sends.
+    package var row: Row?
+
+    /// A configuration row whose key has never been used.
+    package struct Row: Sendable, Equatable {
+        package let key: String
+        package var value: [UInt8]
+
+        package init(key: String, value: [UInt8]) {
+            self.key = key
+            self.value = value
+        }
+    }
 
     /// Creates a send.
     public init(

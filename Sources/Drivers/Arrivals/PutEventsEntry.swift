@@ -2,6 +2,7 @@ import Accounting
 import Authorization
 import EventModel
 import SansIO
+import ServiceKit
 import StorePorts
 
 /// One entry of PutEvents as the client sent it.
@@ -97,6 +98,8 @@ public struct EventPutter {
     package var subject: AccessRequest.Subject?
     /// The budget of the call.
     package var work: WorkBudget?
+    /// Lets the attempts of the call take effect once; nil if each one counts.
+    package var token: CallToken?
     /// The region of the call.
     public let region: String
     /// The time of the call.
@@ -167,6 +170,8 @@ public enum PutEventsFailure: Error, Sendable, Equatable {
     case overQuota(QuotaExcess)
     /// The store could not write the events.
     case store(StoreError)
+    /// The `Idempotency-Key` belongs to another request.
+    case keyReused
 
     /// The text for the client.
     public var text: String {
@@ -175,6 +180,7 @@ public enum PutEventsFailure: Error, Sendable, Equatable {
         case .throttled: "Rate exceeded"
         case .draining: "The node is draining and takes no new events."
         case .overQuota(let excess): excess.description
+        case .keyReused: CallToken.reuseText
         case .store(let error): "The events could not be stored: \(error.reason)"
         }
     }

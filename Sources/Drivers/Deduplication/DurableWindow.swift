@@ -1,5 +1,6 @@
 import PeerProtocol
 import SansIO
+import ServiceKit
 import StorePorts
 
 /// Makes the duplicate window durable, so that a cell accepts no delivery twice after a crash (architecture §2).
@@ -16,6 +17,8 @@ package final class DurableWindow {
     package var onFailure: (StoreError) -> Void = { _ in }
     /// Receives the notes of a service, which share the window's target key; see ``BusIntake/receiveNotes(_:)``.
     package var onNote: ((DeliveryRef, _ recovered: [UInt8]?) -> Void)?
+    /// Receives the notes that begin with ``CallMemory/noteMark`` instead.
+    package var onCallNote: ((DeliveryRef, _ recovered: [UInt8]?) -> Void)?
     /// Records and rows of the window in the store.
     package var rows: UInt64 { UInt64(open.count + replacing + moving + index.count) }
     /// Rows that were removed before their time because there were too many.
@@ -146,7 +149,7 @@ package final class DurableWindow {
     package func adopt(_ record: RecoveredRecord) -> Bool {
         guard let key, record.targets == [key] else { return false }
         let ref = DeliveryRef(event: record.sequence, target: key)
-        if record.event.first == Self.noteMark, let onNote {
+        if let onNote = receiver(ofNote: record.event) {
             onNote(ref, Array(record.event.dropFirst()))
         } else if let ids = remember(record.event) {
             gather(ref, ids)
@@ -154,6 +157,11 @@ package final class DurableWindow {
             store.resolve([ref])
         }
         return true
+    }
+
+    private func receiver(ofNote bytes: [UInt8]) -> ((DeliveryRef, [UInt8]?) -> Void)? {
+        guard bytes.first == Self.noteMark else { return nil }
+        return bytes.count > 1 && bytes[1] == CallMemory.noteMark ? onCallNote : onNote
     }
 
     package func contains(_ id: DeliveryID, from sender: DuplicateWindow.Sender, on bus: String) -> Bool {
@@ -183,7 +191,7 @@ package final class DurableWindow {
     /// Must be called when a record of ids or a note is durable.
     package func appended(_ sequence: UInt64, _ record: IntakeRecord, _ ids: WindowRecord) {
         guard let key = record.targets.first else { return }
-        if record.event.first == Self.noteMark, let onNote {
+        if let onNote = receiver(ofNote: record.event) {
             return onNote(DeliveryRef(event: sequence, target: key), nil)
         }
         isUsed = true

@@ -75,6 +75,7 @@ extension EncryptedStore {
                     sharing: sharesCiphertext || send.isShortLived ? key.major : nil
                 )
             }
+            if let row = send.row { encrypted.row?.value = try encrypt(row.value, at: .configuration(row.key)) }
             base.send(encrypted, completion: completion)
         }
     }

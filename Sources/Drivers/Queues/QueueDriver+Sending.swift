@@ -46,6 +46,11 @@ public struct SentMessage: Sendable, Equatable {
     public var id: MessageID
     /// The place of the message in a FIFO queue; nil for a standard queue.
     public var place: MessageKey?
+
+    package init(id: MessageID, place: MessageKey?) {
+        self.id = id
+        self.place = place
+    }
 }
 
 /// One event delivery to a queue.
@@ -102,6 +107,17 @@ extension QueueDriver {
         to key: QueueKey,
         completion: @escaping (Result<[SentMessage], QueueFault>) -> Void
     ) {
+        send(messages, to: key, ids: nil, row: nil, completion: completion)
+    }
+
+    /// The same with given ids, and with a row in the same write.
+    package func send(
+        _ messages: [OutgoingMessage],
+        to key: QueueKey,
+        ids: [MessageID]?,
+        row: QueueSend.Row?,
+        completion: @escaping (Result<[SentMessage], QueueFault>) -> Void
+    ) {
         guard let state = queues[key] else { return completion(.failure(.noSuchQueue)) }
         guard !isDraining else { return completion(.failure(.draining)) }
         guard !paused.contains(key.account) else { return completion(.failure(.busy)) }
@@ -110,7 +126,7 @@ extension QueueDriver {
         var stored: [QueueMessage] = []
         for message in messages {
             let content = QueueMessageContent(
-                id: MessageID(using: &generator),
+                id: ids?[sent.count] ?? MessageID(using: &generator),
                 home: state.arn,
                 sender: message.sender,
                 traceHeader: message.traceHeader,
@@ -142,7 +158,9 @@ extension QueueDriver {
         }
         usage.store(bytes)
         usage.write(bytes)
-        store.send(QueueSend(queue: state.queue.number, messages: stored, durable: true)) { [self, sent] result in
+        var send = QueueSend(queue: state.queue.number, messages: stored, durable: true)
+        send.row = row
+        store.send(send) { [self, sent] result in
             usage.store(-bytes)
             usage.write(-bytes)
             if case .success = result { state.pace.add(state.countAvailable(stored)) }

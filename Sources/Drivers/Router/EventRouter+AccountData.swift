@@ -21,7 +21,7 @@ extension EventRouter {
         let services: [any DurableService] = [
             keyRing.service, CatalogData(context, targets), MetricData(metrics), QueueData(context),
             DuplicateWindowData(context), ScheduleData(context, ruleSchedules, scheduledTargets),
-            DeliveryData(context, targets), RemoteTargetSupport(context), targets.keyPauses.table,
+            DeliveryData(context, targets), RemoteTargetSupport(context), targets.keyPauses.table, callMemory,
         ]
         for service in services { durableServices.add(service) }
     }

@@ -2,6 +2,7 @@ import Accounting
 import Delivery
 import EventModel
 import SansIO
+import ServiceKit
 import StorePorts
 
 /// PutEvents (spec: patterns §1).
@@ -25,17 +26,45 @@ extension EventRouter {
             context.metrics.putEvents(count, bytes: bytes, by: putter, result)
             completion(result)
         }
-        guard !context.isDraining else { return report(.failure(.draining)) }
-        guard intake.hasRoom() else { return report(.failure(.throttled)) }
+        authorize(entries, putter, completion: report)
+    }
+
+    private func authorize(_ entries: [PutEventsEntry], _ putter: EventPutter, completion: @escaping PutCompletion) {
+        let account = putter.account
+        // A retry learns what has succeeded, also while nothing new is taken.
+        if let overload, putter.token.map({ callMemory.knows($0, by: account, in: account) }) != true {
+            return completion(.failure(overload))
+        }
         let paths = paths(of: entries, putter)
-        if let denial = denial(entries, paths) { return report(.failure(.denied(denial))) }
-        if let excess = excess(paths) { return report(.failure(.overQuota(excess))) }
+        if let denial = denial(entries, paths) { return completion(.failure(.denied(denial))) }
+        guard let token = putter.token else { return route(entries, paths, putter, nil, completion: completion) }
+        let (again, count) = ({ [self] in authorize(entries, putter, completion: completion) }, entries.count)
+        putOnce(token, (account, account), count: count, again: again, completion: completion) { attempt, finish in
+            if let overload { return finish(.failure(overload)) }
+            guard attempt.call.isRetry else { return route(entries, paths, putter, attempt, completion: finish) }
+            let places = attempt.places
+            // If the account of a bus has moved to this cell, an entry may have reached it in the other one.
+            if attempt.call.sequence != 0, !places.allSatisfy({ isRemote(paths[$0]) }) {
+                callMemory.statistics.inDoubt += 1
+            }
+            route(places.map { entries[$0] }, places.map { paths[$0] }, putter, attempt, completion: finish)
+        }
+    }
+
+    private func route(
+        _ entries: [PutEventsEntry],
+        _ paths: [IntakePath?],
+        _ putter: EventPutter,
+        _ attempt: PutAttempt?,
+        completion: @escaping PutCompletion
+    ) {
+        if let excess = excess(paths) { return completion(.failure(.overQuota(excess))) }
         if let forwarder, paths.contains(where: isRemote) {
-            putAcrossCells(entries, paths, putter, by: forwarder, completion: report)
+            putAcrossCells(entries, paths, putter, attempt, by: forwarder, completion: completion)
         } else {
-            putLocally(entries, paths, putter) { [self] result in
+            putLocally(entries, paths, putter, attempt) { [self] result in
                 if case .success(let results) = result { countRefusals(results) }
-                report(result)
+                completion(result)
             }
         }
     }
@@ -104,6 +133,7 @@ extension EventRouter {
         _ entries: [PutEventsEntry],
         _ paths: [IntakePath?],
         _ putter: EventPutter,
+        _ attempt: PutAttempt?,
         refused: (Int, PutEventsResult) -> Void = { _, _ in },
         completion: @escaping (Result<[PutEventsResult], PutEventsFailure>) -> Void
     ) {
@@ -112,13 +142,17 @@ extension EventRouter {
         context.lastLiveEvent = batch.now
         var results: [PutEventsResult] = []
         results.reserveCapacity(entries.count)
-        for (entry, path) in zip(entries, paths) { results.append(take(entry, path, putter, into: &batch)) }
+        for (entry, path) in zip(entries, paths) {
+            results.append(take(entry, id: attempt?.id(of: results.count), path, putter, into: &batch))
+        }
         for (index, result) in results.enumerated() where result.isRefused { refused(index, result) }
         // Clients repeat a call that fails as a whole, but not single entries.
         if let refusals = batch.overQuota, refusals.count == entries.count {
             return completion(.failure(.overQuota(refusals.excess)))
         }
-        intake.append(batch) { [self, batch] result in
+        let accepted = attempt?.accepted(results) ?? []
+        intake.append(batch, noting: attempt?.call.note(after: accepted)) { [self, batch] result in
+            if case .success = result { attempt?.call.succeed(accepted) }
             let answer = { completion(result.map { results }.mapError(PutEventsFailure.store)) }
             guard case .success = result, let endpoint = endpoint(behindWith: batch, of: putter.account) else {
                 return answer()
@@ -141,6 +175,7 @@ extension EventRouter {
 
     private func take(
         _ entry: PutEventsEntry,
+        id given: String?,
         _ path: IntakePath?,
         _ putter: EventPutter,
         into batch: inout IntakeBatch
@@ -149,7 +184,7 @@ extension EventRouter {
         let head = StoredEvent.head(traceHeader: entry.traceHeader ?? "")
         let id: String
         let bytes: [UInt8]
-        switch compose(entry, putter, after: head) {
+        switch compose(entry, putter, id: given, after: head) {
         case .refused(let result): return result
         case .event(let made, let stored): (id, bytes) = (made, stored)
         }
@@ -188,9 +223,11 @@ extension EventRouter {
     }
 
     /// Writes the event of an entry after `head`, unless the entry is refused.
-    func compose(_ entry: PutEventsEntry, _ putter: EventPutter, after head: [UInt8] = []) -> Composition {
+    func compose(_ entry: PutEventsEntry, _ putter: EventPutter, id: String? = nil, after head: [UInt8] = [])
+        -> Composition
+    {
         if let fault = entry.fault { return .refused(fault) }
-        let id = EventID.make(using: &context.generator)
+        let id = id ?? EventID.make(using: &context.generator)
         let ownTime = entry.time.map { EventOrigin(account: putter.account, time: $0, region: putter.region) }
         let envelope = EventEnvelope(
             id: id,

@@ -1,5 +1,6 @@
 import EventModel
 import SansIO
+import ServiceKit
 
 /// Events of partner event sources (spec: control §4.11). The caller has checked the partner and the state of the source.
 extension EventRouter {
@@ -7,14 +8,29 @@ extension EventRouter {
     package func putPartnerEvents(
         _ entries: [PutEventsEntry],
         to bus: BusAddress,
+        by account: AccountID,
+        token: CallToken?,
         completion: @escaping (Result<[PutEventsResult], PutEventsFailure>) -> Void
     ) {
-        guard !context.isDraining else { return completion(.failure(.draining)) }
-        guard intake.hasRoom() else { return completion(.failure(.throttled)) }
+        guard let token else { return put(entries, to: bus, nil, completion: completion) }
+        let again = { [self] in putPartnerEvents(entries, to: bus, by: account, token: token, completion: completion) }
+        let accounts = (account, bus.account)
+        putOnce(token, accounts, count: entries.count, again: again, completion: completion) { attempt, finish in
+            put(attempt.places.map { entries[$0] }, to: bus, attempt, completion: finish)
+        }
+    }
+
+    private func put(
+        _ entries: [PutEventsEntry],
+        to bus: BusAddress,
+        _ attempt: PutAttempt?,
+        completion: @escaping PutCompletion
+    ) {
+        if let overload { return completion(.failure(overload)) }
         let putter = partner(of: bus)
         let path = IntakePath(to: bus, by: putter.sender)
         path.asksPolicies = false
-        putLocally(entries, entries.map { _ in path }, putter) { [self] result in
+        putLocally(entries, entries.map { _ in path }, putter, attempt) { [self] result in
             if case .success(let results) = result { countRefusals(results) }
             completion(result)
         }

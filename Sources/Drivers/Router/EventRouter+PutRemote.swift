@@ -2,6 +2,7 @@ import Authorization
 import Cluster
 import PeerProtocol
 import SansIO
+import ServiceKit
 import StorePorts
 
 /// PutEvents to buses of remote cells: an entry is sent at once, and the caller gets the remote answer (spec: control §7.4).
@@ -42,25 +43,40 @@ extension EventRouter {
         _ entries: [PutEventsEntry],
         _ paths: [IntakePath?],
         _ putter: EventPutter,
+        _ attempt: PutAttempt?,
         by forwarder: PeerForwarder,
         completion: @escaping (Result<[PutEventsResult], PutEventsFailure>) -> Void
     ) {
         let call = Call(entries.count) { [self] results in
             countRefusals(results)
+            if let attempt { attempt.call.succeed(attempt.accepted(results)) }
             let denials = results.compactMap(\.denial)
             // If policies refuse every entry, they refuse the call (spec: control §7.4).
             if let text = denials.first, denials.count == results.count { return completion(.failure(.denied(text))) }
             completion(.success(results))
         }
         let local = entries.indices.filter { !isRemote(paths[$0]) }
-        for index in entries.indices {
-            guard let path = paths[index], isRemote(path) else { continue }
-            context.statistics.entries += 1
-            putRemotely(entries[index], to: path.destination, putter, by: forwarder) { call.note($0, index) }
+        let remote = entries.indices.filter { isRemote(paths[$0]) }
+        // No attempt after the deadline, because the caller may put the event again by then, with another id.
+        let deadline = context.clock.now + putTimeout
+        let send = { [self] in
+            for index in remote where call.results[index] == nil {
+                guard let address = paths[index]?.destination else { continue }
+                context.statistics.entries += 1
+                putRemotely(entries[index], to: address, putter, attempt?.only([index]), by: forwarder, until: deadline)
+                {
+                    call.note($0, index)
+                }
+            }
         }
+        if let attempt { reserveSequences(for: attempt.call, then: send) } else { send() }
         if !local.isEmpty {
             let refused = { (place: Int, result: PutEventsResult) in call.note(result, local[place]) }
-            putLocally(local.map { entries[$0] }, local.map { paths[$0] }, putter, refused: refused) { result in
+            let part = attempt?.only(local)
+            // A retry must wait for this write, even if the response does not.
+            attempt?.call.hold()
+            putLocally(local.map { entries[$0] }, local.map { paths[$0] }, putter, part, refused: refused) { result in
+                defer { attempt?.call.end() }
                 switch result {
                 case .success(let results): for (index, result) in zip(local, results) { call.note(result, index) }
                 case .failure(let failure):
@@ -88,13 +104,15 @@ extension EventRouter {
         _ entry: PutEventsEntry,
         to address: BusAddress,
         _ putter: EventPutter,
+        _ attempt: PutAttempt?,
         by forwarder: PeerForwarder,
+        until deadline: Timestamp,
         completion: @escaping (PutEventsResult) -> Void
     ) {
-        switch compose(entry, putter) {
+        switch compose(entry, putter, id: attempt?.id(of: 0)) {
         case .refused(let result): completion(result)
         case .event(let id, let envelope):
-            let sequence = context.store.nextSequence()
+            let sequence = attempt?.sequence(of: 0) ?? context.store.nextSequence()
             // If this number were used again after a crash, the remote cell would take the later event for a duplicate.
             if let error = context.store.unreserved { return completion(.internalFailure(error.reason)) }
             let forward = ForwardEntry(
@@ -108,8 +126,6 @@ extension EventRouter {
                 traceHeader: entry.traceHeader ?? "",
                 envelope: envelope
             )
-            // No attempt after the deadline, because the caller may put the event again by then, with another id.
-            let deadline = context.clock.now + putTimeout
             forwarder.forward(forward, to: address.account, deadline: deadline) { [self] result in
                 completion(answer(to: result, id: id, envelope, address, putter))
             }

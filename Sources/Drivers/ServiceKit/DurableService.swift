@@ -14,6 +14,8 @@ package protocol DurableService: AnyObject {
     /// The prefixes of the service's rows, whose keys have the form `PREFIX/REGION/ACCOUNT/…`. A purge deletes what
     /// ``remove(_:completion:)`` has left under them, such as rows that cannot be decoded.
     var keyPrefixes: [String] { get }
+    /// Whether an account moves without the service's pieces if the receiving cell refuses them.
+    var isOptional: Bool { get }
 
     /// Reads the store before any delivery is attempted; completes with the keys of rows that cannot be decoded.
     func load(completion: @escaping StoreCompletion<[String]>)
@@ -59,6 +61,7 @@ package enum AccountActivity: Comparable {
 extension DurableService {
     package var format: UInt8 { 1 }
     package var keyPrefixes: [String] { [] }
+    package var isOptional: Bool { false }
     package func load(completion: @escaping StoreCompletion<[String]>) { completion(.success([])) }
     package func start() {}
     package func drain(_ isDraining: Bool) {}

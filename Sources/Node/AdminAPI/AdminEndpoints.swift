@@ -174,6 +174,7 @@ package final class AdminEndpoints: HTTPRequestHandler {
         var statistics = router.statistics
         statistics.peers.compressedFrames += cluster?.economies.receivedRequests ?? 0
         page.add(statistics, active: router.activeDeliveries)
+        page.add(router.callMemory.statistics)
         page.add(store.statistics)
         page.add(store.integrity.status)
         page.add(router.queues.statistics)

@@ -21,6 +21,7 @@ extension NodeConfiguration {
     package func fit(_ router: inout RouterSettings) {
         router.memory = memory.limits(accountResources: catalogMegabytes.map { $0 << 20 })
         router.appendingBytes = memory.scaled(router.appendingBytes, atLeast: 8 << 20)
+        router.callMemoryBytes = memory.scaled(router.callMemoryBytes, atLeast: 4 << 20)
         router.delivery.pendingBytes = memory.scaled(router.delivery.pendingBytes, atLeast: 8 << 20)
         router.delivery.drainingBytes = UInt64(memory.scaled(Int(router.delivery.drainingBytes), atLeast: 8 << 20))
         guard var peers = router.peers else { return }

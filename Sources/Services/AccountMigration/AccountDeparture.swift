@@ -184,9 +184,22 @@ final class AccountDeparture {
                     let text = "cell \(cell) runs an earlier release, which cannot take accounts. Upgrade it first"
                     return hear(MoveAnswer(.refused, text), to: sent)
                 }
+                if answer.status == .refused || answer.version < frame.version, leaveOut(request) {
+                    return hear(MoveAnswer(.done), to: sent)
+                }
                 if answer.version < frame.version { hearUnread(frame, to: sent) } else { hear(answer, to: sent) }
             }
         }
+    }
+
+    /// Goes on without a refused piece if its service is optional. The next piece gets its number.
+    private func leaveOut(_ request: MoveFrame.Request) -> Bool {
+        guard case .piece(_, .service(let name, _, let rows)) = request, let source,
+            moves.router.durableServices[name]?.isOptional == true
+        else { return false }
+        source.leaveOut(service: name, rows: rows.count)
+        pieces -= 1
+        return true
     }
 
     /// Hears that the other cell runs an earlier release and cannot read a request. The account moves without what needs

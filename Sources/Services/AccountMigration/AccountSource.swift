@@ -13,6 +13,8 @@ final class AccountSource {
     private var steps: [ExportStep]
     /// Whether the other cell knows only version 3 of ``MoveFrame``.
     private var isForThirdVersion = false
+    /// The optional services whose pieces the other cell does not take.
+    private var leftOut: Set<String> = []
     /// Identities are one piece. Nodes refuse requests of more than 8 MB from each other, however often they are repeated.
     private static let identityBytes = 7 << 20
 
@@ -43,10 +45,18 @@ final class AccountSource {
     /// Leaves out from now on what needs version 4 of ``MoveFrame``. Each attempt would lengthen the move.
     func leaveOutFourthVersion() { isForThirdVersion = true }
 
+    /// Takes back the last piece, which has these rows of a service, and leaves out the service's other pieces.
+    func leaveOut(service name: String, rows: Int) {
+        leftOut.insert(name)
+        let sent = move.totals.services[name, default: 0] - UInt64(rows)
+        move.totals.services[name] = sent == 0 ? nil : sent
+    }
+
     /// Completes with the next piece, or with nil after the last one.
     func next(completion: @escaping MoveCompletion<MovePiece?>) {
         switch steps.popLast() {
         case nil: completion(.success(nil))
+        case .piece(.service(let name, _, _)) where leftOut.contains(name): next(completion: completion)
         case .piece(.remembered) where isForThirdVersion: next(completion: completion)
         case .piece(.messages(let queue, let messages)) where isForThirdVersion:
             completion(.success(.messages(queue: queue, messages.forThirdVersion)))

@@ -27,6 +27,8 @@ struct CustomerLink {
         let timeout = router.context.settings.peers?.putTimeout ?? Self.offerTimeout
         call(PartnerRequest.eventsMethod, request, timeout: timeout, isIdempotent: false) { result in
             switch result.flatMap({ EventsResponse.decode($0, count: request.entries.count) }) {
+            case .failure(let error) where error.message.hasSuffix(CallHandlers.pausedText(request.offer.customer)):
+                completion(request.postponement)
             case .failure(let error): completion(request.refusal(EntryCode.internalFailure, error.message))
             case .success(let response):
                 let reason: HistoryFact.Refusal.Reason = response.isDropped ? .sourcePending : .takenElsewhere

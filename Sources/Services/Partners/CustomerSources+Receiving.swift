@@ -10,6 +10,9 @@ extension CustomerSources {
 
     /// Applies an offer. Requests may be repeated and reordered.
     func receiveOffer(_ request: PartnerRequest, completion: @escaping Completion<OfferResponse>) {
+        guard !router.context.isPaused(request.offer.customer) else {
+            return completion(.failure(.unavailable(CallHandlers.pausedText(request.offer.customer))))
+        }
         let key = key(request.bus)
         do throws(PartnerError) {
             guard try record(after: request) != table[key] else { return completion(.success(response(to: request))) }
@@ -86,6 +89,8 @@ extension CustomerSources {
 
     /// Takes, drops or refuses the entries of a request, by the state of the source.
     func receiveEvents(_ request: PartnerRequest, completion: @escaping (EventsResponse) -> Void) {
+        // The records of a moving customer may be missing or incomplete.
+        guard !router.context.isPaused(request.offer.customer) else { return completion(request.postponement) }
         if let text = refusal(of: request) { return completion(request.refusal(EntryCode.notAuthorized, text)) }
         let source = known(request).flatMap { $0.generation == request.offer.generation ? $0 : nil }
         switch source.flatMap({ state(of: $0, at: request.bus) }) {
@@ -103,7 +108,8 @@ extension CustomerSources {
         if let delay = usage.delay(receiving: bytes, now: router.clock.now) {
             return completion(request.refusal(EntryCode.throttled, delay.excess.description))
         }
-        router.putPartnerEvents(request.entries, to: request.bus) { [self] result in
+        router.putPartnerEvents(request.entries, to: request.bus, by: request.key.account, token: request.token) {
+            [self] result in
             switch result {
             case .success(let results):
                 count(results, as: \.accepted, for: request.bus)

@@ -13,11 +13,38 @@ package struct PartnerEvents {
     let sources: PartnerSources
     let link: CustomerLink
 
-    /// Completes with a result for each entry. A customer that is throttled or unreachable fails only its own entries.
+    /// Completes with a result for each entry, or with nil if the `Idempotency-Key` belongs to another request.
+    ///
+    /// Each customer remembers its own entries. Another request may have other customers, so the partner remembers the key.
     package func put(
         _ entries: [PutEventsEntry],
         by partner: AccountID,
         region: String,
+        token: CallToken?,
+        completion: @escaping ([PutEventsResult]?) -> Void
+    ) {
+        guard let token, token.attempt == 0 else {
+            return send(entries, partner, region, token, completion: completion)
+        }
+        switch link.router.callMemory.begin(token, by: partner, in: partner, entries: 1) {
+        case .keyReused: completion(nil)
+        case .wait(let first):
+            first.whenEnded { put(entries, by: partner, region: region, token: token, completion: completion) }
+        case .run(let attempt):
+            send(entries, partner, region, token) { results in
+                if !results.allSatisfy(\.isRefused) { attempt.succeed([0]) }
+                completion(results)
+                attempt.end()
+            }
+        }
+    }
+
+    /// A customer that is throttled or unreachable fails only its own entries.
+    private func send(
+        _ entries: [PutEventsEntry],
+        _ partner: AccountID,
+        _ region: String,
+        _ token: CallToken?,
         completion: @escaping ([PutEventsResult]) -> Void
     ) {
         var results = [PutEventsResult?](repeating: nil, count: entries.count)
@@ -34,7 +61,8 @@ package struct PartnerEvents {
             } else if !registry.account(partner, owns: entry.source) {
                 results[index] = .refused(code: EntryCode.notAuthorized, message: "Not authorized for the source.")
             } else if let offer = sources.table[key]?.current {
-                batches.append((PartnerRequest(key: key, offer: offer, entries: [entry]), [index]))
+                let request = PartnerRequest(key: key, offer: offer, entries: [entry], token: token?.part(from: index))
+                batches.append((request, [index]))
             } else {
                 results[index] = .refused(code: EntryCode.notFound, message: PartnerError.notFound(key.name).message)
             }

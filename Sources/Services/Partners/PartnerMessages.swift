@@ -9,6 +9,7 @@ struct PartnerRequest: Equatable {
     var key: ResourceKey
     var offer: Offer
     var entries: [PutEventsEntry] = []
+    var token: CallToken?
 
     static let offerMethod: String = "partners.offer"
     static let eventsMethod: String = "partners.events"
@@ -16,16 +17,22 @@ struct PartnerRequest: Equatable {
     var bus: BusAddress { key.bus(of: offer.customer) }
 
     var encoded: [UInt8] {
-        let object: JSONObject = [
+        var object: JSONObject = [
             "region": .string(key.region), "name": .string(key.name), "offer": offer.json,
             "entries": .array(entries.map(Self.json)),
         ]
+        object["token"] = token?.json
         return object.encoded
     }
 
     /// The same result for all entries.
     func refusal(_ code: String, _ message: String) -> EventsResponse {
         EventsResponse(results: entries.map { _ in .refused(code: code, message: message) })
+    }
+
+    /// The response while the customer is moving. Clients retry it.
+    var postponement: EventsResponse {
+        refusal(EntryCode.throttled, CallHandlers.pausedText(offer.customer) + " Try again in a moment.")
     }
 
     static func json(_ entry: PutEventsEntry) -> JSONValue {
@@ -49,7 +56,7 @@ extension PartnerRequest {
             entries.count <= PartnerEvents.maximumEntries
         else { return nil }
         let key = ResourceKey(PartnerSource.kind, region: region, account: partner, name: name)
-        self.init(key: key, offer: offer, entries: entries)
+        self.init(key: key, offer: offer, entries: entries, token: CallToken(object["token"]))
     }
 
     private static func entry(_ value: JSONValue, source: String) -> PutEventsEntry? {

@@ -26,6 +26,8 @@ extension MemoryStoreState {
             )
             change(row, at: message.key, in: send.queue)
         }
+        // Only an expected revision can make this fail.
+        if let row = send.row { try? configure([ConfigurationChange(key: row.key, value: row.value)]) }
         return repeated
     }
 

@@ -16,6 +16,8 @@ struct TestClient {
     }
     let account: AccountID
     var caller: Caller
+    /// Added after the signature, as SDKs do with the headers of retries.
+    var unsignedHeaders: [HTTPField] = []
     private static let targets = [
         "events": "AWSEvents", "sqs": "AmazonSQS", "notes": "Notes", "sources": "BusbarSources",
         "monitoring": "GraniteServiceVersion20100801", "kms": "TrentService", "logs": "Logs_20140328",
@@ -29,6 +31,12 @@ struct TestClient {
 
     /// Calls an operation, given by its name, as a form, or as `METHOD /path`. In `fields` and in the response, `'` stands for `"`.
     func send(_ service: String, _ operation: String, _ fields: String = "") throws -> (status: Int, body: String) {
+        let request = request(service, operation, fields)
+        let response: HTTPResponse = try host.wait { host.front.handle(request, ClosureReply($0)) }
+        return (response.status, String(decoding: response.body, as: UTF8.self).replacing("\"", with: "'"))
+    }
+
+    func request(_ service: String, _ operation: String, _ fields: String) -> HTTPRequest {
         var request = HTTPRequest(
             method: "POST",
             target: "/",
@@ -52,8 +60,8 @@ struct TestClient {
         host.front.keys[key] = AccessKeys.Key(credential: SigV4Credential(secret: secret), caller: caller)
         var signer = SigV4Signer(accessKeyID: key, secret: secret, region: "us-east-1", service: service)
         signer.sign(&request, at: host.router.now, digest: OpenSSLDigest())
-        let response: HTTPResponse = try host.wait { host.front.handle(request, ClosureReply($0)) }
-        return (response.status, String(decoding: response.body, as: UTF8.self).replacing("\"", with: "'"))
+        request.headers += unsignedHeaders
+        return request
     }
 
     /// Calls an operation that must succeed.

@@ -147,11 +147,18 @@ extension RocksEngine {
         do throws(StoreError) { try removeDeduplications(of: send.queue, after: messages) } catch {
             try tolerate(error)
         }
+        if let row = send.row { putNew(row) }
         let retried = try finish(send.finishing.lazy.map(\.ref))
         settleSpilled(send.settling)
         noteWhenSynchronised(send.settling)
         recordDeliveries(send.settling + retried, to: send.queue)
         return repeated
+    }
+
+    /// A new row has the first revision, so nothing is read, and the batch need not be written first.
+    private func putNew(_ row: QueueSend.Row) {
+        let value = withUnsafeBytes(of: UInt64(1).littleEndian) { $0 + row.value }
+        Array(row.key.utf8).withUnsafeBytes { key in value.withUnsafeBytes { batch.put(.configuration, key, $0) } }
     }
 
     func writeRows(of messages: [QueueMessage], to queue: UInt64, mayRepeat: Bool) throws(StoreError)

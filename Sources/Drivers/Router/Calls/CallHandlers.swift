@@ -59,7 +59,7 @@ package final class CallHandlers {
         }
         guard let handler = handlers[frame.method] else { return respond(.unsupported) }
         guard !context.isPaused(frame.account) else {
-            return respond(.unavailable("Account \(frame.account) is moving, or the cell does not host it."))
+            return respond(.unavailable(Self.pausedText(frame.account)))
         }
         // An account may use as many calls as it leaves to the others.
         guard loads[payer]?.bySource[source] ?? 0 < Self.callsPerCell - (loads[payer]?.total ?? 0) else {
@@ -88,6 +88,11 @@ package final class CallHandlers {
             respond(.rejected("A response to another cell can have at most \(CallFrame.maximumBodyBytes) bytes."))
         }
         context.clock.turns.run(for: .account(frame.account), as: frame.method) { handler(call, end) }
+    }
+
+    /// Why a call for a moving account is refused. Callers recognize the text, also that of earlier releases.
+    package static func pausedText(_ account: AccountID) -> String {
+        "Account \(account) is moving, or the cell does not host it."
     }
 
     private func count(_ change: Int, of source: AccountID?, _ payer: CellIdentity) {

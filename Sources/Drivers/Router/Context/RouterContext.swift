@@ -37,6 +37,7 @@ package final class RouterContext {
     package private(set) lazy var partitions: Set<String> = Set((settings.regions ?? []).map(ARN.partition))
     /// The duplicate window: the deliveries that buses of this cell took in lately.
     let duplicates: DurableWindow
+    let callMemory: CallMemory
     private(set) lazy var inboxWindow: InboxWindow = InboxWindow(duplicates, store: store, clock: clock)
     package var generator: SeededGenerator
     /// Sends events to remote cells; nil when this cell is alone.
@@ -147,8 +148,11 @@ package final class RouterContext {
         schedules = ScheduleDriver(store: store, clock: clock, zones: environment.zones, settings: settings.schedules)
         schedules.onGrowth = { [ledger] account, bytes in ledger[account].store(bytes) }
         schedules.refuseGrowth = { [ledger] account, bytes in ledger[account].excess(storing: bytes)?.description }
+        callMemory = CallMemory(store: store, clock: clock, seed: ~seed, maximumBytes: settings.callMemoryBytes)
         duplicates = DurableWindow(store: store, clock: clock, settings: settings.peers?.window ?? .init())
         duplicates.onFailure = { [weak self] in self?.notice(.storeFailed($0)) }
+        duplicates.onCallNote = { [callMemory] in callMemory.take(note: $0, recovered: $1) }
+        callMemory.onFailure = duplicates.onFailure
         schedules.onUndecodable = { [weak self] in self?.notice(.storeFailed($0)) }
         if let history {
             catalog.onChange = { deltas, state in history.note(deltas, before: state) }

@@ -18,6 +18,9 @@ public struct RouterSettings: Sendable {
     /// Bytes of events that may wait for the disk before PutEvents is throttled. Default 64 MB.
     public var appendingBytes = 64 << 20
 
+    /// The memory for the calls whose retries are recognized. Default 64 MB.
+    public var callMemoryBytes: Int = 64 << 20
+
     /// The memory that accounts may reserve.
     public var memory: MemoryLimits = MemoryLimits()
 

@@ -4,6 +4,7 @@ import Monitoring
 import Queues
 import Router
 import SansIO
+import ServiceKit
 import StorePorts
 import Transport
 
@@ -106,6 +107,13 @@ package struct MetricsPage {
             "busbar_forward_queue_fullest_permille",
             fullest
         )
+    }
+
+    mutating func add(_ calls: CallMemory.Statistics) {
+        single("busbar_calls_repeated_total", calls.repeated)
+        single("busbar_calls_in_doubt_total", calls.inDoubt)
+        single("busbar_calls_evicted_total", calls.evicted)
+        single("busbar_call_memory_bytes", calls.bytes)
     }
 
     mutating func add(_ statistics: RouterStatistics, active: Int) {

@@ -1,0 +1,73 @@
+import EventModel
+import SansIO
+import ServiceKit
+import SigV4
+
+/// The headers by which a client marks the attempts of one call (spec: control §1).
+///
+/// They need not be signed, so the token also covers the principal and the request.
+package struct RetryHeaders {
+    private let id: String
+    /// 0 for an `Idempotency-Key`.
+    private let attempt: Int
+
+    /// Nil without such headers. An SDK's id is useless without a number, which tells a retry from an equal call.
+    package init?(_ request: HTTPRequest) {
+        var (invocation, number) = ("", 0)
+        // It compares lengths first, because every call comes here.
+        for field in request.headers {
+            switch field.name.utf8.count {
+            case 15 where field.name == "idempotency-key" && !field.value.isEmpty:
+                (id, attempt) = (field.value, 0)
+                return
+            case 15 where field.name == "amz-sdk-request": number = Self.attempt(in: field.value)
+            case 21 where field.name == "amz-sdk-invocation-id": invocation = field.value
+            default: break
+            }
+        }
+        guard !invocation.isEmpty, number > 0 else { return nil }
+        (id, attempt) = (invocation, number)
+    }
+
+    /// The number in a text such as `ttl=20260101T000000Z; attempt=2; max=5`; 0 if there is none.
+    private static func attempt(in text: String) -> Int {
+        var rest = text.utf8[...]
+        while !rest.isEmpty, !rest.starts(with: "attempt=".utf8) {
+            rest = rest.drop { $0 != UInt8(ascii: ";") }.dropFirst().drop { $0 == UInt8(ascii: " ") }
+        }
+        let digits = rest.dropFirst(8).prefix(6).prefix { $0 &- UInt8(ascii: "0") < 10 }
+        return digits.reduce(0) { 10 * $0 + Int($1 - UInt8(ascii: "0")) }
+    }
+
+    /// The token of a call. `target` and `body`, or a hash of the body, say what the call does, and to which resource.
+    package func token(
+        of call: APICall,
+        operation: String,
+        target: String,
+        body: UnsafeRawBufferPointer,
+        digest: any SigV4Digest
+    ) -> CallToken {
+        var text: [UInt8] = []
+        text.reserveCapacity(256)
+        func append(_ field: String) {
+            var field = field
+            field.withUTF8 { text.append(contentsOf: $0) }
+            // No header, target or ARN contains a line feed.
+            text.append(UInt8(ascii: "\n"))
+        }
+        func hash() -> UInt128 {
+            var words: (UInt128, UInt128) = (0, 0)
+            withUnsafeMutableBytes(of: &words) { result in text.withUnsafeBytes { digest.sha256($0, into: result) } }
+            return UInt128(littleEndian: words.0)
+        }
+        append(call.caller.arn)
+        append(call.region)
+        append(operation)
+        append(id)
+        let key = attempt == 0 ? hash() : nil
+        append(target)
+        text.append(contentsOf: body)
+        guard let key else { return CallToken(key: hash(), attempt: attempt) }
+        return CallToken(key: key, attempt: 0, request: UInt64(truncatingIfNeeded: hash()))
+    }
+}
