@@ -14,6 +14,10 @@ extension NodeTests {
             expectSuccess(try await runWithCluster("gateway_cell.py", node, within: 360))
         }
 
+        @Test func aCallWhoseResponseIsLostTakesEffectOnce() async throws {
+            expectSuccess(try await runWithCluster("lost_responses.py", node, within: 240))
+        }
+
         @Test func theDemonstrationMovesATenantUnderLoad() async throws {
             expectSuccess(try await runWithCluster("gateway_demonstration.py", node, within: 360))
         }

@@ -54,13 +54,13 @@ import Testing
         return try #require(service(scene, 0).sources.table[key]?.current)
     }
 
-    private func put(_ scene: PeerScene, count: Int = 1, token: CallToken? = nil) throws -> [PutEventsResult] {
+    private func put(_ scene: PeerScene, count: Int = 1) throws -> [PutEventsResult] {
         try wait(scene) {
             service(scene, 0).events.put(
                 Array(repeating: entry, count: count),
                 by: a,
                 region: key.region,
-                token: token,
+                token: nil,
                 completion: $0
             )
         } ?? []

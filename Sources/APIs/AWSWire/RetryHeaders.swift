@@ -3,7 +3,7 @@ import SansIO
 import ServiceKit
 import SigV4
 
-/// The headers by which a client marks the attempts of one call (spec: control §1).
+/// The headers by which a client marks the attempts of one call (spec: control §1.8).
 ///
 /// They need not be signed, so the token also covers the principal and the request.
 package struct RetryHeaders {

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 static struct service {
     const char *name, *version, *prefix;
@@ -87,8 +88,11 @@ static void call(struct connection *connection, struct service *service, const c
     text.length = 0;
     append_format(&text,
                   "POST / HTTP/1.1\r\nContent-Type: application/x-amz-json-%s\r\nHost: 127.0.0.1:%ld\r\nX-Amz-Date: %s\r\nX-Amz-Target: %s.%s\r\n"
-                  "Authorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%s\r\nContent-Length: %zu\r\n\r\n",
+                  "Authorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%s\r\nContent-Length: %zu\r\n",
                   service->version, port, service->date, service->prefix, operation, key_id, service->scope, names, signature, body.length);
+    static unsigned long calls;
+    if (retryable) append_format(&text, "amz-sdk-invocation-id: %08x-0000-4000-8000-%012lx\r\namz-sdk-request: attempt=1\r\n", getpid(), ++calls);
+    append_format(&text, "\r\n");
     append(&text, body.bytes, body.length);
     transmit(connection, &text);
 }

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 long port, batch = 10;
+long retryable; /* 1: calls have the headers by which SDKs mark their attempts */
 static long queues = 1, producers = 16, consumers = 32, outstanding = 5000;
 static long events = 10000000, milliseconds = 3600000; /* producers stop at the first of these limits */
 static long rate;                                      /* events a second; 0 for as many as possible */
@@ -110,7 +111,7 @@ static void read_options(char **arguments) {
     const struct { const char *name; long *value; } options[] = {
         {"port=", &port}, {"batch=", &batch}, {"queues=", &queues}, {"producers=", &producers}, {"consumers=", &consumers},
         {"outstanding=", &outstanding}, {"events=", &events}, {"milliseconds=", &milliseconds}, {"rate=", &rate},
-        {"backlog=", &backlog}, {NULL, NULL},
+        {"backlog=", &backlog}, {"retryable=", &retryable}, {NULL, NULL},
     };
     protocol = !*arguments ? NULL : !strcmp(*arguments, "aws") ? &aws_protocol : !strcmp(*arguments, "nats") ? &nats_protocol : NULL;
     if (!protocol) fail("usage", "load aws|nats NAME=NUMBER...");

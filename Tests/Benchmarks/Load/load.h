@@ -30,7 +30,7 @@ struct protocol {
 };
 
 extern const struct protocol aws_protocol, nats_protocol;
-extern long port, batch;
+extern long port, batch, retryable;
 
 _Noreturn void fail(const char *what, const char *detail);
 void append(struct buffer *, const char *bytes, size_t length);

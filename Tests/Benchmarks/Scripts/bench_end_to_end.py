@@ -78,7 +78,7 @@ def measure(server: str, case: Case, options: argparse.Namespace) -> Figures:
             start_busbar(servers, options.baseline, case.nodes, case.queues, False, {})
         else:
             start_busbar(servers, options.busbar, case.nodes, case.queues, server == "busbar", options.settings)
-        shape = {"port": servers.port, "batch": case.batch, "queues": case.queues, "rate": case.rate}
+        shape = {"port": servers.port, "batch": case.batch, "queues": case.queues, "rate": case.rate, "retryable": int(options.retryable)}
         run_load(options.load, protocol, **shape, milliseconds=1000)
         length = {"backlog": 1, "events": case.backlog} if case.backlog else {"milliseconds": int(options.seconds * 1000)}
         before = cpu_microseconds(servers)
@@ -116,6 +116,7 @@ def main() -> None:
     parser.add_argument("--servers", nargs="+", choices=SERVERS, default=[name for name in SERVERS if name != "baseline"])
     parser.add_argument("--baseline", metavar="PROGRAM", help="another build of Busbar to measure, without encryption")
     parser.add_argument("--settings", type=json.loads, default={}, help="a JSON object that is added to Busbar's configuration")
+    parser.add_argument("--retryable", action="store_true", help="send the headers by which SDKs mark the attempts of a call")
     parser.add_argument("--seconds", type=float, default=5, help="of each measurement (5)")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--json", action="store_true")
