@@ -135,7 +135,7 @@ let modules: [Target] = [
     library(.drivers, "Cluster", ["Membership", "PeerProtocol", "RetryControl"]),
     library(.drivers, "Consensus", ["CRaft", "Checksums"]),
     library(.drivers, "Deduplication", ["Arrivals"]),
-    library(.drivers, "Delivery", ["Accounting", "StorePorts", collections("HeapModule")]),
+    library(.drivers, "Delivery", ["Accounting", "StorePorts", collections("DequeModule"), collections("HeapModule")]),
     library(.drivers, "Encryption", ["ServiceKit"]),
     library(.drivers, "Gateway", ["Cluster"]),
     library(.drivers, "History", ["Arrivals", "KeyManagement"]),

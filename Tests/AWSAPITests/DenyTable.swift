@@ -102,6 +102,8 @@ struct DenyTable {
         for resource in [arn, rule] {
             add("TagResource UntagResource ListTagsForResource", resource, "'ResourceARN':'@',\(tags),'TagKeys':['k']")
         }
+        let order = "'Tags':[{'Key':'busbar:order-by','Value':'source'}],'TagKeys':['busbar:order-by']"
+        add("TagResource UntagResource", rule, "'ResourceARN':'@',\(order)", action: "events:PutRule")
         rule.spellings = named.spellings
         let fields = "'Name':'r','EventBusName':@,\(DenyScene.pattern)"
         add("PutRule DescribeRule EnableRule DisableRule DeleteRule", rule, fields)

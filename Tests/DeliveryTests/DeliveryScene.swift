@@ -49,26 +49,30 @@ final class DeliveryScene {
         }
     }
 
-    /// Crashes, and starts again with a healthy dispatcher.
-    func restart() {
+    /// Crashes, and starts again, by default with a healthy dispatcher.
+    func restart(with next: ScriptedDispatcher = ScriptedDispatcher()) {
         shard.crash()
         store.crash()
-        dispatcher = ScriptedDispatcher()
+        dispatcher = next
         driver = DeliveryDriver(store: store, clock: shard, dispatcher: dispatcher, seed: 2, settings: settings)
         var records: [RecoveredRecord] = []
         store.recover(visit: { records += $0 }, completion: { _ in })
         shard.run()
-        driver.start { _ in }
-        shard.run()
-        for record in records {
-            driver.accept(
-                sequence: record.sequence,
-                acceptedAt: record.acceptedAt,
-                event: record.event,
-                targets: record.targets,
-                mayRepeat: true
-            )
+        let resume = { [driver] in
+            for record in records {
+                driver.accept(
+                    sequence: record.sequence,
+                    acceptedAt: record.acceptedAt,
+                    event: record.event,
+                    targets: record.targets,
+                    mayRepeat: true
+                )
+            }
         }
+        // Order needs the journal's records in the turn of the start, as the router hands them over.
+        driver.start { _ in if next.isOrdered { resume() } }
+        shard.run()
+        if !next.isOrdered { resume() }
     }
 }
 
@@ -117,6 +121,8 @@ final class ScriptedDispatcher: DeliveryDispatcher {
     var usages: [UInt64: AccountUsage] = [:]
     /// Whether the deliveries end on this cell's own disk.
     var isLocal = false
+    /// Whether the text before an event's colon is its key, and whether a batch may have several events of a key.
+    var (isOrdered, takesChains) = (false, false)
     /// How many attempts of a target may be under way.
     var concurrency: Int?
     private(set) var attempted: [String] = []
@@ -141,6 +147,13 @@ final class ScriptedDispatcher: DeliveryDispatcher {
     func usage(of target: UInt64) -> AccountUsage? { usages[target] }
     func isLocal(_ target: UInt64) -> Bool { isLocal }
     func concurrency(of target: UInt64) -> Int? { concurrency }
+    func isOrdered(_ target: UInt64) -> Bool { isOrdered }
+    func takesChains(_ target: UInt64) -> Bool { takesChains }
+
+    func key(of event: [UInt8], target: UInt64) -> UInt64 {
+        var generator = SeededGenerator(seed: event.prefix { $0 != 58 }.reduce(0) { $0 &* 257 &+ UInt64($1) })
+        return generator.next()
+    }
 
     func dispatch(
         _ attempts: [DeliveryAttempt],

@@ -50,6 +50,7 @@ package final class NodePeers {
         seed: UInt64
     ) {
         (self.forwarder, self.receiver, self.router) = (forwarder, receiver, router)
+        router.context.cell = CellIdentity(of: network.identity).description
         var seeds = SeededGenerator(seed: seed)
         let (domain, catalog) = (network.settings.trustDomain, router.catalog)
         let retry: ([AccountID]) -> Void = { [weak router] in router?.retryForwards(to: $0) }

@@ -20,6 +20,8 @@ extension EventService {
                 ($0.sourceName("EventSourceName", required: false), BusAttributes(&$0), Self.tags.read(&$0)) as NewBus
             }
             .validating(checkBusName)
+            .validating { request throws(AWSError) in try Self.checkOrder(in: request.fields.tags.tags, isOfRule: false)
+            }
             .tagging(as: "events:TagResource") { $0.fields.tags }
             .checking(
                 .init("events:CreateEventBus", on: ["event-source"], keys: TagList.conditionKeys),

@@ -24,6 +24,9 @@ extension EventService {
                 .costlyConditions(Self.patternPaths.map { "events:\($0)" }) {
                     Self.conditions(of: $0.fields.pattern, work: $0.call.work)
                 }
+                .validating { request throws(AWSError) in
+                    try Self.checkOrder(in: request.fields.tags.tags, isOfRule: true)
+                }
                 .tagging(as: "events:TagResource") { $0.fields.tags }
                 .passing(roleUser) { [$0.fields.role] }
                 .checking(Self.delivering) { [self] request throws(AWSError) in

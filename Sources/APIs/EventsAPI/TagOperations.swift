@@ -17,9 +17,13 @@ extension EventService {
         }
         return [
             AWSOperation("TagResource", on: tagged, audit: .change("ResourceARN Tags"), decode: Self.tags.additions)
-                .addingTags().run(editTags),
+                .addingTags()
+                .validating { request throws(AWSError) in
+                    try Self.checkOrder(in: request.fields.added, isOfRule: request.address.isRule)
+                }
+                .checking(Self.ordering, step: checkOrderChange).run(editTags),
             AWSOperation("UntagResource", on: tagged, audit: .change("ResourceARN TagKeys"), decode: Self.tags.removals)
-                .removingTags().run(editTags),
+                .removingTags().checking(Self.ordering, step: checkOrderChange).run(editTags),
             AWSOperation("ListTagsForResource", on: tagged, audit: .read).returning { [self] request throws(AWSError) in
                 let tags = try asking { () throws(CatalogError) in try catalog.tags(of: request.address) }
                 return ["Tags": Self.tags.json(tags)]
@@ -27,8 +31,34 @@ extension EventService {
         ]
     }
 
+    private static let ordering: DeclaredAction = DeclaredAction("events:PutRule", on: ["rule"], keys: ruleKeys)
+
+    /// The order is part of what a rule does, so the permission to tag it is not enough.
+    private func checkOrderChange(_ request: Request<TaggedResource, TagEdit>) throws(AWSError) {
+        let keys = request.fields.added.map(\.key) + request.fields.removed
+        guard request.address.isRule, keys.contains(Rule.orderTag) else { return }
+        try request.access.require("events:PutRule", on: request.resource)
+    }
+
+    /// Refuses an order tag that would have no effect.
+    static func checkOrder(in tags: [Tag], isOfRule: Bool) throws(AWSError) {
+        for tag in tags where tag.key == Rule.orderTag {
+            guard isOfRule else { throw .validation("The tag \(tag.key) applies to rules, not to event buses.") }
+            guard tag.value != Rule.unordered, OrderField(tag.value) == nil else { continue }
+            throw .validation(
+                "The tag \(tag.key) must name one field of an event, such as detail.device or source, or be \(Rule.unordered)."
+            )
+        }
+    }
+
     private func editTags(_ request: Request<TaggedResource, TagEdit>, _ answer: @escaping Respond) {
         let edit = request.fields
-        catalog.changeTags(of: request.address, set: edit.added, remove: edit.removed) { answer($0.emptyAnswer) }
+        router.changeTags(of: request.address, set: edit.added, remove: edit.removed) { answer($0.emptyAnswer) }
+    }
+}
+
+extension TaggedResource {
+    fileprivate var isRule: Bool {
+        if case .rule = self { true } else { false }
     }
 }

@@ -31,6 +31,7 @@ extension EmbeddedStore {
     public func due(
         target: UInt64,
         from: Timestamp?,
+        firstEvent: UInt64,
         now: Timestamp,
         limit: Int,
         bytes: UInt64,
@@ -41,7 +42,7 @@ extension EmbeddedStore {
             at: .target(target),
             bytes: Self.readBytes(limit: limit, bytes: bytes),
             { engine throws(StoreError) in
-                try engine.due(target: target, from: from, now: now, limit: limit, bytes: bytes)
+                try engine.due(target: target, from: from, firstEvent: firstEvent, now: now, limit: limit, bytes: bytes)
             },
             completion: completion
         )

@@ -89,6 +89,7 @@ extension SeriesDeclaration {
         .init("busbar_event_loops_total", .counter, "Events stopped by loop detection or the hop limit."),
         .init("busbar_deliveries_orphaned_total", .counter, "Deliveries to unknown targets."),
         .init("busbar_deliveries_lost_total", .counter, "Dropped and expired deliveries of all buses."),
+        .init("busbar_order_gaps_total", .counter, "Deliveries of ordered rules that were given up."),
         .init(
             "busbar_deliveries_overflowed_total",
             .counter,

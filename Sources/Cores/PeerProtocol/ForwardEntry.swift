@@ -11,6 +11,13 @@ public struct ForwardEntry: Sendable, Equatable {
     public private(set) var content: ArraySlice<UInt8>
     /// Whether ``content`` is a ``TargetMessage``, and ``bus`` names a queue or a function.
     public fileprivate(set) var isMessage: Bool = false
+    /// For an ordered rule, a number that rises whenever the sender has given up a delivery of the target; otherwise 0. Once the
+    /// receiver has seen a higher one, it does not take the entry, which could then follow its successor.
+    public var epoch: UInt64 = 0
+    /// The ``DeliveryID/event`` of a delivery of the same target that the receiving bus must take first.
+    public var predecessor: UInt64?
+    /// The ids of the delivery before its account moved, as ``FormerDelivery`` writes them.
+    public var formerIDs: [UInt8] = []
     /// What the entries of one rule have in common. It is shared, so that copying an entry copies no strings.
     private(set) var claims: EntryClaims
 
@@ -114,7 +121,7 @@ public struct ForwardEntry: Sendable, Equatable {
     public func hasSameClaims(as other: ForwardEntry) -> Bool { claims === other.claims }
 
     /// The approximate size of the entry in a frame, which limits batches.
-    public var size: Int { content.count + claims.size }
+    public var size: Int { content.count + claims.size + formerIDs.count }
 }
 
 /// Everything in an entry except its event and its ids.
@@ -185,8 +192,12 @@ enum EntryTag {
     static let envelope: UInt8 = 8
     /// In place of ``envelope``.
     static let message: UInt8 = 24
+    /// The difference between the event numbers of the entry and its predecessor, which repeats and so compresses well.
+    static let distance: UInt8 = 25
     static let firstOptional: UInt8 = 128
     static let traceHeader: UInt8 = 129
+    static let epoch: UInt8 = 130
+    static let formerIDs: UInt8 = 131
 
     /// Whether a field belongs to ``EntryClaims``.
     static func isClaim(_ tag: UInt8) -> Bool { tag >= sourceAccount && tag <= rule }
@@ -201,6 +212,9 @@ extension ForwardEntry {
         bytes.appendInteger(id.target)
         bytes.append(contentsOf: claims.encoded)
         if !traceHeader.isEmpty { bytes.appendField(EntryTag.traceHeader, traceHeader.utf8) }
+        if epoch != 0 { bytes.appendField(EntryTag.epoch, number: epoch) }
+        if let predecessor { bytes.appendField(EntryTag.distance, number: id.event &- predecessor) }
+        if !formerIDs.isEmpty { bytes.appendField(EntryTag.formerIDs, formerIDs) }
         bytes.appendField(isMessage ? EntryTag.message : EntryTag.envelope, content)
     }
 
@@ -315,6 +329,9 @@ private struct EntryDraft {
     private var hops: [String] = []
     private var traceHeader = ""
     private var envelope: Range<Int>?
+    private var epoch: UInt64 = 0
+    private var distance: UInt64?
+    private var formerIDs: [UInt8] = []
 
     init(bytes: [UInt8], limits: FrameLimits) {
         self.bytes = bytes
@@ -347,6 +364,9 @@ private struct EntryDraft {
         case EntryTag.bus:
             bus = try reader.text(value, limit: limits.textBytes, "the bus")
         case EntryTag.traceHeader: traceHeader = try reader.text(value, limit: limits.textBytes, "the trace header")
+        case EntryTag.epoch: epoch = try reader.number(UInt64.self, value, "the epoch")
+        case EntryTag.distance: distance = try reader.number(UInt64.self, value, "the predecessor")
+        case EntryTag.formerIDs: formerIDs = Array(bytes[value].prefix(limits.textBytes))
         case EntryTag.envelope where envelope != nil, EntryTag.message where envelope != nil:
             throw FrameError(.malformed, "an entry has both an event and a message")
         case EntryTag.message:
@@ -378,6 +398,7 @@ private struct EntryDraft {
         }
         var entry = ForwardEntry(id: id, claims: claims, traceHeader: traceHeader, content: bytes[envelope])
         entry.isMessage = seen & (1 << UInt32(EntryTag.message)) != 0
+        (entry.epoch, entry.predecessor, entry.formerIDs) = (epoch, distance.map { id.event &- $0 }, formerIDs)
         return entry
     }
 
@@ -388,5 +409,13 @@ private struct EntryDraft {
         texts.rule = rule
         texts.hops = hops
         return EntryClaims(texts)
+    }
+}
+
+extension [UInt8] {
+    mutating func appendField(_ tag: UInt8, number: UInt64) {
+        append(tag)
+        appendInteger(UInt32(8))
+        appendInteger(number)
     }
 }

@@ -59,11 +59,7 @@ public struct TargetMessage: Sendable, Equatable {
         var bytes: [UInt8] = []
         if let groupID { bytes.appendField(Tag.groupID, groupID.utf8) }
         if let id { bytes.appendField(Tag.id, id.utf8) }
-        if let predecessor {
-            bytes.append(Tag.predecessor)
-            bytes.appendInteger(UInt32(8))
-            bytes.appendInteger(predecessor)
-        }
+        if let predecessor { bytes.appendField(Tag.predecessor, number: predecessor) }
         for attribute in attributes { bytes.appendField(Tag.attribute, "\(attribute.name)=\(attribute.value)".utf8) }
         if let keptDelivery { bytes.appendField(Tag.keptDelivery, keptDelivery) }
         if let payload { bytes.appendField(Tag.payload, payload) }
@@ -130,4 +126,7 @@ extension PeerVerdict {
     /// What a release without ``TargetMessage`` answers to one.
     public static let targetsUnsupported: PeerVerdict =
         .malformed("field \(EntryTag.message) is unknown and not optional")
+    /// What a release without ordered rules answers to an entry with a ``ForwardEntry/predecessor``.
+    public static let predecessorUnsupported: PeerVerdict =
+        .malformed("field \(EntryTag.distance) is unknown and not optional")
 }

@@ -9,6 +9,8 @@ public struct StoreMark: Equatable, Sendable {
     public static let newestFormat: UInt8 = 8
     /// The format that all members must read before log groups are stored. An earlier leader would move an account without them.
     public static let formatWithLogs: UInt8 = 8
+    /// The same for the targets of ordered rules, whose order an earlier leader would ignore.
+    public static let formatWithOrder: UInt8 = 8
     /// The format that all members must read before values are encrypted or customer keys are stored.
     public static let formatWithEncryption: UInt8 = 7
     /// The format that all members must read before rows of IAM, event sources or edge enrollment are stored.

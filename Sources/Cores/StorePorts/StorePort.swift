@@ -58,6 +58,7 @@ public protocol StorePort: AnyObject {
     /// - Parameters:
     ///   - target: whose retry queue.
     ///   - from: what is due before this time is passed over; nil for nothing.
+    ///   - firstEvent: of what is due exactly at `from`, events with a lower sequence are passed over.
     ///   - now: what is due later is not read.
     ///   - limit: how many to read at most.
     ///   - bytes: how many bytes their events may have together; one is read however large it is.
@@ -65,6 +66,7 @@ public protocol StorePort: AnyObject {
     func due(
         target: UInt64,
         from: Timestamp?,
+        firstEvent: UInt64,
         now: Timestamp,
         limit: Int,
         bytes: UInt64,
@@ -290,6 +292,18 @@ extension StorePort {
         completion: @escaping StoreCompletion<[ConfigurationEntry]>
     ) {
         configuration(from: from, before: before, limit: limit, bytes: .max, completion: completion)
+    }
+
+    /// Reads the deliveries of `target` that are due from one time to another, earliest first.
+    public func due(
+        target: UInt64,
+        from: Timestamp?,
+        now: Timestamp,
+        limit: Int,
+        bytes: UInt64,
+        completion: @escaping StoreCompletion<[ParkedDelivery]>
+    ) {
+        due(target: target, from: from, firstEvent: 0, now: now, limit: limit, bytes: bytes, completion: completion)
     }
 
     /// Reads the deliveries of `target` that are due at `now`, earliest first, however large they are.

@@ -36,6 +36,9 @@ package final class IntakePath {
     /// The account whose rule sends the events within this cell; nil for events from elsewhere.
     package var forwarder: AccountID?
 
+    /// Whether an ordered rule sends the events.
+    package var isOrdered: Bool = false
+
     /// The destination, once it was found.
     package var place: IntakePlace?
     /// Why the key of the destination cannot be used, once the destination was found.

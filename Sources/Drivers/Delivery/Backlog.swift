@@ -124,6 +124,13 @@ extension Backlog {
         if isLeaving { leaving = deliveries }
     }
 
+    /// Notes that deliveries were read which do not keep the queue from being read on.
+    mutating func takeAsLate(_ deliveries: [ParkedDelivery]) {
+        underWay += deliveries.size
+        for delivery in deliveries { late[delivery.ref.event] = delivery.acceptedAt }
+        free()
+    }
+
     /// Notes that what was read is attempted.
     mutating func wait(for batch: DeliveryBatch) { reader = .waiting(batch) }
 

@@ -28,7 +28,10 @@ extension DeadLetter {
 extension DeliveryFailure {
     /// The last failure, as it was noted when the delivery was parked.
     init(note: ArraySlice<UInt8>) {
-        let parts = String(decoding: note, as: UTF8.self).split(separator: " ", maxSplits: 1)
+        let parts = String(decoding: note.dropFirst(note.markedFormerIDs.count), as: UTF8.self).split(
+            separator: " ",
+            maxSplits: 1
+        )
         self.init(
             code: parts.first.map(String.init) ?? "INTERNAL_ERROR",
             message: parts.count > 1 ? String(parts[1]) : "The target was not attempted in time.",

@@ -27,6 +27,15 @@ public struct DeliveryAttempt: Sendable, Equatable {
     public var mayRepeat: Bool
     /// The start of the code and message of the previous failure; empty for a first attempt.
     package var lastFailure: [UInt8] = []
+    /// For an ordered target: the sequence of an earlier event of this batch, without which this one must not take effect.
+    package var predecessor: UInt64?
+    /// The ``KeyLanes/slot(of:)`` of the event's key; zero until it is known.
+    var slot: Timestamp = .zero
+    /// Whether later events of its key wait for the outcome.
+    var holdsKey: Bool = false
+
+    /// See ``ParkedDelivery/setFormerIDs(_:)``.
+    package var formerIDs: ArraySlice<UInt8> { lastFailure.formerIDs }
 }
 
 extension DeliveryAttempt {
@@ -45,7 +54,7 @@ extension DeliveryAttempt {
             attempts: delivery.attempts,
             mayRepeat: true
         )
-        lastFailure = delivery.state
+        (lastFailure, slot) = (delivery.state, delivery.due)
     }
 
     /// The attempt of a delivery that was to be parked and still waits in the intake journal.
@@ -122,6 +131,16 @@ public struct DeliveryFailure: Error, Sendable, Equatable {
         self.retryWithin = retryWithin
         self.body = body
     }
+}
+
+extension DeliveryFailure {
+    /// The target has not taken the ``DeliveryAttempt/predecessor``, so the event waits for it.
+    package static let outOfOrder: DeliveryFailure = DeliveryFailure(
+        code: "THROTTLING",
+        message: "The event waits for an earlier one of its key.",
+        isRetryable: true,
+        isOwn: true
+    )
 }
 
 /// What became of an attempt.

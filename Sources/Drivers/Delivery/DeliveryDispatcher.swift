@@ -33,6 +33,15 @@ public protocol DeliveryDispatcher: AnyObject {
     /// How large the payloads of a target become.
     func growth(of target: UInt64) -> PayloadGrowth
 
+    /// Whether a target revision gets the events of each key in order. This never changes.
+    func isOrdered(_ target: UInt64) -> Bool
+
+    /// The hash of an event's key, for an ordered target.
+    func key(of event: [UInt8], target: UInt64) -> UInt64
+
+    /// Whether an ordered target takes an event only after its ``DeliveryAttempt/predecessor``, so that a batch may have both.
+    func takesChains(_ target: UInt64) -> Bool
+
     /// Takes events for a target that gathers them and ends their deliveries by itself. The intake journal holds them. False if
     /// the deliveries have to be attempted, as for most targets.
     func gather(_ records: ArraySlice<IntakeRecord>, _ sequences: ArraySlice<UInt64>, target: UInt64) -> Bool
@@ -60,6 +69,15 @@ public protocol DeliveryDispatcher: AnyObject {
 extension DeliveryDispatcher {
     /// False.
     public func hasRemoteDeadLetterQueue(_ target: UInt64) -> Bool { false }
+
+    /// False.
+    public func isOrdered(_ target: UInt64) -> Bool { false }
+
+    /// All events have one key.
+    public func key(of event: [UInt8], target: UInt64) -> UInt64 { 0 }
+
+    /// False.
+    public func takesChains(_ target: UInt64) -> Bool { false }
 
     /// No bounds.
     public func backlogLimits(of target: UInt64) -> BacklogLimits? { nil }

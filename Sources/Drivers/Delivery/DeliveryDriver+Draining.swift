@@ -58,7 +58,11 @@ extension DeliveryDriver {
                 queue.health.cancel(pass)
                 return max(queue.health.nextRetry(now: now, hasRoom: slots > 0), now + .milliseconds(1))
             }
-            read(queue, pass: pass, limit: limit, now: now)
+            if let order = queue.order {
+                readOrdered(queue, order, pass: pass, limit: limit)
+            } else {
+                read(queue, pass: pass, limit: limit, now: now)
+            }
             return nil
         }
     }
@@ -164,7 +168,7 @@ extension DeliveryDriver {
 
     /// Finds out when to read a retry queue again. While attempts are late the store tells of these too, so it is asked for what
     /// is due after `last`, up to which everything is under way. The queue is read at `latest` in any case.
-    private func findNext(_ queue: TargetQueue, after last: Timestamp = .zero, by latest: Timestamp? = nil) {
+    func findNext(_ queue: TargetQueue, after last: Timestamp = .zero, by latest: Timestamp? = nil) {
         let isPartial = !queue.backlog.late.isEmpty
         let finish = { [self] (result: Result<Timestamp?, StoreError>) in
             switch result {
@@ -177,6 +181,9 @@ extension DeliveryDriver {
             }
         }
         queue.backlog.ask()
+        if let order = queue.order {
+            return finish(.success(order.nextRead(now: clock.now, patience: settings.patience)))
+        }
         guard isPartial else { return store.nextDue(target: queue.target, completion: finish) }
         let from = last + .milliseconds(1)
         store.due(target: queue.target, from: from, now: .distantFuture, limit: 1, bytes: 0) { result in
@@ -185,7 +192,7 @@ extension DeliveryDriver {
     }
 
     /// Reads a retry queue a while after the store failed.
-    private func readAgain(_ queue: TargetQueue, after error: StoreError) {
+    func readAgain(_ queue: TargetQueue, after error: StoreError) {
         queue.backlog.free()
         dispatcher.record(.storeFailed(error), target: queue.target)
         guard error.code != .closed else { return countMemory(of: queue) }
@@ -193,7 +200,7 @@ extension DeliveryDriver {
     }
 
     /// Lets a retry queue be until `due`, apart from what is too much or too old in it.
-    private func pause(_ queue: TargetQueue, until due: Timestamp?) {
+    func pause(_ queue: TargetQueue, until due: Timestamp?) {
         countMemory(of: queue)
         self.due.set(due, for: queue.target)
         trim(queue)

@@ -208,7 +208,12 @@ extension DeliveryDriver {
             queue.health.comeBack(now: now)
             queue.isBack = true
             // What failed often has a long wait before it.
-            if queue.backlog.hurry(to: now + settings.backoff.cap) { due.setEarlier(now, for: target) }
+            if let order = queue.order {
+                order.wake(at: now + settings.backoff.cap)
+                if order.hasReadable { scheduleDrain(of: queue, at: now) }
+            } else if queue.backlog.hurry(to: now + settings.backoff.cap) {
+                due.setEarlier(now, for: target)
+            }
             if queue.fresh.count > 0 { markDirty(queue) }
         }
         armTimer()

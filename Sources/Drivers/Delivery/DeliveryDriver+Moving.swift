@@ -1,3 +1,4 @@
+import SansIO
 import StorePorts
 
 /// Retry queues that move to another cell with their account.
@@ -12,6 +13,9 @@ extension DeliveryDriver {
     /// deliveries are due.
     public func adopt(_ deliveries: [ParkedDelivery]) {
         for (target, group) in Dictionary(grouping: deliveries, by: \.ref.target).sorted(by: { $0.key < $1.key }) {
+            var group = group
+            // The due time is a slot, which the move has shifted.
+            if queue(target).order != nil { for index in group.indices { group[index].due = .zero } }
             park(group, on: queue(target))
         }
     }

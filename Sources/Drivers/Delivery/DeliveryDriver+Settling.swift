@@ -22,12 +22,13 @@ extension DeliveryDriver {
     /// Does what follows from outcomes of a batch. These are outdated when it was heard since the batch began that the target is
     /// back.
     func settle(_ results: [DeliveryResult], of batch: DeliveryBatch, on queue: TargetQueue) {
-        dispatcher.note(results, of: batch.attempts, began: batch.began)
+        let noted = queue.order == nil ? results : results.filter { $0.outcome != .failed(.outOfOrder) }
+        dispatcher.note(noted, of: batch.attempts, began: batch.began)
         let now = clock.now
         var aftermath = Aftermath()
         var verdict = DeliveryBatch.Verdict()
         var ended = BacklogSize.zero
-        var cost = 0
+        var (cost, repeated) = (0, 0)
         for result in results {
             let attempt = batch.end(result.index)
             ended += attempt.size
@@ -43,13 +44,18 @@ extension DeliveryDriver {
             case .failed(let failure) where failure.isOwn:
                 holdBack(attempt, failure, on: queue, now: now, &aftermath)
             case .failed(let failure):
-                if failure.isRetryable, !failure.isOfEvent { verdict.troubles += 1 }
+                // A key that keeps failing must not open the breaker for the others.
+                if attempt.holdsKey, attempt.attempts > 0, !failure.isOfLink, !batch.pass.isProbe {
+                    repeated += 1
+                } else if failure.isRetryable, !failure.isOfEvent {
+                    verdict.troubles += 1
+                }
                 if let limit = failure.retryWithin { verdict.passesWithin = min(limit, verdict.passesWithin ?? limit) }
                 fail(attempt, failure, on: queue, now: now, &aftermath)
             }
         }
         if aftermath.delivered > 0 { queue.pace.note(aftermath.delivered, now: now) }
-        verdict.tried = results.count - aftermath.heldBack
+        verdict.tried = results.count - aftermath.heldBack - repeated
         if !batch.isRetry {
             queue.fresh.end(ended)
             pendingBytes -= Int(ended.bytes)
@@ -82,6 +88,7 @@ extension DeliveryDriver {
         isGone: Bool = false,
         _ aftermath: inout Aftermath
     ) {
+        releaseKey(of: attempt, on: queue)
         switch attempt.source {
         case .unstored: preconditionFailure("the driver attempts only stored deliveries")
         case .intake:
@@ -94,6 +101,7 @@ extension DeliveryDriver {
 
     /// Notes that a delivery of the retry queue waits there again.
     private func comeBack(_ attempt: DeliveryAttempt, to queue: TargetQueue, due: Timestamp) {
+        releaseKey(of: attempt, on: queue, retryAt: due)
         if queue.backlog.comeBack(attempt) { scheduleDrain(of: queue, at: due) }
     }
 
@@ -143,7 +151,7 @@ extension DeliveryDriver {
         _ aftermath: inout Aftermath
     ) {
         aftermath.heldBack += 1
-        aftermath.heldBackBy = failure
+        if failure != .outOfOrder { aftermath.heldBackBy = failure }
         guard now + settings.heldBackDelay <= policy(of: attempt).deadline(acceptedAt: attempt.acceptedAt) else {
             let retries = max(1, attempt.attempts) - 1
             aftermath.letters.append(
@@ -154,10 +162,12 @@ extension DeliveryDriver {
         if let rest = failure.retryAfter {
             return postpone(attempt, on: queue, until: now + rest, attempts: attempt.attempts, failure, &aftermath)
         }
+        // An ordered target has no pause of its whole retry queue.
+        let due = queue.order == nil || failure == .outOfOrder ? now : now + settings.heldBackDelay
         // What came of the retry queue has kept its place there.
-        guard attempt.source == .intake else { return comeBack(attempt, to: queue, due: now) }
+        guard attempt.source == .intake else { return comeBack(attempt, to: queue, due: due) }
         queue.backlog.holdBack(now...now)
-        postpone(attempt, on: queue, until: now, attempts: attempt.attempts, failure, &aftermath)
+        postpone(attempt, on: queue, until: due, attempts: attempt.attempts, failure, &aftermath)
     }
 
     private func postpone(
@@ -169,14 +179,16 @@ extension DeliveryDriver {
         state: [UInt8]? = nil,
         _ aftermath: inout Aftermath
     ) {
-        let state = state ?? Array("\(failure.code) \(failure.message)".utf8.prefix(256))
+        var state = state ?? Array("\(failure.code) \(failure.message)".utf8.prefix(256))
+        state.insert(contentsOf: attempt.lastFailure[...].markedFormerIDs, at: 0)
         switch attempt.source {
         case .unstored: preconditionFailure("the driver attempts only stored deliveries")
         case .intake:
+            releaseKey(of: attempt, on: queue, retryAt: due)
             aftermath.parked.append(
                 ParkedDelivery(
                     ref: attempt.ref,
-                    due: due,
+                    due: attempt.holdsKey ? attempt.slot : due,
                     attempts: attempts,
                     acceptedAt: attempt.acceptedAt,
                     event: attempt.event,
@@ -188,7 +200,7 @@ extension DeliveryDriver {
             aftermath.rescheduled.append(
                 Reschedule(
                     parked: parked,
-                    due: due,
+                    due: queue.order == nil ? due : parked.due,
                     attempts: attempts,
                     acceptedAt: attempt.acceptedAt,
                     state: state
@@ -225,7 +237,7 @@ extension DeliveryDriver {
         let deliveries = attempts.map { attempt in
             ParkedDelivery(
                 ref: attempt.ref,
-                due: due,
+                due: attempt.slot == .zero ? due : attempt.slot,
                 attempts: attempt.attempts,
                 acceptedAt: attempt.acceptedAt,
                 event: attempt.event,
@@ -237,6 +249,7 @@ extension DeliveryDriver {
 
     /// Parks deliveries; while the store refuses, they wait in memory and their intake records stay.
     func park(_ deliveries: [ParkedDelivery], on queue: TargetQueue) {
+        let deliveries = queue.order.map { filed(deliveries, on: queue, $0) } ?? deliveries
         queue.backlog.send(deliveries.size)
         // The operations of other accounts come in between, however much waits for a target that fails.
         for part in deliveries.parts(of: settings.turnBytes) { tryPark(part, on: queue) }
@@ -247,11 +260,15 @@ extension DeliveryDriver {
             switch result {
             case .success:
                 queue.backlog.arrive(deliveries.size)
-                scheduleDrain(of: queue, at: deliveries.lazy.map(\.due).min() ?? clock.now)
+                let due = queue.order == nil ? deliveries.lazy.map(\.due).min() : nil
+                scheduleDrain(of: queue, at: due ?? clock.now)
             case .failure(let error):
                 dispatcher.record(.storeFailed(error), target: queue.target)
+                queue.order?.refusedWrites.total += 1
+                queue.order?.refusedWrites.open += 1
                 guard error.code != .closed else { return }
                 _ = clock.schedule(after: settings.storeRetryDelay) { [weak self] in
+                    queue.order?.refusedWrites.open -= 1
                     self?.tryPark(deliveries, on: queue)
                 }
             }
@@ -299,7 +316,8 @@ extension DeliveryDriver {
                     // Fresh events that fail must not keep the backlog from being read.
                     if !isFresh { queue.backlog.rest(until: clock.now + settings.heldBackDelay) }
                     let attempts = letter.attempt.attempts
-                    let state = isLocal || isOverflow ? nil : letter.parkedState
+                    // Its successors may have been delivered, so an ordered target must not get it any more.
+                    let state = (isLocal || isOverflow) && queue.order == nil ? nil : letter.parkedState
                     postpone(
                         letter.attempt,
                         on: queue,

@@ -21,7 +21,7 @@ extension DeliveryDriver {
 
     private func sweep(_ target: UInt64) {
         guard !isStopped, let queue = queues[target], queue.backlog.isFilled else { return }
-        if queue.backlog.beginRefiling() { refile(queue) }
+        if queue.order == nil, queue.backlog.beginRefiling() { refile(queue) }
         queue.backlog.expire(before: expiry(of: target, now: clock.now))
         expire(queue)
     }
@@ -137,7 +137,9 @@ extension DeliveryDriver {
             return policy.map { now <= $0.deadline(acceptedAt: delivery.acceptedAt) } ?? true
         }
         guard isTimely.contains(false) else { return batch }
-        bury(zip(batch, isTimely).compactMap { $1 ? nil : Self.expired($0) }, on: queue)
+        var letters = zip(batch, isTimely).compactMap { $1 ? nil : Self.expired($0) }
+        for index in letters.indices { letters[index].attempt.holdsKey = queue.order != nil }
+        bury(letters, on: queue)
         return zip(batch, isTimely).compactMap { $1 ? $0 : nil }
     }
 

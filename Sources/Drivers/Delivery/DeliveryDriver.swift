@@ -26,6 +26,7 @@ public final class DeliveryDriver {
     private var isLateFlushScheduled = false
     var lines: [AccountID?: AccountLine] = [:]
     let memorySharers = MemorySharers()
+    private(set) lazy var laneBudget: KeyLanes.Budget = KeyLanes.Budget(limit: settings.orderedKeys)
     /// The accounts that wait for room on the way to the disk.
     var crowdedOut: [AccountLine] = []
     private var timer: (token: TimerToken, due: Timestamp)?
@@ -63,8 +64,10 @@ public final class DeliveryDriver {
         store.backlogTargets { [self] result in
             if case .success(let backlogs) = result {
                 for backlog in backlogs where !ignored.contains(backlog.target) {
-                    queue(backlog.target).backlog.recover(backlog.size)
-                    due.set(backlog.nextDue, for: backlog.target)
+                    let queue = queue(backlog.target)
+                    queue.backlog.recover(backlog.size)
+                    queue.order?.forgetScan()
+                    due.set(queue.order == nil ? backlog.nextDue : clock.now, for: backlog.target)
                 }
                 armTimer()
             }
@@ -108,6 +111,10 @@ public final class DeliveryDriver {
                 )
             )
             pendingBytes += event.count
+            // After a crash, the retry queue may have later events of the same key.
+            if mayRepeat, queue.order != nil, queue.backlog.isFilled {
+                parkFresh(queue.fresh.take(.max), of: queue, due: clock.now)
+            }
             markDirty(queue)
         }
     }
@@ -173,6 +180,7 @@ public final class DeliveryDriver {
         let isGentle = dispatcher.concurrency(of: target) != nil
         let health = TargetHealth(settings.breaker, isGentle: isGentle, now: clock.now)
         let queue = TargetQueue(target: target, line: line, isLocal: dispatcher.isLocal(target), health: health)
+        if dispatcher.isOrdered(target) { queue.order = KeyLanes(laneBudget) }
         queues[target] = queue
         latest = queue
         return queue
@@ -219,6 +227,10 @@ public final class DeliveryDriver {
         shedFresh(queue)
         guard let next = queue.fresh.next else { return false }
         let now = clock.now
+        if queue.order != nil, dispatcher.isPaused(queue.target) {
+            parkFresh(queue.fresh.take(.max), of: queue, due: now)
+            return false
+        }
         let room = room(of: queue)
         guard room.slots > 0, next.size.bytes <= room.bytes, !waitsForPlaces(queue, free: room.slots) else {
             spill(queue, now: now)
@@ -242,7 +254,15 @@ public final class DeliveryDriver {
             let allowance = allowance(of: queue)
             let limit = growth.count(upTo: pass.isProbe ? probes(of: queue) : settings.batch, within: allowance)
             let allowed = max(growth.eventBytes(within: allowance), next.size.bytes)
-            let batch = queue.fresh.begin(min(room.slots, limit), bytes: min(room.bytes, allowed))
+            let (slots, bytes) = (min(room.slots, limit), min(room.bytes, allowed))
+            let (batch, hasParked) =
+                queue.order.map { beginOrdered(queue, $0, limit: slots, bytes: bytes) } ?? (
+                    queue.fresh.begin(slots, bytes: bytes), false
+                )
+            guard !batch.isEmpty else {
+                queue.health.cancel(pass)
+                return hasParked
+            }
             queue.spend(max(growth.cost(of: batch), batch.count << 10))
             queue.health.beginFresh(batch.count, now: now)
             dispatch(batch, pass: pass, growth: growth, on: queue)
@@ -292,7 +312,7 @@ public final class DeliveryDriver {
             growth: growth,
             now: clock.now
         )
-        if batch.isRetry {
+        if batch.isRetry, queue.order == nil {
             queue.backlog.wait(for: batch)
             countMemory(of: queue)
             // Then a few attempts that take long do not hold up the others any more.

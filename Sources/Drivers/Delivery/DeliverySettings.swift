@@ -22,6 +22,8 @@ public struct DeliverySettings: Sendable {
     /// Bytes of the events of all retry queues that are in memory. No queue is read for more than an eighth of what is left of
     /// them, so that each goes on, if slowly, however many there are and however long their targets take. Default 16 MB.
     public var drainingBytes: UInt64 = 16 << 20
+    /// Keys of all ordered targets whose state is in memory, about 200 bytes each. One target gets half. Default 131,072.
+    public var orderedKeys: Int = 131_072
     /// Parked deliveries tried at a time while the target's breaker is half open. Default 4.
     public var probes = 4
     /// How often a second the retry queues of an account's failing targets are read, all together. Default 50.

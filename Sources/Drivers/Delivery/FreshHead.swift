@@ -58,6 +58,36 @@ struct FreshHead {
         return remove(Int(size.count), bytes: size.bytes)
     }
 
+    enum Choice { case begin, wait, park }
+
+    /// Like ``begin(_:bytes:)``, but passes over up to so many attempts that must wait, or that are taken out to be parked.
+    mutating func choose(_ limit: Int, bytes: UInt64, passing most: Int, _ choose: (inout DeliveryAttempt) -> Choice)
+        -> (begun: [DeliveryAttempt], parked: [DeliveryAttempt], passed: Int)
+    {
+        var (begun, parked, waiting) = ([DeliveryAttempt](), [DeliveryAttempt](), [Int]())
+        var (size, end) = (BacklogSize.zero, first)
+        while end < attempts.count, begun.count < limit, parked.count + waiting.count < most,
+            begun.isEmpty || size.bytes + attempts[end].size.bytes <= bytes
+        {
+            switch choose(&attempts[end]) {
+            case .wait: waiting.append(end)
+            case .park: parked.append(attempts[end])
+            case .begin:
+                begun.append(attempts[end])
+                size += attempts[end].size
+            }
+            end += 1
+        }
+        // Those that wait move up to the rest, in their order.
+        for (place, index) in waiting.reversed().enumerated() { attempts.swapAt(index, end - 1 - place) }
+        attempted += size
+        drop(begun.count + parked.count, bytes: size.bytes + parked.size.bytes)
+        return (begun, parked, parked.count + waiting.count)
+    }
+
+    /// The attempt of an event, if it waits.
+    func waiting(_ event: UInt64) -> DeliveryAttempt? { attempts[first...].first { $0.ref.event == event } }
+
     /// Ends attempts.
     mutating func end(_ ended: BacklogSize) { attempted -= ended }
 
@@ -95,6 +125,11 @@ struct FreshHead {
 
     private mutating func remove(_ count: Int, bytes: UInt64) -> [DeliveryAttempt] {
         let taken = Array(attempts[first..<first + count])
+        drop(count, bytes: bytes)
+        return taken
+    }
+
+    private mutating func drop(_ count: Int, bytes: UInt64) {
         // Or their events would stay in memory until they are removed.
         for index in first..<first + count { attempts[index].event = [] }
         waitingBytes -= bytes
@@ -106,7 +141,6 @@ struct FreshHead {
             attempts.removeFirst(first)
             first = 0
         }
-        return taken
     }
 }
 

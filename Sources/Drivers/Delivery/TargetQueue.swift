@@ -18,6 +18,8 @@ final class TargetQueue: TurnTaker {
     var fresh = FreshHead() { didSet { tellAccount() } }
     var backlog = Backlog() { didSet { tellAccount() } }
     var health: TargetHealth
+    /// Nil unless the target gets the events of each key in order.
+    var order: KeyLanes?
     var pace = DeliveryPace()
     /// Whether the deliveries end on this cell's own disk. That changes when the account of a bus moves to another cell.
     var isLocal: Bool { didSet { if isLocal != oldValue { tellAccount() } } }

@@ -40,12 +40,14 @@ extension EncryptedStore {
     package func due(
         target: UInt64,
         from: Timestamp?,
+        firstEvent: UInt64,
         now: Timestamp,
         limit: Int,
         bytes: UInt64,
         completion: @escaping StoreCompletion<[ParkedDelivery]>
     ) {
-        base.due(target: target, from: from, now: now, limit: limit, bytes: bytes) { [self] result in
+        base.due(target: target, from: from, firstEvent: firstEvent, now: now, limit: limit, bytes: bytes) {
+            [self] result in
             completion(
                 isEnabled ? result.tryMap { found throws(StoreError) in try readable(found, decrypt(parked:)) } : result
             )

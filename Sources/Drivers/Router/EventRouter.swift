@@ -186,6 +186,19 @@ public final class EventRouter {
         }
     }
 
+    /// Sets and removes tags. A rule whose order changes gets new revisions of its targets.
+    public func changeTags(
+        of resource: TaggedResource,
+        set: [Tag],
+        remove: [String],
+        completion: @escaping (Result<Void, CatalogError>) -> Void
+    ) {
+        catalog.changeTags(of: resource, set: set, remove: remove) { [self] result in
+            targets.retireUnused()
+            completion(result)
+        }
+    }
+
     /// Removes targets of a rule; deliveries that wait for them continue (spec: patterns §5.1).
     public func removeTargets(
         _ ids: [String],

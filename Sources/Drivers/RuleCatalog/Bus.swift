@@ -60,6 +60,14 @@ public struct Rule: Sendable, Equatable {
     /// Targets in the order in which they were put.
     public var targets: [Target] = []
 
+    /// The tag that makes a rule ordered. Its value is a field of the events, or ``unordered``.
+    public static let orderTag: String = "busbar:order-by"
+    /// Says that a rule needs no order, although an ordered rule sends it events.
+    public static let unordered: String = "none"
+
+    /// The field by whose values the targets get events in order; nil for no order.
+    public var orderBy: String? { tags.first { $0.key == Self.orderTag && $0.value != Self.unordered }?.value }
+
     /// Creates a rule without targets.
     public init(name: String, createdBy: AccountID) {
         self.name = name
@@ -77,6 +85,8 @@ public struct Target: Sendable, Equatable {
     public var arn: String
     /// The target exactly as it was put.
     public var definition: JSONObject
+    /// The ``Rule/orderBy`` of its rule when the revision was made.
+    public var orderBy: String?
 
     package init(key: UInt64, id: String, arn: String, definition: JSONObject) {
         self.key = key

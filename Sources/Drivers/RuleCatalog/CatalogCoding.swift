@@ -93,19 +93,23 @@ package enum CatalogCoding {
     }
 
     private static func encode(_ target: Target) -> JSONValue {
-        .object([
+        var object: JSONObject = [
             "key": .integer(target.key),
             "id": .string(target.id),
             "arn": .string(target.arn),
             "definition": .object(target.definition),
-        ])
+        ]
+        object["orderBy"] = target.orderBy.map(JSONValue.string)
+        return .object(object)
     }
 
     private static func target(_ object: JSONObject) -> Target? {
         guard case .number(let lexeme)? = object["key"], let key = UInt64(lexeme), let id = object["id"]?.string,
             let arn = object["arn"]?.string, let definition = object["definition"]?.object
         else { return nil }
-        return Target(key: key, id: id, arn: arn, definition: definition)
+        var target = Target(key: key, id: id, arn: arn, definition: definition)
+        target.orderBy = object["orderBy"]?.string
+        return target
     }
 
     private static func encode(_ tags: [Tag]) -> JSONValue? {

@@ -13,7 +13,13 @@ struct CatalogWrite {
 
     init(_ deltas: [CatalogDelta]) {
         self.deltas = deltas
-        changes = deltas.map(\.change)
+        changes = deltas.map { delta in
+            var change = delta.change
+            if case .revision(_, let revision?) = delta, revision.target.orderBy != nil {
+                change.minimumFormat = StoreMark.formatWithOrder
+            }
+            return change
+        }
         footprints = zip(deltas, changes).map { ($1.key, $0.footprint(record: $1.value)) }
     }
 

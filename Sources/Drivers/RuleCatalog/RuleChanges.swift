@@ -43,14 +43,30 @@ extension Catalog {
     ) {
         perform(
             for: address.account,
-            { state throws(CatalogError) in
+            { [self] state throws(CatalogError) in
                 let present = try state.existingRule(name, on: address)
                 try present.checkOwner()
-                let rule = try change(present)
-                return (rule == present ? [] : [.rule(address, name: name, rule)], rule)
+                var rule = try change(present)
+                let deltas = newRevisions(of: &rule, on: address, where: { _ in false })
+                return (rule == present ? [] : deltas + [.rule(address, name: name, rule)], rule)
             },
             completion: completion
         )
+    }
+
+    /// Gives the targets the order of their rule. Waiting deliveries keep theirs, so a target whose order changes gets a new revision.
+    private func newRevisions(of rule: inout Rule, on address: BusAddress, where isNew: (Target) -> Bool)
+        -> [CatalogDelta]
+    {
+        let orderBy = rule.orderBy
+        var deltas: [CatalogDelta] = []
+        for (index, var target) in rule.targets.enumerated() where isNew(target) || target.orderBy != orderBy {
+            if !isNew(target) { target.key = nextKey() }
+            target.orderBy = orderBy
+            rule.targets[index] = target
+            deltas.append(.revision(key: target.key, TargetRevision(bus: address, rule: rule.name, target: target)))
+        }
+        return deltas
     }
 
     /// Deletes a rule. The bus must exist, the rule need not. One that a service manages has to be forced.
@@ -92,7 +108,6 @@ extension Catalog {
             { [self] state throws(CatalogError) in
                 var rule = try state.existingRule(name, on: address)
                 try rule.checkOwner()
-                var deltas: [CatalogDelta] = []
                 var isChanged = false
                 for target in targets {
                     let index = rule.targets.firstIndex { $0.id == target.id }
@@ -117,12 +132,8 @@ extension Catalog {
                 }
                 guard isChanged else { return ([], rule) }
                 guard rule.targets.count <= state.quotas.targetsPerRule else { throw .limit }
-                for target in rule.targets where state.revision(target.key) == nil {
-                    let revision = TargetRevision(bus: address, rule: name, target: target)
-                    deltas.append(.revision(key: target.key, revision))
-                }
-                deltas.append(.rule(address, name: name, rule))
-                return (deltas, rule)
+                let deltas = newRevisions(of: &rule, on: address) { state.revision($0.key) == nil }
+                return (deltas + [.rule(address, name: name, rule)], rule)
             },
             completion: completion
         )

@@ -45,7 +45,7 @@ final class RemoteFunctionTarget: TargetKind {
         var items: [TargetSender.Item] = []
         let known = target.takePayloads(of: attempts, host: context) { index, payload in
             let message = TargetMessage(payload: payload.body, id: FunctionTarget.requestID(of: payload, for: target))
-            let item = TargetSender.Item(payload.attempt.ref, message, traceHeader: payload.traceHeader) {
+            let item = TargetSender.Item(payload.attempt, message, traceHeader: payload.traceHeader) {
                 results.add(DeliveryResult(index, $0))
             }
             items.append(item)

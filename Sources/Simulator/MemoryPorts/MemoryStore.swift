@@ -205,13 +205,14 @@ public final class MemoryStore: StorePort {
     public func due(
         target: UInt64,
         from: Timestamp?,
+        firstEvent: UInt64,
         now: Timestamp,
         limit: Int,
         bytes: UInt64,
         completion: @escaping StoreCompletion<[ParkedDelivery]>
     ) {
         run(.lazy, completion) { () throws(StoreError) in
-            state.due(target, from: from, now: now, limit: limit).within(bytes)
+            state.due(target, from: from, firstEvent: firstEvent, now: now, limit: limit).within(bytes)
         }
     }
 

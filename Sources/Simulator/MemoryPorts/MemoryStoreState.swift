@@ -283,8 +283,8 @@ extension MemoryStoreState {
         }
     }
 
-    func due(_ target: UInt64, from: Timestamp?, now: Timestamp, limit: Int) -> [ParkedDelivery] {
-        deliveries(target, parked[target]?.earliest(limit, from: from, until: now) ?? [])
+    func due(_ target: UInt64, from: Timestamp?, firstEvent: UInt64, now: Timestamp, limit: Int) -> [ParkedDelivery] {
+        deliveries(target, parked[target]?.earliest(limit, from: from, firstKey: firstEvent, until: now) ?? [])
     }
 
     func nextDue(_ target: UInt64) -> Timestamp? {

@@ -40,8 +40,10 @@ struct RowsByTime<Key: Comparable, Row: TimedRow> {
     }
 
     /// The rows with the earliest times from `start` to `limit`.
-    func earliest(_ count: Int, from start: Timestamp? = nil, until limit: Timestamp) -> [(key: Key, value: Row)] {
-        let isBeyond = { (place: Place) in start.map { place.time >= $0 } ?? true }
+    func earliest(_ count: Int, from start: Timestamp? = nil, firstKey: Key? = nil, until limit: Timestamp) -> [(
+        key: Key, value: Row
+    )] {
+        let isBeyond = { (place: Place) in start.map { place >= Place(time: $0, key: firstKey ?? place.key) } ?? true }
         return order.first(count, beyond: isBeyond) { place, _ in place.time <= limit }.compactMap { place, _ in
             rows[place.key].map { (place.key, $0) }
         }

@@ -108,6 +108,7 @@ extension RocksEngine {
     func due(
         target: UInt64,
         from: Timestamp?,
+        firstEvent: UInt64,
         now: Timestamp,
         limit: Int,
         bytes: UInt64
@@ -116,7 +117,7 @@ extension RocksEngine {
         guard backlogs[target].count > 0, limit > 0 else { return [] }
         let first = backlogs[target].firstDue
         var start = first
-        if let from, (from.ordered, 0) > first { start = (from.ordered, 0) }
+        if let from, (from.ordered, firstEvent) > first { start = (from.ordered, firstEvent) }
         let upper = RowKey(target, now.ordered, .max)
         let rows = try database.rows(.due, from: RowKey(target, start.due, start.event), before: upper)
         try rows.check()

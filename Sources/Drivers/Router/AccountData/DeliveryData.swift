@@ -9,6 +9,8 @@ import StorePorts
 /// The events that wait for the targets of accounts.
 final class DeliveryData: DurableService {
     let name: String = "deliveries"
+    /// Format 2 has ordered targets.
+    let format: UInt8 = 2
     private let context: RouterContext
     private let dispatcher: TargetDispatcher
 
@@ -26,6 +28,12 @@ final class DeliveryData: DurableService {
 
     /// Deliveries exist only for targets, which the catalog counts.
     func inventory(of account: AccountID) -> [String: Int] { [:] }
+
+    func addRequirements(of account: AccountID, to offer: inout MoveOffer) {
+        if targets(of: account).contains(where: { context.catalog.state.revision($0)?.target.orderBy != nil }) {
+            offer.services[name] = format
+        }
+    }
 
     func quiesce(_ account: AccountID) -> () -> AccountActivity {
         let writes = context.writes.begun
@@ -103,7 +111,9 @@ final class DeliveryData: DurableService {
         else {
             return completion(.failure(MoveFault("deliveries to an unknown target")))
         }
-        let lead = move.clockOffset
+        let (lead, sender) = (move.clockOffset, DuplicateWindow.Sender(cell: move.peer, origin: move.origin))
+        let arn = context.catalog.state.revision(target).flatMap { ARN($0.target.arn) }
+        let isForBusOrQueue = arn.map { LocalBusTarget.isBus($0) || $0.service == "sqs" } ?? false
         let records = deliveries.map {
             IntakeRecord(acceptedAt: $0.acceptedAt + lead, event: $0.event, targets: [target])
         }
@@ -111,6 +121,14 @@ final class DeliveryData: DurableService {
             if case .success(let sequences) = result {
                 let parked = zip(deliveries, sequences).map { delivery, sequence in
                     var delivery = delivery
+                    // A bus or queue may have taken the event without the former cell having heard of it.
+                    if isForBusOrQueue {
+                        let identity = FormerDelivery(
+                            sender: sender,
+                            id: DeliveryID(event: delivery.ref.event, target: former)
+                        )
+                        delivery.setFormerIDs(FormerDelivery.text([identity] + FormerDelivery.list(delivery.formerIDs)))
+                    }
                     delivery.ref = DeliveryRef(event: sequence, target: target)
                     delivery.acceptedAt = delivery.acceptedAt + lead
                     delivery.due = delivery.due + lead

@@ -73,10 +73,9 @@ final class DuplicateWindowData: DurableService {
         guard record.sections.allSatisfy({ ARN($0.bus)?.account == move.account.description }) else {
             return completion(.failure(MoveFault("the ids belong to another account")))
         }
-        // From now on, what rules of the sending cell send comes from another cell.
-        let ids = record.renamed {
-            $0.cell == LocalBusTarget.deliverer.cell ? .init(cell: move.peer, origin: move.origin) : $0
-        }
+        // From now on, what rules of the sending cell send comes from another cell, and what rules of this cell send does not.
+        let (own, peer) = (RouterContext.ownSender, DuplicateWindow.Sender(cell: move.peer, origin: move.origin))
+        let ids = record.renamed { $0 == own ? peer : $0 == context.sender ? own : $0 }
         context.duplicates.adopt(ids) { completion($0.mapError(MoveFault.init)) }
     }
 }

@@ -21,8 +21,7 @@ package final class LocalBusTarget: TargetKind {
     private let destination: BusAddress?
     private var arn: String { target.revision.target.arn }
 
-    /// The sender under which the duplicate window remembers this cell's own deliveries. No cell can have this name.
-    static let deliverer = DuplicateWindow.Sender(cell: "(own)", origin: 0)
+    package let takesChains: Bool = true
 
     package init(_ target: RuleTarget, host: any TargetHost, backend intake: BusIntake) {
         self.target = target
@@ -68,9 +67,10 @@ package final class LocalBusTarget: TargetKind {
             to: destination,
             by: target.sender,
             canWait: destination.account != target.account,
-            deliverer: Self.deliverer
+            deliverer: RouterContext.ownSender
         )
         path.forwarder = target.isPiped ? nil : target.account
+        path.isOrdered = target.order != nil
         return path
     }
 
@@ -80,7 +80,17 @@ package final class LocalBusTarget: TargetKind {
         var batch = IntakeBatch(now: context.clock.now, capacity: attempts.count)
         var results: [DeliveryResult] = []
         var taken: [Int] = []
+        var refused: Set<UInt64> = []
         for (index, attempt) in attempts.enumerated() {
+            if let predecessor = attempt.predecessor, refused.contains(predecessor) {
+                refused.insert(attempt.ref.event)
+                results.append(DeliveryResult(index, .failed(.outOfOrder)))
+                continue
+            }
+            if !attempt.formerIDs.isEmpty, context.hasTaken(attempt, of: target.account, on: path.bus) {
+                results.append(DeliveryResult(index, .delivered))
+                continue
+            }
             guard let head = StoredEvent.Head(of: attempt.event) else {
                 context.notice(.unreadableEvent(sequence: attempt.ref.event))
                 results.append(DeliveryResult(index, .failed(.unreadable)))
@@ -106,7 +116,12 @@ package final class LocalBusTarget: TargetKind {
             switch intake.take(event, by: path, into: &batch) {
             case .taken: taken.append(index)
             case .unmatched, .duplicate: results.append(DeliveryResult(index, .delivered))
-            case .refused(let refusal): results.append(DeliveryResult(index, outcome(of: refusal, attempt)))
+            case .refused(let refusal):
+                let outcome = outcome(of: refusal, attempt)
+                if path.isOrdered, case .failed(let failure) = outcome, failure.isRetryable {
+                    refused.insert(attempt.ref.event)
+                }
+                results.append(DeliveryResult(index, outcome))
             }
         }
         if !taken.isEmpty { append(batch, taken, attempts, report: report) }
@@ -127,7 +142,8 @@ package final class LocalBusTarget: TargetKind {
             case .failure(let error) where error.code == .tooLarge && taken.count > 1:
                 // A batch that is too large for one write is split in two.
                 let middle = taken.count / 2
-                for half in [taken[..<middle], taken[middle...]] {
+                if target.order != nil { report(taken[middle...].map { DeliveryResult($0, .failed(.outOfOrder)) }) }
+                for half in target.order == nil ? [taken[..<middle], taken[middle...]] : [taken[..<middle]] {
                     attempt(half.map { attempts[$0] }) { results in
                         report(results.map { DeliveryResult(half[half.startIndex + $0.index], $0.outcome) })
                     }

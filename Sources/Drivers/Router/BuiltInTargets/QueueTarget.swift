@@ -18,6 +18,8 @@ final class QueueTarget: TargetKind {
     static var backpressure: Backpressure? { .remoteCells }
 
     let target: RuleTarget
+    /// A batch is one write, and a single message fails only for good.
+    let takesChains: Bool = true
     private let host: any TargetHost
     private let queues: QueueDriver
     private let form: QueueMessageForm
@@ -77,6 +79,7 @@ final class QueueTarget: TargetKind {
         var batch: [Message] = []
         batch.reserveCapacity(attempts.count)
         let results = target.takePayloads(of: attempts, host: host) { index, payload in
+            if host.hasTaken(payload.attempt, of: target.account, on: queue.resource.arn) { return .delivered }
             var delivery = QueueDelivery(
                 ref: payload.attempt.ref,
                 payload: payload.body,

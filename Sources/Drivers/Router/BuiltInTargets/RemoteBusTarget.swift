@@ -20,6 +20,10 @@ final class RemoteBusTarget: TargetKind {
     private let destination: BusAddress?
     private let arn: String
     private var resends: ResendBudget = ResendBudget()
+    /// When the receiving cell, which ran an earlier release, is offered chains again.
+    private var chainsFrom: Timestamp = .zero
+
+    var takesChains: Bool { context.clock.now >= chainsFrom }
 
     init(_ target: RuleTarget, host: any TargetHost, backend intake: BusIntake) {
         self.target = target
@@ -59,7 +63,7 @@ final class RemoteBusTarget: TargetKind {
             )
             return report(.all(attempts.count, .failed(failure)))
         }
-        let path = path(to: destination)
+        let (path, epoch) = (path(to: destination), context.epoch(of: target))
         var refused: [DeliveryResult] = []
         var entries: [ForwardEntry] = []
         entries.reserveCapacity(attempts.count)
@@ -71,7 +75,9 @@ final class RemoteBusTarget: TargetKind {
             case .failure(let failure):
                 refused.append(DeliveryResult(index, .failed(failure)))
                 if places == nil { places = Array(0..<index) }
-            case .success(let entry):
+            case .success(var entry):
+                (entry.epoch, entry.predecessor) = (epoch, attempt.predecessor)
+                if attempt.mayRepeat { entry.formerIDs = Array(attempt.formerIDs) }
                 // One entry stands for all that have the same hops, so that it is not copied for each.
                 if previous?.hasSameClaims(as: entry) != true { previous = entry }
                 entries.append(entry)
@@ -179,6 +185,10 @@ final class RemoteBusTarget: TargetKind {
 
     /// What a remote cell's answer means for the delivery (spec: patterns §5.3, §5.4, §6.4).
     private func outcome(of result: Result<PeerVerdict, ForwardFailure>, _ entry: ForwardEntry) -> DeliveryOutcome {
+        if result == .success(.predecessorUnsupported) { chainsFrom = context.clock.now + .seconds(600) }
+        if [.success(.predecessorUnsupported), .success(.target(.resend, ""))].contains(result) {
+            return .failed(.outOfOrder)
+        }
         context.recentVerdicts.note(result, of: arn, at: context.clock.now)
         switch result {
         case .failure(let failure): return .failed(DeliveryFailure(failure))

@@ -11,6 +11,7 @@ final class RemoteQueueTarget: TargetKind {
     static let isLocal: Bool = false
 
     let target: RuleTarget
+    let takesChains: Bool = true
     private let context: RouterContext
     private let form: QueueMessageForm
     private let sender: TargetSender
@@ -41,13 +42,13 @@ final class RemoteQueueTarget: TargetKind {
             let attempt = payload.attempt
             var delivery = QueueDelivery(ref: attempt.ref, payload: payload.body, acceptedAt: attempt.acceptedAt)
             if let failure = form.complete(&delivery, for: payload) { return .failed(failure) }
-            let item = TargetSender.Item(attempt.ref, TargetMessage(delivery), traceHeader: payload.traceHeader) {
+            let item = TargetSender.Item(attempt, TargetMessage(delivery), traceHeader: payload.traceHeader) {
                 results.add(DeliveryResult(index, $0))
             }
             items.append(item)
             return nil
         }
-        sender.send(items, keepsOrder: form.isFIFO)
+        sender.send(items, keepsOrder: form.isFIFO && target.order == nil)
         for result in known { results.add(result) }
     }
 

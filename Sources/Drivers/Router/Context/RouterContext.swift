@@ -46,6 +46,8 @@ package final class RouterContext {
     package var origin: UInt64 = 0 {
         didSet { forwarder?.origin = origin }
     }
+    /// The name of this cell for the receivers of its events; empty for a cell that is alone.
+    package var cell: String = ""
     /// Makes the spans of traced events; nil without a collector.
     let tracer: Tracer?
     /// Runs operations of this node's services for schedules. They own the router.

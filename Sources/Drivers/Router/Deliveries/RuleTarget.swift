@@ -29,6 +29,13 @@ package final class RuleTarget {
     /// The ARN of the principal that delivers: the role or the account's root.
     let principal: String
 
+    /// Nil unless the rule is ordered.
+    let order: OrderField?
+    /// For an ordered target, its earlier revisions that may still have deliveries; nil until they are looked up.
+    var earlierRevisions: [UInt64]?
+    /// The ``ForwardEntry/epoch`` of its entries; 0 until the next one is taken.
+    var epoch: UInt64 = 0
+
     /// The account that owns the target, if it is a queue or a function.
     let owner: AccountID?
     let scheduleKey: ScheduleKey?
@@ -53,6 +60,7 @@ package final class RuleTarget {
         self.revision = revision
         let definition = revision.target.definition
         input = (try? TargetInput(definition)) ?? .event
+        order = revision.target.orderBy.flatMap(OrderField.init)
         let retry = definition["RetryPolicy"]?.object
         // The service's defaults (spec: patterns §5.2).
         retryPolicy =

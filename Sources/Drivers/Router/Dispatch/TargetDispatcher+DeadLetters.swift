@@ -178,6 +178,7 @@ extension TargetDispatcher {
         let bus = revision.bus
         let arn = revision.target.arn
         context.metrics.record(fact, of: target, revision)
+        if revision.target.orderBy != nil { noteGaps(in: fact, of: target) }
         switch fact {
         case .delivered(let count, let retried):
             context.books[bus, default: BusBook()].delivered += UInt64(count)

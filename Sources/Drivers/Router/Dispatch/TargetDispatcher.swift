@@ -30,6 +30,8 @@ package final class TargetDispatcher {
     /// The targets that need or needed a key of their own account.
     var keyWaits: [UInt64: KeyWait] = [:]
     let keyPauses: KeyPauses
+    /// The targets that have got events from an ordered rule, with the ARN of one such rule.
+    var orderedSenders: [UInt64: String] = [:]
 
     init(_ context: RouterContext) {
         self.context = context
@@ -59,6 +61,7 @@ package final class TargetDispatcher {
     func forget(_ key: UInt64) {
         prepared[key] = nil
         keyWaits[key] = nil
+        orderedSenders[key] = nil
         guard let owner = context.catalog.state.revision(key).flatMap(Self.owner) else { return }
         targetsByOwner[owner]?.remove(key)
         if targetsByOwner[owner]?.isEmpty == true { targetsByOwner[owner] = nil }
@@ -117,6 +120,7 @@ extension TargetDispatcher: DeliveryDispatcher {
 
     package func isPaused(_ key: UInt64) -> Bool {
         isMoving(key) || missingAccount(of: key) != nil || keyPause(of: key) != nil || target(key)?.isResting == true
+            || awaitsEarlierRevision(key)
     }
 
     /// Whether the rule belongs to an account that is moving. Its deliveries wait in their retry queues.

@@ -190,6 +190,7 @@ package final class BusIntake {
             return refuse(.overQuota(excess), event, path)
         }
         enter(event, by: path, outcome, into: &batch)
+        if path.isOrdered { targets.noteOrderedEvent(for: outcome.targets, from: path.sender.name) }
         if let renamed { batch.renamed.append(renamed) }
         if let watched { batch.watched.append(watched) }
         batch.records.append(IntakeRecord(acceptedAt: batch.now, event: event.bytes, targets: outcome.targets))

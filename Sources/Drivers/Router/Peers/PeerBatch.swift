@@ -41,6 +41,8 @@ final class PeerBatch {
     private let payer: CellIdentity
     private let isQuestion: Bool
     private let completion: (VerdictFrame) -> Void
+    /// Called when every entry has its verdict. The response may follow later.
+    var onVerdicts: (() -> Void)?
     private var verdicts: [PeerVerdict?]
     private var missing: Int
     private var taken: [Taken] = []
@@ -145,6 +147,13 @@ final class PeerBatch {
             guard case .failure(let refusal) = intake.rules.admit(event, by: checked.path) else { return .accepted }
             return verdict(on: refusal, entry)
         }
+        if !entry.formerIDs.isEmpty,
+            context.hasTaken(FormerDelivery.list(entry.formerIDs), of: entry.sourceAccount, on: entry.bus)
+        {
+            context.duplicates.note(entry.id, from: sender, on: entry.bus)
+        }
+        guard isInOrder(entry, checked.way) else { return .target(.resend, "") }
+        checked.path.isOrdered = entry.epoch != 0
         let key = PeerReceiver.PendingKey(id: entry.id, way: checked.way)
         switch intake.take(event, by: checked.path, into: &batch) {
         case .unmatched: return .accepted
@@ -157,6 +166,13 @@ final class PeerBatch {
             taken.append(Taken(index: index, key: key))
             return nil
         }
+    }
+
+    private func isInOrder(_ entry: ForwardEntry, _ way: PeerReceiver.Way) -> Bool {
+        guard !receiver.order.isOutdated(entry, from: sender) else { return false }
+        guard let id = entry.predecessor.map({ DeliveryID(event: $0, target: entry.id.target) }) else { return true }
+        return receiver.pending[PeerReceiver.PendingKey(id: id, way: way)] != nil
+            || context.duplicates.contains(id, from: sender, on: entry.bus)
     }
 
     /// Checks the claims of an entry. Most entries of a frame come from one rule; their equal claims are checked once.
@@ -302,6 +318,8 @@ final class PeerBatch {
         verdicts[index] = verdict
         missing -= 1
         guard missing == 0 else { return }
+        // On a later turn, because the deliveries of these events begin after this call.
+        if let onVerdicts { _ = context.clock.schedule(after: .zero, onVerdicts) }
         if !isQuestion { countVerdicts() }
         // The answer waits while a target of the events is behind.
         let crowded = taken.isEmpty ? nil : batch.firstTarget(where: receiver.router.targets.isBehind)

@@ -24,6 +24,7 @@ public final class PeerReceiver: PeerFrameHandler {
 
     /// The event rates of the accounts that remote cells send for.
     var quotas: AccountQuotas
+    let order: PeerOrder = PeerOrder()
     /// Takes the entries for queues and functions.
     private(set) lazy var targets: TargetReceiver = TargetReceiver(self)
     /// Adds to the response to a remote cell's question about an event; returns nil if there is nothing to add.
@@ -228,20 +229,27 @@ public final class PeerReceiver: PeerFrameHandler {
         _ isQuestion: Bool,
         _ completion: @escaping (VerdictFrame) -> Void
     ) {
-        let batch = PeerBatch(
-            receiver: self,
-            authority: PeerAuthority(
-                node: node,
-                scope: scope,
-                organizations: frame.organizations,
-                trustDomain: settings.trustDomain
-            ),
-            origin: frame.origin,
-            count: frame.items.count,
-            isQuestion: isQuestion,
-            completion: completion
-        )
-        batch.run(frame.items, in: runs)
+        let batch = { [self] in
+            PeerBatch(
+                receiver: self,
+                authority: PeerAuthority(
+                    node: node,
+                    scope: scope,
+                    organizations: frame.organizations,
+                    trustDomain: settings.trustDomain
+                ),
+                origin: frame.origin,
+                count: frame.items.count,
+                isQuestion: isQuestion,
+                completion: completion
+            )
+        }
+        guard !isQuestion, frame.items.contains(where: \.isOrdered) else { return batch().run(frame.items, in: runs) }
+        order.inTurn(of: CellIdentity(of: node)) { end in
+            let batch = batch()
+            batch.onVerdicts = end
+            batch.run(frame.items, in: runs)
+        }
     }
 
     /// Answers a frame, with a delay if a target of its events is behind.

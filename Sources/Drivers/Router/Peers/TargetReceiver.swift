@@ -145,6 +145,11 @@ final class TargetReceiver {
                 batch.give(.malformed(error.message), index)
                 continue
             }
+            if !entry.formerIDs.isEmpty,
+                context.hasTaken(FormerDelivery.list(entry.formerIDs), of: key.account, on: key.arn)
+            {
+                context.duplicates.note(key.id, from: key.sender, on: key.arn)
+            }
             if let verdict = state(of: key, message) ?? refusal(of: message, destination)
                 ?? delay(key, message, entry, batch)
             {
@@ -199,6 +204,7 @@ final class TargetReceiver {
 
     /// Why an allowed delivery must come again later.
     private func delay(_ key: Key, _ message: TargetMessage, _ entry: ForwardEntry, _ batch: Batch) -> PeerVerdict? {
+        if receiver.order.isOutdated(entry, from: key.sender) { return .target(.resend, "") }
         if let event = message.predecessor {
             var earlier = key
             earlier.id = DeliveryID(event: event, target: key.id.target)

@@ -12,7 +12,8 @@ package final class TargetSender {
     /// A delivery on its way.
     package struct Item {
         fileprivate let id: DeliveryID
-        fileprivate let message: TargetMessage
+        fileprivate var message: TargetMessage
+        fileprivate var formerIDs: [UInt8] = []
         fileprivate let traceHeader: String
         fileprivate let completion: (DeliveryOutcome) -> Void
         /// How often the receiver has answered without an outcome.
@@ -28,6 +29,16 @@ package final class TargetSender {
             self.message = message
             self.traceHeader = traceHeader
             self.completion = completion
+        }
+
+        package init(
+            _ attempt: DeliveryAttempt,
+            _ message: TargetMessage,
+            traceHeader: String,
+            completion: @escaping (DeliveryOutcome) -> Void
+        ) {
+            self.init(attempt.ref, message, traceHeader: traceHeader, completion: completion)
+            (self.message.predecessor, formerIDs) = (attempt.predecessor, Array(attempt.formerIDs))
         }
     }
 
@@ -152,15 +163,20 @@ package final class TargetSender {
             for item in items { item.completion(.failed(failure)) }
             return then([], failure)
         }
-        let entries = zip(items, messages).map {
-            ForwardEntry(id: $0.id, like: template, traceHeader: $0.traceHeader, message: $1)
+        let isOrdered = target.order != nil && !isDeadLetter
+        let entries = zip(items, messages).map { item, message in
+            var entry = ForwardEntry(id: item.id, like: template, traceHeader: item.traceHeader, message: message)
+            (entry.epoch, entry.formerIDs) = (isOrdered ? context.epoch(of: target) : 0, item.formerIDs)
+            return entry
         }
         var open = [(item: Item, isRunning: Bool)?](repeating: nil, count: items.count)
         var (missing, outage) = (items.count, DeliveryFailure?.none)
         forwarder.forward(entries, to: resource.account) { [self] index, result in
             var item = items[index]
             item.rounds += 1
-            if case .success(.target(let verdict, _)) = result, verdict == .running || verdict == .resend,
+            if isOrdered, case .success(.target(.resend, _)) = result {
+                item.completion(.failed(.outOfOrder))
+            } else if case .success(.target(let verdict, _)) = result, verdict == .running || verdict == .resend,
                 item.rounds < Self.maximumRounds
             {
                 open[index] = (item, verdict == .running)

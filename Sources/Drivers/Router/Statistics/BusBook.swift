@@ -70,6 +70,8 @@ public struct RouterStatistics: Sendable, Equatable {
     public var lost: UInt64 = 0
     /// Deliveries, new or old, that a full queue towards a remote cell evicted.
     public var overflowed: UInt64 = 0
+    /// Deliveries of ordered rules that were given up, so that later events of their keys went on.
+    public var orderGaps: UInt64 = 0
     /// Events refused because the queue of a target was full.
     public var queueFull: UInt64 = 0
     /// Counters of what remote cells sent.

@@ -22,6 +22,9 @@ package protocol TargetHost: AnyObject {
     /// A new budget for one background step of an account.
     func work(of account: AccountID) -> WorkBudget
 
+    /// Whether a bus or queue of this cell has taken a delivery of an account before a move.
+    func hasTaken(_ attempt: DeliveryAttempt, of account: AccountID, on arn: String) -> Bool
+
     /// The trace header that the target of an attempt gets.
     func traceHeader(_ head: StoredEvent.Head, for attempt: DeliveryAttempt) -> String
 }

@@ -60,6 +60,10 @@ package protocol TargetKind: AnyObject {
     /// Attempts deliveries. `report` receives the result of each attempt exactly once, in one call or several, in any order.
     func attempt(_ attempts: [DeliveryAttempt], report: @escaping ([DeliveryResult]) -> Void)
 
+    /// Whether an attempt takes effect only after its ``DeliveryAttempt/predecessor``, unless that has failed for good. Otherwise an
+    /// ordered rule has one attempt of a key in flight.
+    var takesChains: Bool { get }
+
     /// Tells what would happen to an event, without delivering it.
     func foresee(_ event: ForeseenEvent) -> TargetForecast
 
@@ -121,6 +125,8 @@ extension TargetKind {
     package func retryPolicy(acceptedAt: Timestamp) -> RetryPolicy { target.retryPolicy }
 
     package var isResting: Bool { false }
+
+    package var takesChains: Bool { false }
 
     package var destinationKey: NeededKey? { nil }
     package var isHolding: Bool { false }

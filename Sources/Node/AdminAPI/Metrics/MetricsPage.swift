@@ -125,6 +125,7 @@ package struct MetricsPage {
         single("busbar_event_loops_total", statistics.loops)
         single("busbar_deliveries_orphaned_total", statistics.orphaned)
         single("busbar_deliveries_lost_total", statistics.lost)
+        single("busbar_order_gaps_total", statistics.orderGaps)
         single(
             "busbar_deliveries_overflowed_total",
             statistics.overflowed

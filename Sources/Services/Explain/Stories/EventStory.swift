@@ -12,7 +12,7 @@ public struct EventStory: Sendable, Equatable {
         /// The kinds of cause, for programs.
         public enum Kind: String, Sendable {
             case targetMissing, roleRefused, permissionMissing, targetRefused
-            case cellAway, throttled, nodeProblem, keyUnavailable, targetFailing, receivedTooOften
+            case cellAway, throttled, nodeProblem, keyUnavailable, targetFailing, receivedTooOften, ordered
             case busMissing, ruleDisabled, ruleChanged, patternMismatch, wrongBus, noRules, noTargets, sourcePending
             case consumed, received, inQueue, filtered, gone, delivered, elsewhere, underWay, lost, unknown
         }
@@ -98,6 +98,10 @@ public struct EventStory: Sendable, Equatable {
         var key: UInt64 { deliveries.last?.target ?? 0 }
         /// Whether the delivery waits because of this node, and not because of its target.
         var waitsForNode: Bool = false
+        /// For an ordered rule, the id of the earlier event of the same key for which the delivery waits.
+        var blocker: String?
+        /// Whether it waits for the events from before the last change of its target or its rule's order.
+        var awaitsEarlierRevision: Bool = false
         /// The id in the rule.
         public var id: String
         /// The ARN.

@@ -55,7 +55,9 @@ struct LocalStory {
         guard let history = router.history, index < min(searches.count, Self.maximumIDs) else {
             var story = story
             story.notes += limits.notes
-            return MessageCheck(router: router).complete(story) { completion(LocalStory(story: $0, limits: limits)) }
+            return MessageCheck(router: router).complete(story) { story in
+                story.findBlockers(in: router) { completion(LocalStory(story: $0, limits: limits)) }
+            }
         }
         let (id, scope) = searches[index]
         StorySearch(history: history, id: id, owner: owner).run(after: limits) { facts, limits in

@@ -240,6 +240,7 @@ extension StoryCause {
             return (
                 0, Cause(kind: .targetMissing, text: text, advice: "create the bus, or give the rule another target.")
             )
+        case .waiting where target.blocker != nil || target.awaitsEarlierRevision: return (1, inOrder(target, rule))
         case .waiting where target.code.isEmpty: return (2, inFlight(target))
         case .waiting: return (1, waiting(target, rule))
         case .delivered: return delivered(target)

@@ -231,6 +231,7 @@ extension StoryWriter {
         } else if !router.targets.delivery.isDrained(key) {
             part.outcome = .waiting
             part.next = facts.due[delivery]
+            part.awaitsEarlierRevision = router.targets.awaitsEarlierRevision(key)
             if let failure = router.targets.missingAccount(of: key) {
                 (part.code, part.message, part.waitsForNode) = (failure.code, failure.message, true)
             } else if let fault = router.targets.keyPause(of: key) {

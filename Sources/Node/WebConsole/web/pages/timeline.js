@@ -10,7 +10,7 @@ import { describe, href, resource } from "../ui/names.js";
 import { badge, button, card, disclosure, facts, heading, link, muted, notice, padded } from "../ui/widgets.js";
 
 const arrived = ["consumed", "received", "inQueue", "delivered"];
-const pending = ["underWay", "targetFailing", "throttled", "cellAway", "nodeProblem", "keyUnavailable"];
+const pending = ["underWay", "targetFailing", "throttled", "cellAway", "nodeProblem", "keyUnavailable", "ordered"];
 const shownRules = 8;
 
 /** @type {Record<string, [Tone, string]>} */

@@ -1,0 +1,29 @@
+import EventTransform
+
+/// The field of the events whose value is their key, in the targets of an ordered rule.
+package struct OrderField {
+    private static let envelopeFields: [String] = [
+        "detail", "source", "detail-type", "account", "region", "resources", "id", "time", "version",
+    ]
+
+    private let path: InputPath
+
+    /// Reads a name such as `detail.device`; nil for one that selects no single value of an envelope.
+    package init?(_ name: String) {
+        guard let path = try? InputPath("$." + name), !path.selectsList, case .name(let first)? = path.steps.first,
+            Self.envelopeFields.contains(String(decoding: first, as: UTF8.self))
+        else { return nil }
+        self.path = path
+    }
+
+    /// The hash of the key of a stored event. All events without the field have the same one. It is part of the store format.
+    func hash(of event: [UInt8]) -> UInt64 {
+        let selection =
+            StoredEvent.Head(of: event).flatMap { path.evaluate(Array(event[$0.end...])) } ?? Array("{}".utf8)
+        // A string is the same key however it is escaped.
+        guard selection.first == UInt8(ascii: "\""), selection.contains(UInt8(ascii: "\\")),
+            let text = TargetParameter.text(ofSelection: selection)
+        else { return Fingerprint.of(selection) }
+        return Fingerprint.of("\"\(text)\"".utf8)
+    }
+}

@@ -1,0 +1,19 @@
+import Router
+
+/// Finds the hops at which a chain of ordered rules loses its order.
+package enum OrderCheck {
+    private static let maximumFindings: Int = 100
+
+    package static func findings(_ router: EventRouter) -> [Finding] {
+        router.targets.orderBreaks.prefix(maximumFindings).map { one in
+            guard let sender = one.sender else {
+                let problem = "it is ordered, but its target \(one.target) is a standard queue, which keeps no order"
+                return Finding(.warning, "order", one.rule, problem, remedy: "Give the rule a FIFO queue.")
+            }
+            let problem = "it gets events from the ordered rule \(sender), but sends them to \(one.target) in no order"
+            let remedy =
+                "Tag the rule with \(Rule.orderTag) and the same field, or with the value \(Rule.unordered) if it needs no order."
+            return Finding(.warning, "order", one.rule, problem, remedy: remedy)
+        }
+    }
+}

@@ -1,0 +1,55 @@
+import Delivery
+import Router
+import StorePorts
+
+extension StoryCause {
+    func inOrder(_ target: EventStory.TargetPart, _ rule: EventStory.RulePart) -> Cause {
+        let text = "Rule \(rule.name) is ordered, so the delivery to \(short(target.arn)) waits for "
+        guard let blocker = target.blocker, !target.awaitsEarlierRevision else {
+            let earlier = "the events that were accepted before the target or the rule's order was changed."
+            return Cause(
+                kind: .ordered,
+                text: text + earlier,
+                advice: "fix the target; `busbar top` shows its last failure."
+            )
+        }
+        return Cause(
+            kind: .ordered,
+            text: text + "event \(blocker), which has the same key.",
+            advice: "ask why that one has not arrived: busbar explain \(blocker)"
+        )
+    }
+}
+
+extension EventStory {
+    /// Each costs up to two reads of the store.
+    private static let mostBlockers: Int = 20
+
+    /// Adds the earlier events for which deliveries of ordered rules wait.
+    func findBlockers(in router: EventRouter, completion: @escaping (EventStory) -> Void) {
+        var paths: [WritableKeyPath<EventStory, TargetPart>] = []
+        for (index, arrival) in arrivals.enumerated() {
+            for (place, rule) in arrival.rules.enumerated() {
+                for (number, target) in rule.targets.enumerated()
+                where target.outcome == .waiting && router.targets.isOrdered(target.key) {
+                    paths.append(\.arrivals[index].rules[place].targets[number])
+                }
+            }
+        }
+        var story = self
+        func look(_ rest: ArraySlice<WritableKeyPath<EventStory, TargetPart>>) {
+            guard let path = rest.first, let last = story[keyPath: path].deliveries.last else {
+                return completion(story)
+            }
+            router.targets.delivery.blocker(of: DeliveryRef(event: last.sequence, target: last.target)) { event in
+                let envelope = event.flatMap { StoredEvent(decoding: $0) }?.envelope
+                if let id = envelope.flatMap(TargetParameter("$.id").text) {
+                    story[keyPath: path].blocker = id
+                    story[keyPath: path].notes.append("waits for event \(id), which has the same key")
+                }
+                look(rest.dropFirst())
+            }
+        }
+        look(paths.prefix(Self.mostBlockers))
+    }
+}
