@@ -41,8 +41,9 @@ final class DeviceOrderRun {
     private(set) lazy var traffic = DeviceTraffic(in: scene.world) { [unowned self] account in
         host(of: account).map { (scene.machines[$0], scene.cell($0).parts) }
     }
-    /// The moves that have ended, for the message of a failure.
-    private(set) var moves: [String] = []
+    /// The moves and the starts of nodes, for the message of a failure.
+    private(set) var history: [String] = []
+    private(set) var moves = 0
     private let scene: PeerScene
     private var generator: SeededGenerator
     private var hosts: [AccountID: Int] = [:]
@@ -66,7 +67,10 @@ final class DeviceOrderRun {
                 return PeerNode(identity: identity, endpoint: scene.machines[cell].endpoint)
             }
         }
-        scene.onBoot = { _, cell in cell.parts.moves.onHostingChange = { [unowned cell] in cell.registry.announce() } }
+        scene.onBoot = { [unowned self] index, cell in
+            cell.parts.moves.onHostingChange = { [unowned cell] in cell.registry.announce() }
+            history.append("\(scene.world.elapsed): c\(index) starts")
+        }
         for accounts in [[DeviceTraffic.hub], [DeviceTraffic.receiver], []] {
             scene.renew(scene.addCell(Set(accounts)), for: Set(Self.accounts))
         }
@@ -77,6 +81,7 @@ final class DeviceOrderRun {
             scene.world.network.setLine(line, of: scene.machines[Self.edge])
         }
         scene.restartAll()
+        history = []
     }
 
     /// Returns the calls that failed while the rules were created.
@@ -115,7 +120,8 @@ final class DeviceOrderRun {
         for account in Self.accounts {
             guard let host = host(of: account), let former = hosts.updateValue(host, forKey: account), former != host
             else { continue }
-            moves.append("\(account) from \(former) to \(host) by \(scene.world.elapsed)")
+            moves += 1
+            history.append("\(scene.world.elapsed): \(account) has moved from c\(former) to c\(host)")
             scene.claim([account], by: host)
         }
         scene.world.after(.milliseconds(1 + generator.below(3_000))) { [self] in spreadRoutes() }

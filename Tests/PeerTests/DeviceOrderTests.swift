@@ -8,22 +8,28 @@ import Testing
 
 /// With safe retries and ordered rules, a FIFO queue gets each event of a device once and in order.
 @Suite struct DeviceOrderTests {
+    /// `BUSBAR_DEVICE_WORLDS=500` runs that many seeds, and `BUSBAR_DEVICE_SEED=7` only that one.
+    private static func seeds(_ normal: Int, long: Int) -> [UInt64] {
+        let count = TestScale.count(normal, long: long, variable: "BUSBAR_DEVICE_WORLDS")
+        return (TestScale.variable("BUSBAR_DEVICE_SEED").map { [$0] } ?? Array(1...count)).map { UInt64($0) }
+    }
+
     private func expectOrder(_ traffic: DeviceTraffic, _ context: String) {
-        let violations = traffic.ledger.violations.map(\.text)
-        #expect(violations.isEmpty, "\(context): \(violations.count) violations: \(violations.prefix(5))")
+        let (violations, count) = (traffic.ledger.violations.prefix(6).map(\.text), traffic.ledger.violations.count)
+        #expect(count == 0, "\(violations), \(context)")
         #expect(traffic.ledger.arrivals > 50 && traffic.lostResponses > 0, "\(context)")
     }
 
-    @Test(arguments: TestScale.seeds(2, long: 60), [false, true])
+    @Test(arguments: seeds(2, long: 60), [false, true])
     func faultsAndMovesRepeatLoseAndReorderNothing(seed: UInt64, isDirect: Bool) {
         let run = DeviceOrderRun(seed: seed)
         #expect(run.run(isDirect: isDirect, seconds: 240) == [])
-        expectOrder(run.traffic, "seed \(seed), moves \(run.moves)")
-        #expect(!run.moves.isEmpty, "seed \(seed)")
+        expectOrder(run.traffic, "seed \(seed), \(run.history)")
+        #expect(run.moves > 0, "seed \(seed)")
     }
 
     /// The cell of three has no links to other cells, so it hosts all accounts.
-    @Test(arguments: TestScale.seeds(1, long: 20)) func failoversRepeatLoseAndReorderNothing(seed: UInt64) {
+    @Test(arguments: seeds(1, long: 20)) func failoversRepeatLoseAndReorderNothing(seed: UInt64) {
         let (world, cell) = (World(seed: seed), CellWorkload(faults: []))
         defer { world.end() }
         let accounts: Set = [DeviceTraffic.producer, DeviceTraffic.hub, DeviceTraffic.receiver]

@@ -40,7 +40,9 @@ struct DeviceLedger {
             return
         }
         messages[device, default: [:]][number] = message
-        if let last = newest[device], last > number { found.append((.disorder, "\(name) follows \(last)")) }
+        if let last = newest[device], last > number {
+            found.append((.disorder, "\(name) in \(message) follows \(last)"))
+        }
         newest[device] = max(number, newest[device] ?? 0)
     }
 }
@@ -56,6 +58,7 @@ final class DeviceTraffic {
         let device: Int
         let numbers: Range<Int>
         let began: Duration
+        var padding = ""
         var attempts = 0
         var isOver = false
 
@@ -146,7 +149,10 @@ final class DeviceTraffic {
             let id = EventID.make(using: &traffic.generator)
             let numbers = number..<number + 1 + traffic.generator.below(3)
             traffic.openCalls += 1
-            traffic.attempt(Call("\(id)", device, numbers, traffic.world.elapsed))
+            let call = Call("\(id)", device, numbers, traffic.world.elapsed)
+            // A large event crosses a slow link in parts, where small ones could pass it.
+            if traffic.generator.chance(0.02) { call.padding = String(repeating: "x", count: 20_000) }
+            traffic.attempt(call)
         }
     }
 
@@ -162,7 +168,8 @@ final class DeviceTraffic {
         call.attempts += 1
         let token = ["amz-sdk-invocation-id": call.id, "amz-sdk-request": "attempt=\(call.attempts)"]
         let entries = call.numbers.map { number in
-            let detail = Self.text(["device": "d\(call.device)", "index": call.device, "number": number])
+            let padding = number == call.numbers.lowerBound ? call.padding : ""
+            let detail = Self.text(["device": "d\(call.device)", "index": call.device, "number": number, "p": padding])
             return ["Source": "devices", "DetailType": "reading", "Detail": detail]
         }
         let isLost = generator.chance(0.15)
