@@ -11,6 +11,10 @@ import Testing
         expectSuccess(try await runWithOwnNodes("refused_addresses.py"))
     }
 
+    @Test func aFailingDeviceHoldsUpOnlyItself() async throws {
+        expectSuccess(try await runWithOwnNodes("ordered_webhook.py", within: 240))
+    }
+
     @Test func archivesKeepEventsForTheirDays() async throws {
         expectSuccess(try await runWithOwnNodes("archives.py"))
     }
