@@ -57,7 +57,7 @@ final class JoinService {
         if let name, setup.identities.uri(of: name) == nil {
             return reply.refuse("'\(name)' is not a valid node name")
         }
-        var random = SystemRandomNumberGenerator()
+        var random: any RandomNumberGenerator = SystemRandomNumberGenerator()
         let expires = core.router.now + .seconds(seconds)
         let roots = setup.certificates.authorities.map(\.fingerprint)
         let token = JoinToken(

@@ -185,7 +185,7 @@ extension IdentityFile {
 
     /// Creates a key with its secret. The secret is shown once and only kept encrypted.
     static func makeKey(of account: AccountID, sealing: SealingKey, now: String) throws -> (key: Key, secret: String) {
-        var random = SystemRandomNumberGenerator()
+        var random: any RandomNumberGenerator = SystemRandomNumberGenerator()
         let id = AccessKeyID.make(.longTerm, account: account, using: &random)
         let secret = RandomText.make(40, of: RandomText.secret)
         return (Key(id: id, sealed: try sealing.seal(secret, keyID: id), active: true, created: now), secret)

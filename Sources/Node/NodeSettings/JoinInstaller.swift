@@ -14,7 +14,7 @@ package struct JoinInstaller {
         try layout.checkUnused()
         self.layout = layout
         isResumed = FileManager.default.fileExists(atPath: layout.claimFile)
-        var random = SystemRandomNumberGenerator()
+        var random: any RandomNumberGenerator = SystemRandomNumberGenerator()
         claim = isResumed ? try TextFile.read(layout.claimFile) : JoinToken.makeSecret(using: &random)
         try layout.makeDirectory(layout.folder)
         try layout.write(Data(claim.utf8), to: layout.claimFile)

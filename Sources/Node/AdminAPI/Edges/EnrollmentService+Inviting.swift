@@ -74,7 +74,7 @@ extension EnrollmentService {
         let addresses = members.map {
             ($0.name, "\(settings.addresses[$0.name] ?? NodeEndpoint(host: $0.endpoint.host, port: port))")
         }
-        var random = SystemRandomNumberGenerator()
+        var random: any RandomNumberGenerator = SystemRandomNumberGenerator()
         var token = JoinToken(
             cellOf: cluster.identity,
             members: Dictionary(addresses) { first, _ in first },

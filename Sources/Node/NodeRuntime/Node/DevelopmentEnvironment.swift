@@ -58,7 +58,7 @@ package struct DevelopmentEnvironment: Sendable {
         if let data = try? Data(contentsOf: file) {
             return try JSONDecoder().decode([Profile].self, from: data)
         }
-        var random = SystemRandomNumberGenerator()
+        var random: any RandomNumberGenerator = SystemRandomNumberGenerator()
         let profiles = accounts.map { name, account in
             guard let id = AccountID(account) else { preconditionFailure("\(account) is no account") }
             return Profile(
