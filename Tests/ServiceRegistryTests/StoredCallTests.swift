@@ -1,5 +1,7 @@
 import AccountMigration
+import Assembly
 import EventModel
+import Partners
 import SansIO
 import Testing
 
@@ -43,6 +45,7 @@ import Testing
         try TestCluster.run { cluster in
             let (east, west) = (try start(in: cluster), try TestNode("west", hosting: [], in: cluster))
             west.moveVersion = 5
+            east.parts.partners.registry.owners = [:]
             let first = try send(at: east, attempt: 1)
             let status = try east.move(cluster.accounts[0], to: west)
             try #require(status.isMoved, "\(status.text)")
