@@ -116,7 +116,9 @@ extension EventService {
         // Otherwise, a part of an event is as good as a whole one.
         let matches: Bool?
         do {
-            matches = try request.call.work.matching(eventBytes: bytes.count) { try pattern.matches(bytes, work: $0) }
+            // A large event may exhaust its budget and still have a result. The call's must not run out.
+            let work = request.call.work.successor()
+            matches = try work.matching(eventBytes: bytes.count) { try pattern.matches(bytes, work: $0) }
         } catch {
             throw .validation(EventFault.notAnEvent.message)
         }
