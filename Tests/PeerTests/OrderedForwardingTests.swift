@@ -40,7 +40,8 @@ import Testing
         -> String?
     {
         let envelope =
-            #"{"id":"\#(event)","source":"s","detail-type":"t","account":"\#(a)","detail":{"n":"\#(event)"}}"#
+            #"{"version":"0","id":"\#(event)","source":"s","detail-type":"t","account":"\#(a)","#
+            + #""time":"2026-01-01T00:00:00Z","region":"us-east-1","resources":[],"detail":{"n":"\#(event)"}}"#
         var entry = ForwardEntry(
             id: DeliveryID(event: event, target: 3),
             sourceAccount: a,

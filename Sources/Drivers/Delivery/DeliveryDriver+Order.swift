@@ -31,7 +31,8 @@ extension DeliveryDriver {
             let follows = isSmall && lane.chain.batch == order.batchNumber
             guard follows || (lane.holds == 0 && !lane.isStored) else {
                 lane.chain.batch = 0
-                return evicts || lane.isResting ? .park : .wait
+                // Before the scan, waiting would not end: an empty read closes the lane, and it opens as stored again.
+                return evicts || lane.isResting || order.awaitsScan(lane.slot) ? .park : .wait
             }
             (attempt.predecessor, attempt.holdsKey) = (follows ? lane.chain.last : nil, true)
             lane.chain = (isSmall ? order.batchNumber : 0, attempt.ref.event)
@@ -44,7 +45,6 @@ extension DeliveryDriver {
             queue.spend(parked.count << 10)
             parkFresh(parked, of: queue, due: now)
         }
-        if order.hasReadable { scheduleDrain(of: queue, at: now) }
         if passed > parked.count { lookAgainSoon(at: queue, order) }
         return (begun, !parked.isEmpty)
     }

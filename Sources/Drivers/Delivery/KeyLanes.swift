@@ -83,7 +83,7 @@ final class KeyLanes {
         let lane = Lane(slot)
         lanes[slot] = lane
         budget.count += 1
-        if distance(to: slot) < unscanned.count { noteWrite(of: 0, in: lane) }
+        if awaitsScan(slot) { noteWrite(of: 0, in: lane) }
         return lane
     }
 
@@ -187,6 +187,9 @@ extension KeyLanes {
     private func distance(to slot: Timestamp) -> Int64 {
         (slot.milliseconds - Self.firstSlot - unscanned.start) & (Self.slotCount - 1)
     }
+
+    /// Whether the retry queue may have deliveries in a slot without a lane that says so.
+    func awaitsScan(_ slot: Timestamp) -> Bool { distance(to: slot) < unscanned.count }
 
     /// Notes that the retry queue may have any key.
     func forgetScan() { unscanned = (0, Self.slotCount) }
