@@ -9,52 +9,86 @@ package struct CertificateIssuer: Sendable {
     /// Reads two PEM files, and checks that they belong together.
     package init(certificateFile: String, keyFile: String) throws(TLSError) {
         let files = CertificateFiles(certificateChainFile: certificateFile, privateKeyFile: keyFile)
-        material = try TLSMaterial(files, CertificateFileContents.read(files))
+        try self.init(TLSMaterial(files, CertificateFileContents.read(files)))
+    }
+
+    /// The same for two PEM texts.
+    package init(certificate: String, key: String) throws(TLSError) {
+        let files = CertificateFiles(certificateChainFile: "the CA's certificate", privateKeyFile: "of the CA")
+        let contents = zip(files.paths, [certificate, key]).map { ($0, Array($1.utf8)) }
+        try self.init(TLSMaterial(files, CertificateFileContents(bytes: Dictionary(uniqueKeysWithValues: contents))))
+    }
+
+    private init(_ material: TLSMaterial) throws(TLSError) {
         guard let first = material.chain.first, first.isAuthority else {
-            throw TLSError(operation: certificateFile, reason: "not a CA with the key usages keyCertSign and cRLSign")
+            throw TLSError(
+                operation: material.files.certificateChainFile ?? "",
+                reason: "not a CA with the key usages keyCertSign and cRLSign"
+            )
         }
-        certificate = first
+        (self.material, certificate) = (material, first)
     }
 
     /// Signs a message as ``NodeSigner`` does. It must not begin like DER, or it could pass for a certificate.
     package func sign(_ message: [UInt8]) throws(TLSError) -> [UInt8] { try NodeSigner(material).sign(message) }
 
-    /// Signs a certificate for both ends of a connection. It does not check the name constraints.
+    /// Signs a leaf certificate, by default for both ends of a connection. It does not check the name constraints.
     package func issue(
         to request: SigningRequest,
         commonName: String,
         names: CertificateIdentity,
+        ipAddresses: [String] = [],
+        usages: [CertificateUsage] = [.server, .client],
         serial: [UInt8],
         validity: ClosedRange<Timestamp>
     ) throws(TLSError) -> X509Certificate {
-        let operation = "issuing a certificate"
-        let alternatives = names.uris.map { "URI:\($0)" } + names.dnsNames.map { "DNS:\($0)" }
-        // OpenSSL reads them as one list, in which a comma would begin another name.
-        guard alternatives.joined().utf8.allSatisfy({ (0x21...0x7E).contains($0) && $0 != UInt8(ascii: ",") }) else {
-            throw TLSError(.malformedNames, operation: operation, reason: "a name has forbidden characters")
-        }
+        let alternatives = try CertificateDraft.list(
+            names.uris.map { "URI:\($0)" } + names.dnsNames.map { "DNS:\($0)" } + ipAddresses.map { "IP:\($0)" }
+        )
+        let purposes = usages.map { $0 == .server ? "serverAuth" : "clientAuth" }.joined(separator: ",")
         let extensions = [
             ("basicConstraints", "critical,CA:FALSE"), ("keyUsage", "critical,digitalSignature"),
-            ("extendedKeyUsage", "serverAuth,clientAuth"), ("subjectKeyIdentifier", "hash"),
-            ("authorityKeyIdentifier", "keyid:always"), ("subjectAltName", alternatives.joined(separator: ",")),
+            ("extendedKeyUsage", purposes), ("subjectAltName", alternatives),
         ]
-        ERR_clear_error()
-        guard let key = material.privateKey, let leaf = X509_new() else { throw TLSError.fromQueue(operation) }
-        defer { X509_free(leaf) }
-        var context = X509V3_CTX()
-        X509V3_set_ctx(&context, certificate.pointer, leaf, nil, nil, 0)
-        guard X509_set_version(leaf, 2) == 1, X509_set_pubkey(leaf, request.publicKey) == 1,
-            ASN1_STRING_set(X509_get_serialNumber(leaf), serial, Int32(serial.count)) == 1,
-            X509_set_issuer_name(leaf, X509_get_subject_name(certificate.pointer)) == 1,
-            X509_NAME_add_entry_by_txt(X509_get_subject_name(leaf), "CN", V_ASN1_UTF8STRING, commonName, -1, -1, 0)
-                == 1,
-            ASN1_TIME_set(X509_getm_notBefore(leaf), Int(validity.lowerBound.seconds)) != nil,
-            ASN1_TIME_set(X509_getm_notAfter(leaf), Int(validity.upperBound.seconds)) != nil,
-            extensions.allSatisfy({ Self.addExtension($0, $1, &context) { X509_add_ext(leaf, $0, -1) } }),
-            X509_sign(leaf, key, SignatureKey.digest(for: key)) > 0, let signed = X509_dup(leaf)
-        else { throw TLSError.fromQueue(operation) }
-        return X509Certificate(owning: signed)
+        return try CertificateDraft(commonName: commonName, extensions: extensions, serial: serial, validity: validity)
+            .sign(request, by: certificate, key: material.privateKey)
     }
+
+    /// Signs an intermediate CA that can issue only leaves. With `permitted` names, it can issue no others, and no IP addresses;
+    /// the URIs are host names.
+    package func issueAuthority(
+        to request: SigningRequest,
+        commonName: String,
+        permitted: CertificateIdentity? = nil,
+        serial: [UInt8],
+        validity: ClosedRange<Timestamp>
+    ) throws(TLSError) -> X509Certificate {
+        var extensions = [("basicConstraints", "critical,CA:TRUE,pathlen:0"), Self.authorityUsage]
+        if let permitted {
+            let constraints = try CertificateDraft.list(
+                ["critical"] + permitted.uris.map { "permitted;URI:\($0)" }
+                    + permitted.dnsNames.map { "permitted;DNS:\($0)" }
+                    + ["IP:0.0.0.0/0.0.0.0", "IP:::/::", "email:."].map { "excluded;\($0)" }
+            )
+            extensions.append(("nameConstraints", constraints))
+        }
+        return try CertificateDraft(commonName: commonName, extensions: extensions, serial: serial, validity: validity)
+            .sign(request, by: certificate, key: material.privateKey)
+    }
+
+    /// Makes the self-signed certificate of a root CA for a private key in PEM text.
+    package static func makeRoot(key pem: String, commonName: String, serial: [UInt8], validity: ClosedRange<Timestamp>)
+        throws(TLSError) -> X509Certificate
+    {
+        let request = try SigningRequest(key: pem)
+        let key = PEMText.read(pem) { PEM_read_bio_PrivateKey($0, nil, PEMText.noPassword, nil) }
+        defer { EVP_PKEY_free(key) }
+        let extensions = [("basicConstraints", "critical,CA:TRUE"), authorityUsage]
+        return try CertificateDraft(commonName: commonName, extensions: extensions, serial: serial, validity: validity)
+            .sign(request, by: nil, key: key)
+    }
+
+    private static let authorityUsage: (String, String) = ("keyUsage", "critical,keyCertSign,cRLSign")
 
     /// Signs a complete revocation list, and returns it as PEM text.
     package func revoke(_ serials: [[UInt8]], number: Int64, validity: ClosedRange<Timestamp>) throws(TLSError)
@@ -93,7 +127,7 @@ package struct CertificateIssuer: Sendable {
         return pem
     }
 
-    private static func addExtension(
+    static func addExtension(
         _ name: String,
         _ value: String,
         _ context: inout X509V3_CTX,

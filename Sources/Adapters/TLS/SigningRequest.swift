@@ -18,6 +18,9 @@ package final class SigningRequest: @unchecked Sendable {
         }
     }
 
+    /// The request of a private key in PEM text.
+    package convenience init(key: String) throws(TLSError) { try self.init(pem: Self.make(key: key)) }
+
     deinit { X509_REQ_free(pointer) }
 
     var publicKey: OpaquePointer? { X509_REQ_get0_pubkey(pointer) }

@@ -1,8 +1,25 @@
 import COpenSSL
+import Glibc
 
 extension X509Certificate {
     /// The serial number, big-endian.
     package var serial: [UInt8] { .init(asn1: X509_get0_serialNumber(pointer)) }
+
+    /// The IP addresses among its subject alternative names, as text.
+    package var ipAddresses: [String] {
+        guard let names = busbar_subject_alternative_names(pointer) else { return [] }
+        defer { GENERAL_NAMES_free(names) }
+        return (0..<max(0, busbar_subject_alternative_name_count(names))).compactMap { index in
+            let name = OPENSSL_sk_value(names, index)?.assumingMemoryBound(to: GENERAL_NAME.self).pointee
+            guard let name, name.type == GEN_IPADD else { return nil }
+            let bytes = [UInt8](asn1: name.d.iPAddress)
+            var text = [UInt8](repeating: 0, count: Int(INET6_ADDRSTRLEN))
+            guard [4, 16].contains(bytes.count),
+                inet_ntop(bytes.count == 4 ? AF_INET : AF_INET6, bytes, &text, socklen_t(INET6_ADDRSTRLEN)) != nil
+            else { return nil }
+            return String(decoding: text.prefix { $0 != 0 }, as: UTF8.self)
+        }
+    }
 
     /// Whether it may sign certificates and revocation lists.
     package var isAuthority: Bool {
