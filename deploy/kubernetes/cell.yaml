@@ -144,7 +144,6 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: {app: busbar}
-      automountServiceAccountToken: false
       enableServiceLinks: false
       # A stop takes at most twice stopTimeoutSeconds and 11 s.
       terminationGracePeriodSeconds: 60

@@ -236,7 +236,6 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: {app: busbar}
-      automountServiceAccountToken: false
       enableServiceLinks: false
       # A stop takes at most twice stopTimeoutSeconds and 11 s.
       terminationGracePeriodSeconds: 60
@@ -293,6 +292,7 @@ spec:
               valueFrom: {fieldRef: {apiVersion: v1, fieldPath: metadata.name}}
             - {name: BUSBAR_CONFIG, value: /etc/busbar/$(POD_NAME)-b.yaml}
             - {name: BUSBAR_ADMIN, value: "http://127.0.0.1:9092"}
+            - {name: BUSBAR_SUPERVISE, value: "1"}
           ports:
             - {name: monitoring-b, containerPort: 9102}
             - {name: peers-b, containerPort: 7402}
@@ -301,11 +301,6 @@ spec:
             httpGet: {path: /livez, port: monitoring-b}
             periodSeconds: 5
             failureThreshold: 720
-          livenessProbe:         # a member that becomes active opens its store first
-            httpGet: {path: /livez, port: monitoring-b}
-            periodSeconds: 10
-            timeoutSeconds: 10
-            failureThreshold: 60
           resources:
             requests: {cpu: 500m, memory: 512Mi}
           securityContext:
@@ -324,6 +319,7 @@ spec:
               valueFrom: {fieldRef: {apiVersion: v1, fieldPath: metadata.name}}
             - {name: BUSBAR_CONFIG, value: /etc/busbar/$(POD_NAME)-c.yaml}
             - {name: BUSBAR_ADMIN, value: "http://127.0.0.1:9093"}
+            - {name: BUSBAR_SUPERVISE, value: "1"}
           ports:
             - {name: monitoring-c, containerPort: 9103}
             - {name: peers-c, containerPort: 7403}
@@ -332,11 +328,6 @@ spec:
             httpGet: {path: /livez, port: monitoring-c}
             periodSeconds: 5
             failureThreshold: 720
-          livenessProbe:         # a member that becomes active opens its store first
-            httpGet: {path: /livez, port: monitoring-c}
-            periodSeconds: 10
-            timeoutSeconds: 10
-            failureThreshold: 60
           resources:
             requests: {cpu: 500m, memory: 512Mi}
           securityContext:

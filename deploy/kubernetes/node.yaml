@@ -50,7 +50,6 @@ spec:
     metadata:
       labels: {app: busbar}
     spec:
-      automountServiceAccountToken: false
       enableServiceLinks: false
       # A stop takes at most twice stopTimeoutSeconds and 11 s.
       terminationGracePeriodSeconds: 60

@@ -28,6 +28,9 @@ public struct CertificatePolicy: Sendable, Hashable {
     public var names: Names = .any
     /// The weakest key and signature that are accepted.
     public var strength: Strength = .bits112
+    /// Whether the other side is a web server, which is verified as curl does it: a certificate without an extended key usage has any
+    /// purpose (RFC 5280 §4.2.1.12), and every trusted certificate is an anchor, also an intermediate one (RFC 5280 §6.1.1).
+    var isForWebServers: Bool = false
 
     /// The defaults.
     public init() {}

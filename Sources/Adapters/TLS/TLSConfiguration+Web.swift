@@ -7,11 +7,13 @@ extension TLSConfiguration {
     /// - Parameter authorityFile: PEM file of the authorities to trust; nil for the system's.
     /// - Returns: the configuration.
     public static func web(authorityFile: String? = nil) -> TLSConfiguration {
-        TLSConfiguration(
+        var configuration = TLSConfiguration(
             certificateChainFile: nil,
             privateKeyFile: nil,
             peerVerification: .required(caFile: authorityFile ?? systemAuthorityFile)
         )
+        configuration.policy.isForWebServers = true
+        return configuration
     }
 
     /// The file with the system's trusted authorities: the one that `SSL_CERT_FILE` names, OpenSSL's default, or that of the

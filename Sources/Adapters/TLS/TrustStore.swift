@@ -39,6 +39,7 @@ final class TrustStore: @unchecked Sendable {
         if !revocationLists.isEmpty || policy.requiresCurrentRevocationLists {
             flags = X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL
         }
+        if policy.isForWebServers { flags |= X509_V_FLAG_PARTIAL_CHAIN }
         works = works && X509_STORE_set_flags(store, UInt(flags)) == 1
         // `deinit` frees the store, because all properties are set.
         guard works else { throw TLSError.fromQueue("certificate authorities") }
@@ -153,10 +154,11 @@ final class TrustStore: @unchecked Sendable {
     private func checkLeaf(_ leaf: OpaquePointer, _ usage: CertificateUsage) -> TLSError? {
         let subject = DistinguishedName.text(X509_get_subject_name(leaf))
         let operation = "certificate verification"
-        // OpenSSL accepts a certificate without this extension for every use. Here the extension must name the use.
+        // OpenSSL accepts a certificate without this extension for every use. Peers and API callers must name the use.
         let wanted = UInt32(usage == .server ? XKU_SSL_SERVER : XKU_SSL_CLIENT)
-        let flags = X509_get_extension_flags(leaf)
-        if flags & UInt32(EXFLAG_XKUSAGE) == 0 || X509_get_extended_key_usage(leaf) & wanted == 0 {
+        let isRestricted = X509_get_extension_flags(leaf) & UInt32(EXFLAG_XKUSAGE) != 0
+        let isAllowed = isRestricted ? X509_get_extended_key_usage(leaf) & wanted != 0 : policy.isForWebServers
+        if !isAllowed {
             let name = usage == .server ? "serverAuth" : "clientAuth"
             return TLSError(.wrongUsage, operation: operation, reason: "no extended key usage \(name): \(subject)")
         }

@@ -16,6 +16,7 @@ struct ServeCommand: AsyncParsableCommand {
     var config: String
 
     func run() async throws {
+        try Supervisor.runIfRequested()
         CellRestart.restoreName()
         var loaded = try LastGoodConfiguration.load(config)
         if loaded.configuration.cellMembers != nil { loaded.configuration.vocabulary = PolicyCommand.vocabulary() }

@@ -34,7 +34,7 @@ class Issuer:
         self.authority, key = str(self.folder / "tls.pem"), str(self.folder / "tls.key")
         openssl(
             "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={self.folder.name}",
-            "-addext", f"subjectAltName=IP:{host}", "-addext", "extendedKeyUsage=serverAuth", "-keyout", key, "-out", self.authority,
+            "-addext", f"subjectAltName=IP:{host}", "-keyout", key, "-out", self.authority,
         )
         issuer = self
 
