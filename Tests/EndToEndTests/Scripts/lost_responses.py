@@ -87,3 +87,19 @@ for node, mode in [(east, "legacy"), (door, "standard")]:
 part("the aws command")
 expect([command("events", "put-events", "--entries", json.dumps([entry(3)]))["Entries"][0]["EventId"]])
 equal((Proxy.requests, east.metrics()["busbar_calls_repeated_total"]), (18, 9))
+
+part("CloudEvents with an Idempotency-Key, through the gateway")
+
+
+def post(kind: str) -> str:
+    headers = ["Idempotency-Key: k", "Content-Type: application/json", "ce-specversion: 1.0", "ce-id: 1", "ce-source: shop"]
+    options = [word for header in [*headers, f"ce-type: {kind}"] for word in ("-H", header)]
+    signing = ["--aws-sigv4", f"aws:amz:{harness.REGION}:events", "--user", ":".join(key)]
+    target = scene.url(door) + "/cloudevents/default"
+    return subprocess.check_output(["curl", "-sS", *signing, *options, "-d", "{}", target], text=True, timeout=60)
+
+
+first = post("order")
+equal(post("order"), first)
+harness.check("Idempotency-Key was used for another request" in post("refund"))
+expect([json.loads(first)["Entries"][0]["EventId"]])
