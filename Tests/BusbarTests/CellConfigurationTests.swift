@@ -58,10 +58,6 @@ import Testing
             members, "{dev-2: 10.0.0.2:7401, dev-3: 10.0.0.3:7401}",
             "line 3: cell.members do not name this node, which is called dev-1"
         ),
-        (
-            members, "{dev-1: 10.0.0.1:7401}",
-            "line 3: cell.members name one node: a node that is alone is written as cell: dev"
-        ),
         (members, "{}", "line 3: cell.members are missing"),
         (members, "", "line 3: cell.members has no value: write one, or remove the key"),
         ("  members: \(members)\n", "", "line 2: cell.members are missing: without them, write only the name"),

@@ -23,7 +23,9 @@ package enum CellDeparture {
                 """
             NodeProcess.logger(configuration, LogSettings(configuration)).warning(text, metadata: ["log": "\(place)"])
         }
-        guard CellDirectory.exists(in: configuration.dataDirectory) else { return }
+        guard CellDirectory.exists(in: configuration.dataDirectory) else {
+            return try KnownMembers.remove(in: configuration.dataDirectory)
+        }
         let extending = ServiceManager.own.extendTime()
         defer { extending?.cancel() }
         let log = NodeProcess.logger(configuration, LogSettings(configuration))
@@ -40,6 +42,7 @@ package enum CellDeparture {
             }
         }
         let index = try await applied.futureResult.get()
+        try KnownMembers.remove(in: configuration.dataDirectory)
         try directory.remove()
         try? await group.shutdownGracefully()
         log.notice("the cell had no other members: this is a single node now", metadata: ["entry": "\(index)"])

@@ -66,6 +66,7 @@ final class CellEntrance {
         (peers.history, peers.state) = (history, state)
         operations.members = CellAdvertiser(setup, links: links, clock: clock).serve(api, peers)
         peers.operations = operations
+        MemberRecorder(setup, clock: clock).start()
         requests.handlers = { [api, admin] listener in listener == .api ? api : admin }
         requests.admitAdmin = { [weak self] in gate.admit($0, $1, isRelayed: true, audit: self?.core?.admin.changes) }
         let mayAnswer = { [board = setup.board] in Uptime.system().milliseconds < board.leaseEnd }

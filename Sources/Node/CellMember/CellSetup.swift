@@ -62,7 +62,8 @@ struct CellSetup: Sendable {
         )
         var member = MemberSetup(
             own: CellMember(id: directory.id, name: place.name, endpoint: place.endpoint),
-            members: members,
+            members: configuration.remembersMembers
+                ? try KnownMembers.applied(to: members, in: configuration.dataDirectory) : members,
             identities: CellIdentities(own: identity, trustDomain: cluster.trustDomain),
             hasStore: directory.hasStore,
             log: CellLogger(writingTo: log)

@@ -114,8 +114,10 @@ final class MemberDoctor {
         )
         SideWork(eventLoop: setup.shard).run { [setup, gate] () -> Report in
             let (findings, written) = node.run(now: .system)
-            let cell = CellChecks(status: setup.board.status, cell: setup.configuration.cell)
-            let all = findings + cell.findings + cell.check(configured: written?.cellMembers?.configured)
+            let remembers = setup.configuration.remembersMembers
+            let cell = CellChecks(status: setup.board.status, cell: setup.configuration.cell, mayBeAlone: remembers)
+            let all =
+                findings + cell.findings + cell.check(configured: remembers ? nil : written?.cellMembers?.configured)
             return Report(
                 diagnosis: Diagnosis(nodes: [setup.configuration.node], findings: all),
                 facts: MemberFacts(

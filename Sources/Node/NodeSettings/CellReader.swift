@@ -24,21 +24,27 @@ package enum CellReader {
             section.miss("name")
         }
         if section.has("members") {
+            configuration.remembersMembers =
+                reader.value("peers")?.mapping?["enrolledBy"] != nil || section.value("members")?.mapping?.count == 1
             configuration.cellMembers = members(section, configuration)
         } else {
             section.miss("members", "are missing: without them, write only the name, as in cell: west")
         }
         let megabytes = section.integer("logMegabytes", in: 64...1_000_000)
         if let megabytes { configuration.cellMembers?.logBytes = megabytes << 20 }
-        readPreference(section, into: &configuration.cellMembers)
+        readPreference(section, isComplete: !configuration.remembersMembers, into: &configuration.cellMembers)
         section.finish()
     }
 
-    private static func readPreference(_ section: ConfigurationReader, into settings: inout CellSettings?) {
+    private static func readPreference(
+        _ section: ConfigurationReader,
+        isComplete: Bool,
+        into settings: inout CellSettings?
+    ) {
         let name = section.string("preferredLeader")
         settings?.preferredLeader = name
         // Not an error, because a node must still start after that member was replaced.
-        if let name, settings?.members.contains(where: { $0.name == name }) == false {
+        if let name, isComplete, settings?.members.contains(where: { $0.name == name }) == false {
             section.warn("is \(name), which is not in cell.members", key: "preferredLeader")
         }
         guard let seconds = section.integer("returnSeconds", in: 1...3_600) else { return }
@@ -83,10 +89,11 @@ package enum CellReader {
         _ configuration: NodeConfiguration
     ) {
         func note(_ text: String) { section.note(text, at: value, key: "members") }
-        func warn(_ text: String) { section.warn(text, at: value, key: "members") }
+        func warn(_ text: String) {
+            if !configuration.remembersMembers { section.warn(text, at: value, key: "members") }
+        }
         switch count {
-        case 0: note("are missing: a cell of several nodes has two to \(mostMembers), and three are recommended")
-        case 1: note("name one node: a node that is alone is written as cell: \(configuration.cell)")
+        case 0: note("are missing: a cell has one to \(mostMembers), and three are recommended")
         case 2: warn("are two, which cannot lose one: with a third node, the cell goes on when any one fails")
         case 4: warn("are four, which can lose one, as three can: three or five are recommended")
         case ...mostMembers: break

@@ -102,6 +102,8 @@ package struct NodeConfiguration: Sendable {
     package var cell = "main"
     /// The members of the cell; nil for a lone node.
     package var cellMembers: CellSettings?
+    /// Whether `cell.members` only has the members at this node's first start, and the node records later changes itself.
+    package var remembersMembers: Bool = false
     package var node = "node-1"
     package var dataDirectory = "/var/lib/busbar"
     package var listeners: [Listener] = []

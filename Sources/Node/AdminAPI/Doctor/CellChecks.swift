@@ -5,9 +5,11 @@ import Replication
 package struct CellChecks {
     package let status: CellStatus
     package let cell: String
+    /// Whether a cell of one member is a single node by intent.
+    private let mayBeAlone: Bool
 
-    package init(status: CellStatus, cell: String) {
-        (self.status, self.cell) = (status, cell)
+    package init(status: CellStatus, cell: String, mayBeAlone: Bool = false) {
+        (self.status, self.cell, self.mayBeAlone) = (status, cell, mayBeAlone)
     }
 
     package var findings: [Finding] { ownFindings + (status.isActive ? leaderFindings : []) }
@@ -58,7 +60,7 @@ package struct CellChecks {
                 findings.append(Finding(.error, "member", name, "it \(trouble)", remedy: Self.memberRemedy))
             }
         }
-        if let spare = status.spareMembers, spare <= 0 {
+        if let spare = status.spareMembers, spare <= 0, !mayBeAlone || status.members.count > 1 {
             let isSmall = status.members.count { $0.member.votes } < 3
             let remedy =
                 isSmall

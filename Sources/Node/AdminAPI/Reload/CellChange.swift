@@ -33,7 +33,8 @@ package enum CellChange: Equatable, Sendable, CustomStringConvertible {
     package var description: String {
         switch self {
         case .member(let cell, let others):
-            "this node becomes a member of the cell \(cell), with \(others.joined(separator: ", "))"
+            "this node becomes a member of the cell \(cell)"
+                + (others.isEmpty ? "" : ", with \(others.joined(separator: ", "))")
         case .lone: "this node becomes a single node"
         }
     }
