@@ -10,6 +10,31 @@ import Testing
 
     private func account(_ text: String) throws -> AccountID { try #require(AccountID(text)) }
 
+    @Test(arguments: [0, 100, 101, 2000, 5000], ["example.com", String(repeating: "abcdefghi.", count: 14) + "com"])
+    func writtenNamesAreReadBack(count: Int, domain: String) {
+        var generator = SeededGenerator(seed: 5)
+        let numbers = [0, 999_999_999_999] + (0..<count).map { _ in generator.next() % 1_000_000_000_000 }
+        let written = AccountScope(
+            accounts: numbers.prefix(count).compactMap { AccountID(number: $0) },
+            organizations: OrganizationScope(paths: ["o-a1/", "o-b2/r-1/ou-1/"])
+        )
+        let names = written.dnsNames(trustDomain: domain)
+        #expect(scope(names, trustDomain: domain) == written)
+        #expect(names.allSatisfy { $0.count <= 253 && $0.split(separator: ".").allSatisfy { $0.count <= 63 } })
+        #expect(names.contains { $0.contains(".packed.") } == (count > 100))
+        if domain == "example.com" { #expect(written.fitsCertificate(trustDomain: domain)) }
+    }
+
+    /// A CA that is constrained to one account can issue every name below that account's.
+    @Test(arguments: [
+        "00000001.packed.123456789012", "00000001.123456789012", "packed", ".packed", "0000001.packed",
+        "00000001..packed", "0000000w.packed", "+0000001.packed", "00000001vvvvvvvv.packed", "*.packed",
+    ])
+    func malformedPackedNamesCoverNothing(prefix: String) {
+        #expect(scope(["00000001.packed.account.example.com"]).accounts.map(\.number) == [1])
+        #expect(scope(["\(prefix).account.example.com"]) == AccountScope())
+    }
+
     @Test func namedAccountsAreCoveredAndNoOthers() throws {
         let scope = scope(["210987654321.account.example.com", "localhost", "123456789012.account.example.com"])
         #expect(!scope.isEverything)

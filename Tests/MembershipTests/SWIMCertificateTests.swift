@@ -110,6 +110,34 @@ import Testing
         #expect(cluster.nodes.allSatisfy { $0.alarms.isEmpty })
     }
 
+    /// Each new tenant brings a certificate with the same key.
+    @Test(arguments: [0.0, 0.02]) func certificatesForNewAccountsApplyWithinSeconds(loss: Double) throws {
+        let cluster = TestCluster(7, seed: 31)
+        let identity = TestCluster.identity("growing")
+        let first = cluster.authority.issue(identity, scope: AccountScope(), publicKey: 77)
+        let node = cluster.add(name: "growing", certificate: first)
+        cluster.start()
+        try #require(cluster.run(atMost: .seconds(10)) { cluster.isConverged } != nil)
+        cluster.loss = loss
+        var description = node.instance.ownDescription
+        for number in UInt64(1)...12 {
+            description.accounts.append(try #require(AccountID(number: number)))
+            let scope = AccountScope(accounts: description.accounts)
+            node.crypto.renew(cluster.authority.issue(identity, scope: scope, publicKey: 77))
+            cluster.perform(node.instance.renewedCertificate(now: cluster.now), 7)
+            cluster.perform(node.instance.changedDescription(description, now: cluster.now), 7)
+            cluster.run(.seconds(1))
+        }
+        cluster.run(.seconds(7))
+        let key = node.instance.own.key
+        #expect(cluster.nodes.allSatisfy { $0.instance.member(key)?.certificate == node.crypto.ownCertificate })
+        #expect(cluster.nodes.allSatisfy { $0.instance.member(key)?.description.accounts == description.accounts })
+        cluster.run(.seconds(90))
+        #expect(cluster.isConverged)
+        #expect(cluster.nodes.allSatisfy { $0.alarms.isEmpty && $0.deaths() == 0 })
+        if loss == 0 { #expect(suspicions(cluster) == 0) }
+    }
+
     @Test func aRootThatGoesAtSomeNodesBeforeOthersCostsNoSuspicion() throws {
         let cluster = try converged(8, seed: 26)
         let former = Set(cluster.nodes.map { $0.crypto.ownCertificate })

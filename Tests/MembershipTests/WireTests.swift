@@ -151,7 +151,7 @@ import Testing
         }
         #expect(whole == chain)
         #expect(assembly.add(chain[0..<100], offset: 0, total: 3000) == nil, "a part of the wrong length")
-        #expect(assembly.add(chain[0..<1], offset: 9000, total: 9001) == nil, "longer than any chain")
+        #expect(assembly.add(chain[0..<1], offset: 66_000, total: 66_001) == nil, "longer than any chain")
     }
 
     @Test func claimsThatWaitAreBounded() {

@@ -2,7 +2,7 @@ import SansIO
 
 /// The accounts that a node may host and represent, from the DNS names of its certificate:
 /// `<account>.account.<trust domain>` for each one, or `*.account.<trust domain>` for all (architecture §6).
-/// The scope also contains the organizations that the certificate covers.
+/// Many accounts may share a packed name. The scope also contains the organizations that the certificate covers.
 public struct AccountScope: Hashable, Sendable {
     /// True if the certificate names every account of the trust domain.
     public let isEverything: Bool
@@ -42,6 +42,8 @@ public struct AccountScope: Hashable, Sendable {
                 everything = true
             } else if let account = AccountID(label) {
                 accounts.append(account)
+            } else {
+                accounts += Self.unpack(label)
             }
         }
         let isAny = paths.contains("*")

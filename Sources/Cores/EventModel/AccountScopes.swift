@@ -25,10 +25,11 @@ public struct AccountScopes {
         if let scope = known[place]?.scope { return scope }
         let scope = AccountScope(identity, trustDomain: trustDomain)
         readings += 1
-        names += identity.dnsNames.count + 1
+        let weight = max(identity.dnsNames.count, scope.accounts.count) + 1
+        names += weight
         if names > Self.maximumNames {
             known = [:]
-            names = identity.dnsNames.count + 1
+            names = weight
         }
         known[place] = (identity.dnsNames, scope)
         return scope

@@ -83,7 +83,9 @@ public enum MembershipLimits {
     /// The maximum number of sponsors that an edge names.
     public static let sponsors = 2
     /// The maximum size of a certificate chain.
-    public static let chainBytes = 8192
+    public static let chainBytes = 65_535
+    /// The maximum size of a certificate chain that version 0.2.0 accepts.
+    public static let portableChainBytes: Int = 8192
     /// The maximum size of a signature.
     public static let signatureBytes = 80
     /// The maximum size of a signed claim: all fields at their longest fit into it, and it fits into a datagram of

@@ -102,7 +102,7 @@ struct PeerCertificateCheck {
         let message = sizes.reduce(0) { $0 + $1 + 2 }
         let limits = [
             (handshake, Self.handshakeBytes, "a connection"),
-            (cluster.gossip == nil ? 0 : message, MembershipLimits.chainBytes, "gossip"),
+            (cluster.gossip == nil ? 0 : message, MembershipLimits.portableChainBytes, "gossip"),
             (cluster.uplink == nil ? 0 : message, EdgePresence.maximumChainBytes, "the announcement of an edge"),
         ]
         guard let (bytes, most, place) = limits.first(where: { $0.0 > $0.1 }) else { return nil }

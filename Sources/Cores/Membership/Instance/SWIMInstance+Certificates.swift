@@ -1,3 +1,4 @@
+import EventModel
 import SansIO
 
 /// Certificates: which nodes may take part, renewals, revocation, and chains that are not known yet.
@@ -114,12 +115,39 @@ extension SWIMInstance {
     /// Datagrams are signed with the previous certificate for ``MembershipConfiguration/certificateOverlap``, so that
     /// other nodes do not need to know the new one immediately. If the certificate is renewed again during that time,
     /// the newest one waits until the overlap ends: a node that missed the certificate in between would have no
-    /// endorsement for the newest one.
+    /// endorsement for the newest one. A certificate with the same key needs none, so if it covers other accounts, it
+    /// waits only until the one in between has had time to spread.
     public mutating func renewedCertificate(now: Timestamp) -> [MembershipAction] {
         advance(to: now)
         let mustWait = datagramCertificateUntil != nil && isOwnClaimEntitled
-        if !mustWait { takeUpCertificate() }
+        if mustWait { shortenOverlap() } else { takeUpCertificate() }
         return takeActions()
+    }
+
+    /// The least overlap before a certificate for other accounts is used, in milliseconds.
+    private static let shortestOverlap: Int64 = 5_000
+
+    private mutating func shortenOverlap() {
+        guard let until = datagramCertificateUntil, let next = crypto.certificate(crypto.ownCertificate),
+            next.publicKey == records[0].facts.publicKey, next.scope != records[0].facts.scope
+        else { return }
+        let end = max(clock.now, certificateTakenUpAt + Self.shortestOverlap)
+        guard end < until else { return }
+        datagramCertificateUntil = end
+        timers.schedule(.certificateOverlap, at: end)
+    }
+
+    /// Leaves out the accounts that only a waiting certificate covers, because other nodes would raise an alarm.
+    mutating func withholdUncovered(_ description: NodeDescription) -> NodeDescription {
+        withheldAccounts = nil
+        let scope = records[0].facts.scope
+        guard datagramCertificateUntil != nil, let next = crypto.certificate(crypto.ownCertificate)?.scope,
+            next != scope
+        else { return description }
+        var covered = description
+        covered.accounts.removeAll { !scope.covers($0) && next.covers($0) }
+        withheldAccounts = description.accounts
+        return covered
     }
 
     /// Whether the certificate of this node's claim is still valid and its key is still available.
@@ -160,6 +188,8 @@ extension SWIMInstance {
             NodeClaim.Endorsement(previous: previous.fingerprint, signature: $0)
         }
         records[0].facts = facts
+        records[0].claim.description.accounts = withheldAccounts ?? records[0].claim.description.accounts
+        (withheldAccounts, certificateTakenUpAt) = (nil, clock.now)
         followOwnAccounts()
         slotOfCertificate[next] = 0
         if isEntitled(crypto.certificate(previous.fingerprint) ?? previous) {
@@ -209,6 +239,10 @@ extension SWIMInstance {
             records[slot].chainRequests.take(capacity: 2000, perMinute: 6000, now: clock.now),
             let chain = crypto.chain(of: fingerprint), !chain.isEmpty, chain.count <= MembershipLimits.chainBytes
         else { return }
+        // A long chain costs as much as several requests.
+        for _ in 0..<(chain.count - 1) / MembershipLimits.portableChainBytes {
+            _ = records[slot].chainRequests.take(capacity: 2000, perMinute: 6000, now: clock.now)
+        }
         let part = ChainAssembly.partBytes
         for offset in stride(from: 0, to: chain.count, by: part) {
             var bytes = message(.chainPart)

@@ -7,6 +7,7 @@ extension SWIMInstance {
     public mutating func changedDescription(_ description: NodeDescription, now: Timestamp) -> [MembershipAction] {
         precondition(description.problems().isEmpty, "\(description.problems())")
         advance(to: now)
+        let description = withholdUncovered(description)
         guard description != records[0].claim.description else { return takeActions() }
         records[0].claim.description = description
         followOwnAccounts()

@@ -134,6 +134,9 @@ public struct SWIMInstance {
     /// The certificate that signs datagrams. For a while after a renewal, it is not that of the claim.
     var datagramCertificate: CertificateFingerprint
     var datagramCertificateUntil: Int64?
+    var certificateTakenUpAt: Int64 = 0
+    /// All of this node's accounts, while its claim lacks those that only a waiting certificate covers.
+    var withheldAccounts: [AccountID]?
     var nextDatagram: UInt32 = 1
     var serial: UInt64 = 0
     var refutationPenalty = Allowance()
@@ -219,7 +222,11 @@ public struct SWIMInstance {
     public var own: Member { records[0].member }
 
     /// The description of this node, including the accounts that its certificate does not cover.
-    public var ownDescription: NodeDescription { records[0].claim.description }
+    public var ownDescription: NodeDescription {
+        var description = records[0].claim.description
+        description.accounts = withheldAccounts ?? description.accounts
+        return description
+    }
 
     /// Every known core member, including this node. The order has no meaning but is always the same.
     public var members: [Member] {
