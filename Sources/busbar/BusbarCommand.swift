@@ -16,7 +16,7 @@ struct BusbarCommand: AsyncParsableCommand {
             KeyCommand.self, IAMCommand.self,
             VersionCommand.self, SimulateCommand.self, BenchCommand.self, BackupCommand.self, RestoreCommand.self,
             StoreCommand.self, EncryptionCommand.self,
-            DrainCommand.self, DoctorCommand.self, JoinCommand.self, EdgeCommand.self,
+            DrainCommand.self, DoctorCommand.self, KitCommand.self, JoinCommand.self, EdgeCommand.self,
             TenantCommand.self, FunctionCommand.self, ScheduleCommand.self, SourceCommand.self,
             ReplayCommand.self, ArchiveCommand.self, DeadLetterCommand.self, TailCommand.self, TopCommand.self,
             MetricsCommand.self,

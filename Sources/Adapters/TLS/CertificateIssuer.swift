@@ -54,8 +54,8 @@ package struct CertificateIssuer: Sendable {
             .sign(request, by: certificate, key: material.privateKey)
     }
 
-    /// Signs an intermediate CA that can issue only leaves. With `permitted` names, it can issue no others, and no IP addresses;
-    /// the URIs are host names.
+    /// Signs an intermediate CA that can issue only leaves. The `permitted` URIs are host names. If DNS names are restricted too,
+    /// it can issue no IP addresses.
     package func issueAuthority(
         to request: SigningRequest,
         commonName: String,
@@ -65,10 +65,11 @@ package struct CertificateIssuer: Sendable {
     ) throws(TLSError) -> X509Certificate {
         var extensions = [("basicConstraints", "critical,CA:TRUE,pathlen:0"), Self.authorityUsage]
         if let permitted {
+            let excluded = permitted.dnsNames.isEmpty ? [] : ["IP:0.0.0.0/0.0.0.0", "IP:::/::", "email:."]
             let constraints = try CertificateDraft.list(
                 ["critical"] + permitted.uris.map { "permitted;URI:\($0)" }
                     + permitted.dnsNames.map { "permitted;DNS:\($0)" }
-                    + ["IP:0.0.0.0/0.0.0.0", "IP:::/::", "email:."].map { "excluded;\($0)" }
+                    + excluded.map { "excluded;\($0)" }
             )
             extensions.append(("nameConstraints", constraints))
         }

@@ -63,8 +63,7 @@ package struct TenantFiles {
         folder: String = "/etc/busbar"
     ) throws -> String {
         if let path = given ?? environment["BUSBAR_CONFIG"] { return path }
-        let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
-        let found = names.filter { $0.hasSuffix(".yaml") }.sorted()
+        let found = ConfigurationFolder.names(in: folder)
         guard found.count == 1 else {
             let reason =
                 found.isEmpty ? "contains no configuration file" : "contains \(found.joined(separator: " and "))"

@@ -33,9 +33,8 @@ struct LocalNode {
 
     /// The configuration files of this machine: that of `BUSBAR_CONFIG`, then those in a folder.
     static func files(environment: [String: String], folder: String) -> [String] {
-        let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
-        return (environment["BUSBAR_CONFIG"].map { [$0] } ?? [])
-            + names.filter { $0.hasSuffix(".yaml") }.sorted().map { "\(folder)/\($0)" }
+        (environment["BUSBAR_CONFIG"].map { [$0] } ?? [])
+            + ConfigurationFolder.names(in: folder).map { "\(folder)/\($0)" }
     }
 
     /// Whether an address is that of this node's admin API, so that its token may be sent there.

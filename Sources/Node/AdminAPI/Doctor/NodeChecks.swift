@@ -40,6 +40,7 @@ package struct NodeChecks: Sendable {
             let problem = "changed settings are not in use: \(keys.joined(separator: ", "))"
             findings.append(Finding(.warning, "configuration", node, problem, remedy: "Restart the node."))
         }
+        findings += checkKit()
         return (findings + certificates.flatMap { check($0.status, now: now) } + checkStore() + checkDisk(), written)
     }
 
@@ -66,6 +67,21 @@ package struct NodeChecks: Sendable {
             let invalid = error as? ConfigurationFile.Invalid
             return (findings(.error, invalid?.problems ?? ["\(error)"], in: invalid?.file ?? file), nil)
         }
+    }
+
+    private func checkKit() -> [Finding] {
+        let problem: String
+        do {
+            guard let file, let record = try KitRecord(beside: file), case let changed = record.changedFiles,
+                !changed.isEmpty
+            else { return [] }
+            problem =
+                "its recovery kit of \(record.written) is stale; changed since: \(changed.joined(separator: ", "))"
+        } catch {
+            problem = "its recovery kit may be stale: \(error)"
+        }
+        let remedy = "Run `busbar kit write FILE` there, and move the file off the machine (docs/operations/backup.md)."
+        return [Finding(.warning, "kit", node, problem, remedy: remedy)]
     }
 
     private func check(_ status: CertificateStatus, now: Timestamp) -> [Finding] {

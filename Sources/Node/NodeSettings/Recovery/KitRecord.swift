@@ -1,0 +1,47 @@
+import Foundation
+
+/// The digests of the files in the latest recovery kit. It stays beside the configuration, so that `doctor` notices a rotation.
+package struct KitRecord: Codable, Equatable, Sendable {
+    /// In ISO 8601.
+    package let written: String
+    /// The tracked files, by path.
+    private let digests: [String: String]
+
+    init(_ kit: RecoveryKit) {
+        written = kit.written
+        let tracked = (kit.files + [kit.configuration]).filter(\.isTracked)
+        digests = tracked.reduce(into: [:]) { $0[$1.path] = RecoveryKit.digest($1.content) }
+    }
+
+    /// Nil if no kit was written for this configuration file.
+    package init?(beside configuration: String) throws(RecoveryKit.Failure) {
+        let path = Self.path(beside: configuration)
+        guard RecoveryKit.exists(path) else { return nil }
+        guard let bytes = FileManager.default.contents(atPath: path),
+            let record = try? JSONDecoder().decode(KitRecord.self, from: bytes)
+        else { throw RecoveryKit.Failure("\(path) cannot be read") }
+        self = record
+    }
+
+    /// The files that have changed or are gone. A further file implies a changed configuration.
+    ///
+    /// Files that the node may not read are left out, such as the one with the variables of the systemd unit.
+    package var changedFiles: [String] {
+        digests.keys.sorted().filter { path in
+            guard let content = FileManager.default.contents(atPath: path) else { return !RecoveryKit.exists(path) }
+            return RecoveryKit.digest(content) != digests[path]
+        }
+    }
+
+    func write(beside layout: JoinLayout) throws {
+        // The node must be able to read it, whichever user it runs as. That user owns the data directory.
+        var status = stat()
+        let owner = geteuid() == 0 && stat(layout.data, &status) == 0 ? (status.st_uid, status.st_gid) : nil
+        let bytes = [UInt8](try JSONEncoder().encode(self))
+        try DurableFile.write(bytes, to: Self.path(beside: layout.configuration), owner: owner)
+    }
+
+    private static func path(beside configuration: String) -> String {
+        URL(fileURLWithPath: configuration).deletingPathExtension().path + ".kit-record"
+    }
+}
