@@ -419,7 +419,7 @@ extension EventHistory {
             case .polled(let outcome): (.polled, events.number(of: outcome.text))
             }
         let now = clock.now
-        var rest = consumption.keys[...].drop { $0.minor == 0 }
+        var rest = consumption.keys[...].drop { $0.minor == 0 || $0.major == 0 }
         while !rest.isEmpty {
             events.begin(kind)
             events.put(UInt64(queue))
@@ -427,7 +427,7 @@ extension EventHistory {
             events.put(UInt64(next))
             var last = MessageKey(major: 0, minor: 0)
             while events.hasRoom, let key = rest.popFirst() {
-                guard key.minor != 0 else { continue }
+                guard key.minor != 0, key.major != 0 else { continue }
                 events.put(signed: Int64(bitPattern: key.major &- last.major))
                 events.put(signed: Int64(bitPattern: key.minor &- last.minor))
                 last = key

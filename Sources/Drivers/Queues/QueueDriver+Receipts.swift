@@ -30,7 +30,10 @@ extension QueueDriver {
     /// Gives an arriving message a key of this store, and remembers the former one if a consumer may have it.
     func rekey(_ message: inout QueueMessage, in state: QueueState?) {
         let former = message.key
-        message.key = MessageKey(major: store.nextSequence(), minor: 0)
+        let sequence = store.nextSequence()
+        // A delivery's message has the sequence of its event, so one that has waited in this cell would go ahead of a FIFO queue.
+        let isFIFO = state?.queue.attributes.isFIFO == true
+        message.key = isFIFO ? MessageKey(major: 0, minor: sequence) : MessageKey(major: sequence, minor: 0)
         guard let state, message.firstReceivedAt != nil, state.movedKeys.count < limits.inFlightPerQueue else { return }
         if state.movedKeys.isEmpty {
             _ = clock.schedule(after: Self.receiptLifetime) { [weak state] in state?.movedKeys = [:] }
