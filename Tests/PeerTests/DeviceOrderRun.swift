@@ -85,9 +85,9 @@ final class DeviceOrderRun {
     }
 
     /// Returns the calls that failed while the rules were created.
-    func run(isDirect: Bool, seconds: Int) -> [String] {
+    func run(_ route: DeviceTraffic.Route, seconds: Int) -> [String] {
         defer { scene.world.end() }
-        let failures = traffic.configure(isDirect: isDirect)
+        let failures = traffic.configure(route)
         let injector = FaultInjector(world: scene.world, kinds: FaultKind.ofEveryWorkload + [.crash, .crash, .crash])
         (injector.meanInterval, injector.maximumDuration) = (.seconds(8), .seconds(30))
         let (edge, centre) = ([scene.machines[Self.edge]], Array(scene.machines[..<Self.edge]))
@@ -103,6 +103,13 @@ final class DeviceOrderRun {
             scene.run(.seconds(1))
         }
         injector.healAll()
+        traffic.stopProducing()
+        // A FIFO queue forgets its deduplication ids during so long an outage.
+        if let machine = generator.pick(scene.machines), generator.chance(0.5) {
+            machine.crash()
+            scene.run(.seconds(400))
+            machine.start()
+        }
         traffic.finish()
         return failures
     }

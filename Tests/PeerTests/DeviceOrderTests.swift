@@ -9,9 +9,10 @@ import Testing
 /// With safe retries and ordered rules, a FIFO queue gets each event of a device once and in order.
 @Suite struct DeviceOrderTests {
     /// `BUSBAR_DEVICE_WORLDS=500` runs that many seeds, and `BUSBAR_DEVICE_SEED=7` only that one.
+    /// In the first, a queue with messages moves to the cell in which their successors wait.
     private static func seeds(_ normal: Int, long: Int) -> [UInt64] {
         let count = TestScale.count(normal, long: long, variable: "BUSBAR_DEVICE_WORLDS")
-        return (TestScale.variable("BUSBAR_DEVICE_SEED").map { [$0] } ?? Array(1...count)).map { UInt64($0) }
+        return (TestScale.variable("BUSBAR_DEVICE_SEED").map { [$0] } ?? Array(4..<4 + count)).map { UInt64($0) }
     }
 
     private func expectOrder(_ traffic: DeviceTraffic, _ context: String) {
@@ -20,11 +21,11 @@ import Testing
         #expect(traffic.ledger.arrivals > 50 && traffic.lostResponses > 0, "\(context)")
     }
 
-    @Test(arguments: seeds(2, long: 60), [false, true])
-    func faultsAndMovesRepeatLoseAndReorderNothing(seed: UInt64, isDirect: Bool) {
+    @Test(arguments: seeds(1, long: 40), DeviceTraffic.Route.allCases)
+    func faultsAndMovesRepeatLoseAndReorderNothing(seed: UInt64, route: DeviceTraffic.Route) {
         let run = DeviceOrderRun(seed: seed)
-        #expect(run.run(isDirect: isDirect, seconds: 240) == [])
-        expectOrder(run.traffic, "seed \(seed), \(run.history)")
+        #expect(run.run(route, seconds: 240) == [])
+        expectOrder(run.traffic, "seed \(seed), \(route), \(run.history)")
         #expect(run.moves > 0, "seed \(seed)")
     }
 
@@ -40,7 +41,7 @@ import Testing
             leader().flatMap { site in site.process?.service.map { (site.machine, $0.node) } }
         }
         world.run(for: .seconds(15))
-        #expect(traffic.configure(isDirect: false) == [])
+        #expect(traffic.configure(.overHub) == [])
         traffic.begin(devices: 8)
         for _ in 0..<6 {
             world.run(for: .seconds(10))
@@ -58,7 +59,7 @@ import Testing
     func theLedgerFindsWhatTagsAndTokensPrevent(fault: DeviceLedger.Fault) {
         let run = DeviceOrderRun(seed: 1)
         (run.traffic.hasTags, run.traffic.hasTokens) = (fault != .disorder, fault != .duplicate)
-        #expect(run.run(isDirect: false, seconds: 60) == [])
+        #expect(run.run(.overHub, seconds: 60) == [])
         #expect(run.traffic.ledger.violations.contains { $0.fault == fault })
     }
 

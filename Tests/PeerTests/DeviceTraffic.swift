@@ -51,6 +51,13 @@ struct DeviceLedger {
 final class DeviceTraffic {
     static let (producer, hub, receiver) = (PeerScene.a, PeerScene.b, PeerScene.c)
 
+    enum Route: CaseIterable {
+        /// Over the hub's bus, or straight, to a queue of the receiver.
+        case overHub, direct
+        /// To a queue of the hub, which moves together with the deliveries that wait for it.
+        case toHub
+    }
+
     private typealias Fields = [String: Any]
 
     private final class Call {
@@ -87,14 +94,16 @@ final class DeviceTraffic {
     private let world: World
     /// The node that serves an account now.
     private let locate: (AccountID) -> (machine: Machine, node: AssembledNode)?
-    private let queue = "/\(receiver)/readings.fifo"
+    private var owner = receiver
+    private var queue: String { "/\(owner)/readings.fifo" }
 
     init(in world: World, locate: @escaping (AccountID) -> (machine: Machine, node: AssembledNode)?) {
         (self.world, self.locate, generator) = (world, locate, world.generator(for: "devices"))
     }
 
-    /// Creates the queue and the rules, which lead over the hub's bus unless `isDirect`. Returns the calls that failed.
-    func configure(isDirect: Bool) -> [String] {
+    /// Creates the queue and the rules. Returns the calls that failed.
+    func configure(_ route: Route) -> [String] {
+        if route == .toHub { owner = Self.hub }
         let statement: Fields = [
             "Effect": "Allow", "Principal": ["Service": "events.amazonaws.com"], "Action": "sqs:SendMessage",
             "Resource": "*", "Condition": ["StringEquals": ["aws:SourceAccount": ["\(Self.producer)", "\(Self.hub)"]]],
@@ -102,7 +111,7 @@ final class DeviceTraffic {
         let policy = Self.text(["Version": "2012-10-17", "Statement": [statement]])
         let attributes = ["FifoQueue": "true", "VisibilityTimeout": "5", "Policy": policy]
         let toQueue: Fields = [
-            "Id": "t", "Arn": "arn:aws:sqs:us-east-1:\(Self.receiver):readings.fifo",
+            "Id": "t", "Arn": "arn:aws:sqs:us-east-1:\(owner):readings.fifo",
             "SqsParameters": ["MessageGroupId": "$.detail.device"],
         ]
         let toHub: Fields = ["Id": "t", "Arn": "arn:aws:events:us-east-1:\(Self.hub):event-bus/default"]
@@ -110,12 +119,12 @@ final class DeviceTraffic {
         if hasTags { rule["Tags"] = [["Key": "busbar:order-by", "Value": "detail.device"]] }
         let permission: Fields = ["StatementId": "s", "Action": "events:PutEvents", "Principal": "\(Self.producer)"]
         let calls: [(AccountID, String, Fields)] = [
-            (Self.receiver, "AmazonSQS.CreateQueue", ["QueueName": "readings.fifo", "Attributes": attributes]),
+            (owner, "AmazonSQS.CreateQueue", ["QueueName": "readings.fifo", "Attributes": attributes]),
             (Self.hub, "AWSEvents.PutRule", rule),
             (Self.hub, "AWSEvents.PutTargets", ["Rule": "r", "Targets": [toQueue]]),
             (Self.hub, "AWSEvents.PutPermission", permission),
             (Self.producer, "AWSEvents.PutRule", rule),
-            (Self.producer, "AWSEvents.PutTargets", ["Rule": "r", "Targets": [isDirect ? toQueue : toHub]]),
+            (Self.producer, "AWSEvents.PutTargets", ["Rule": "r", "Targets": [route == .direct ? toQueue : toHub]]),
         ]
         return calls.compactMap { account, operation, fields in
             var response: Fields?
@@ -131,9 +140,11 @@ final class DeviceTraffic {
         poll()
     }
 
+    func stopProducing() { isProducing = false }
+
     /// Ends the traffic, and waits for what is missing and then for repeats.
     func finish() {
-        isProducing = false
+        stopProducing()
         for _ in 0..<180 where openCalls > 0 || !ledger.gaps.isEmpty { world.run(for: .seconds(5)) }
         world.run(for: .seconds(60))
     }
@@ -194,7 +205,7 @@ final class DeviceTraffic {
 
     private func consume() {
         let request: Fields = ["QueueUrl": queue, "MaxNumberOfMessages": 10, "AttributeNames": ["SentTimestamp"]]
-        send("AmazonSQS.ReceiveMessage", request, by: Self.receiver) { [self] response in
+        send("AmazonSQS.ReceiveMessage", request, by: owner) { [self] response in
             guard let messages = response["Messages"] as? [Fields], !messages.isEmpty else { return }
             for message in messages {
                 let detail = Self.fields(Array((message["Body"] as? String ?? "").utf8))["detail"] as? Fields
@@ -204,7 +215,7 @@ final class DeviceTraffic {
                 ledger.receive(number, of: device, in: name, at: world.elapsed)
             }
             let entries = messages.enumerated().map { ["Id": "\($0)", "ReceiptHandle": $1["ReceiptHandle"] ?? ""] }
-            send("AmazonSQS.DeleteMessageBatch", ["QueueUrl": queue, "Entries": entries], by: Self.receiver) {
+            send("AmazonSQS.DeleteMessageBatch", ["QueueUrl": queue, "Entries": entries], by: owner) {
                 [self] _ in consume()
             }
         }
