@@ -23,7 +23,7 @@ static long events = 10000000, milliseconds = 3600000; /* producers stop at the 
 static long rate;                                      /* events a second; 0 for as many as possible */
 static long backlog;                                   /* 1: consumers and the measurement start after the last put */
 
-enum { VARIANTS = 4096, DIGITS = 9, STALL_SECONDS = 60 };
+enum { VARIANTS = 4096, DEVICES = 1000, DIGITS = 9, STALL_SECONDS = 60 };
 static const char marker[] = "event#";
 static char details[VARIANTS][2][DETAIL_BYTES + 200];
 
@@ -68,6 +68,7 @@ static void make_details(void) {
     for (int variant = 0; variant < VARIANTS; variant++) {
         text.length = 0;
         append_format(&text, "{\"id\":\"%s%0*d\",\"kind\":\"order\",\"price\":%.2f,", marker, DIGITS, 0, random() % 100000 / 100.0);
+        append_format(&text, "\"device\":\"d-%d\",", variant % DEVICES);
         append_format(&text, "\"customer\":{\"id\":\"c-%ld\",\"tier\":\"%s\"},\"items\":[", random(), random() % 2 ? "gold" : "silver");
         for (int item = 0; item < 5; item++)
             append_format(&text, "%s{\"sku\":\"%08lx%08lx\",\"count\":%ld}", item ? "," : "", random(), random(), random() % 9);

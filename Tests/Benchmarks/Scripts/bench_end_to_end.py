@@ -2,6 +2,7 @@
 
 Each measurement starts fresh servers. The order of the servers alternates, and results are medians of the rounds.
 `ratio` is the rate of the first server divided by this one's in the same round, with a 90 % confidence interval.
+The server `ordered` is `busbar` with an ordered rule and 1,000 keys: --servers ordered busbar.
 """
 
 import argparse
@@ -49,7 +50,7 @@ CASES: dict[str, Case] = {
     "cell-five-queues": Case(nodes=3, queues=5),
     "cell-backlog": Case(nodes=3, backlog=100_000),
 }
-SERVERS: list[str] = ["busbar", "unencrypted", "baseline", "nats", "nats-fsync"]
+SERVERS: list[str] = ["busbar", "ordered", "unencrypted", "baseline", "nats", "nats-fsync"]
 
 
 def cpu_microseconds(servers: Servers) -> collections.Counter[str]:
@@ -77,7 +78,7 @@ def measure(server: str, case: Case, options: argparse.Namespace) -> Figures:
         elif server == "baseline":
             start_busbar(servers, options.baseline, case.nodes, case.queues, False, {})
         else:
-            start_busbar(servers, options.busbar, case.nodes, case.queues, server == "busbar", options.settings)
+            start_busbar(servers, options.busbar, case.nodes, case.queues, server != "unencrypted", options.settings, server == "ordered")
         shape = {"port": servers.port, "batch": case.batch, "queues": case.queues, "rate": case.rate, "retryable": int(options.retryable)}
         run_load(options.load, protocol, **shape, milliseconds=1000)
         length = {"backlog": 1, "events": case.backlog} if case.backlog else {"milliseconds": int(options.seconds * 1000)}
@@ -113,7 +114,7 @@ def main() -> None:
     for name in ("--busbar", "--nats", "--load", "--directory"):
         parser.add_argument(name, required=True, help=argparse.SUPPRESS)
     parser.add_argument("--cases", nargs="+", choices=CASES, default=[name for name, case in CASES.items() if not case.backlog])
-    parser.add_argument("--servers", nargs="+", choices=SERVERS, default=[name for name in SERVERS if name != "baseline"])
+    parser.add_argument("--servers", nargs="+", choices=SERVERS, default=[name for name in SERVERS if name not in ("baseline", "ordered")])
     parser.add_argument("--baseline", metavar="PROGRAM", help="another build of Busbar to measure, without encryption")
     parser.add_argument("--settings", type=json.loads, default={}, help="a JSON object that is added to Busbar's configuration")
     parser.add_argument("--retryable", action="store_true", help="send the headers by which SDKs mark the attempts of a call")

@@ -3,6 +3,7 @@
 trickle: the bytes for each sensor reading, at two a second.
 backlog: the bytes for each reading that has waited during an outage, and the time from the first arrival to the last.
 idle: the bytes without events, projected to 30 days; also for an edge with `uplink.metered`.
+With --ordered, the second edge has ordered rules instead, and all its readings have the same key.
 Bytes are TCP payload in both directions. With headers, each packet between the edge and the proxy counts 52 bytes more.
 """
 
@@ -52,13 +53,13 @@ def readings() -> Iterator[str]:
 class BusbarEdge:
     """An edge as `busbar join` sets it up, whose events go to a queue of the cell."""
 
-    def __init__(self, options: argparse.Namespace, hub: Any, account: str, is_metered: bool) -> None:
+    def __init__(self, options: argparse.Namespace, hub: Any, account: str, name: str) -> None:
         enrollment, cluster, self.harness = map(importlib.import_module, ["edge_enrollment", "cluster", "harness"])
-        self.name, name = ("Busbar, metered", "metered") if is_metered else ("Busbar", "plain")
+        self.name = "Busbar" if name == "plain" else f"Busbar, {name}"
         self.link = SlowProxy(options.kilobits * 1_000, options.round_trip / 1_000)
         edge = enrollment.Edge(name).join(enrollment.invite(hub, name, account))
         text = edge.file.read_text().replace("  reloadSeconds: 1\n", "")
-        text = text.replace("uplink:\n", "uplink:\n  metered: true\n") if is_metered else text
+        text = text.replace("uplink:\n", "uplink:\n  metered: true\n") if name == "metered" else text
         edge.file.write_text(f"{text}proxy: {{url: 'http://127.0.0.1:{self.link.port}'}}\n")
         self.events, self.queues = edge.start().service("events"), hub.service("sqs")
         owner, events = self.harness.A, hub.service("events")
@@ -68,6 +69,10 @@ class BusbarEdge:
         pattern = '{"source":["plant.sensors"]}'
         cluster.route(events, owner, name, "in", self.harness.queue_arn(owner, name), pattern)
         cluster.route(self.events, account, "default", "out", self.harness.bus_arn(owner, name), pattern)
+        if name == "ordered":
+            tags = [{"Key": "busbar:order-by", "Value": "source"}]
+            events.tag_resource(ResourceARN=self.harness.rule_arn(owner, "in", name), Tags=tags)
+            self.events.tag_resource(ResourceARN=self.harness.rule_arn(account, "out"), Tags=tags)
 
     def put(self, readings: list[str]) -> None:
         entries = [{"Source": "plant.sensors", "DetailType": "reading", "Detail": reading} for reading in readings]
@@ -89,8 +94,8 @@ def start_edges(options: argparse.Namespace) -> list[Site]:
         member.extra = {"enrollment": settings, "peers": {k: v for k, v in member.configuration["peers"].items() if k != "reloadSeconds"}}
     hub = cell.start().await_active()
     harness.until("the edges are loaded", lambda: harness.page("/edges", hub.admin_url)[0] == 200)
-    accounts = [harness.B] if options.no_metered else [harness.B, enrollment.C]
-    return [BusbarEdge(options, hub, account, is_metered=account != harness.B) for account in accounts]
+    names = ["plain", "ordered"] if options.ordered else ["plain"] if options.no_metered else ["plain", "metered"]
+    return [BusbarEdge(options, hub, account, name) for account, name in zip([harness.B, enrollment.C], names, strict=False)]
 
 
 def await_arrival(site: Site, count: int) -> float:
@@ -159,6 +164,7 @@ def main() -> None:
     parser.add_argument("--trickle-seconds", type=int, default=60)
     parser.add_argument("--idle-seconds", type=int, default=540)
     parser.add_argument("--no-metered", action="store_true", help="for a release without `uplink.metered`")
+    parser.add_argument("--ordered", action="store_true", help="an edge with ordered rules in place of the metered one")
     parser.add_argument("--json", action="store_true", help="print one JSON object a line")
     options = parser.parse_args()
     if min(options.kilobits, options.events, options.trickle_seconds, options.idle_seconds) < 1 or options.round_trip < 0:

@@ -61,7 +61,9 @@ class Servers:
             process.wait()
 
 
-def start_busbar(servers: Servers, program: str, count: int, queues: int, is_encrypted: bool, settings: dict[str, Any]) -> None:
+def start_busbar(
+    servers: Servers, program: str, count: int, queues: int, is_encrypted: bool, settings: dict[str, Any], is_ordered: bool = False,
+) -> None:
     folder, ports = servers.folder, free_ports(count, 3)
     shared = {"cell": "bench", "accounts": [{"id": ACCOUNT, "keys": [{"id": KEY, "secret": SECRET}]}], **settings}
     if is_encrypted:
@@ -88,7 +90,8 @@ def start_busbar(servers: Servers, program: str, count: int, queues: int, is_enc
     session = boto3.Session(KEY, SECRET, region_name=REGION)
     sqs, events = (session.client(name, endpoint_url=f"http://127.0.0.1:{servers.port}") for name in ("sqs", "events"))
     statement = {"Effect": "Allow", "Principal": {"Service": "events.amazonaws.com"}, "Action": "sqs:SendMessage", "Resource": "*"}
-    events.put_rule(Name="orders", EventPattern='{"source": ["bench"], "detail": {"kind": ["order"]}}')
+    tags = [{"Key": "busbar:order-by", "Value": "detail.device"}] if is_ordered else []
+    events.put_rule(Name="orders", EventPattern='{"source": ["bench"], "detail": {"kind": ["order"]}}', Tags=tags)
     for queue in (f"q{number}" for number in range(queues)):
         sqs.create_queue(QueueName=queue, Attributes={"Policy": json.dumps({"Version": "2012-10-17", "Statement": [statement]})})
         events.put_targets(Rule="orders", Targets=[{"Id": queue, "Arn": f"arn:aws:sqs:{REGION}:{ACCOUNT}:{queue}"}])
