@@ -4,7 +4,7 @@ import hashlib
 import re
 import threading
 from collections import Counter, defaultdict
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 MARK = re.compile(r"soak:([\w-]+):(\d+):(\w*)")
 # Enough bytes that payloads which are never released show in memory and on disk.
@@ -27,6 +27,8 @@ class Event:
     rank: int | None = None
     is_dead: bool = False
     is_excused: bool = False
+    # The queue messages that it came in. One whose deletion was lost comes again.
+    messages: set = field(default_factory=set)
 
     @property
     def is_owed(self):
@@ -34,7 +36,7 @@ class Event:
 
 
 class Ledger:
-    """What became of each event. A flow has a `name`, an `origin` and a `destination` account, a `sink`, and `is_ordered`."""
+    """What became of each event. Flows have the attributes of `soak_flows.Flow`."""
 
     def __init__(self):
         self._lock = threading.Lock()
@@ -48,7 +50,7 @@ class Ledger:
             events.append(Event(now))
             return events[-1], mark(flow.name, len(events) - 1)
 
-    def receive(self, place, body):
+    def receive(self, place, body, message=None):
         """`place` is an account and the name of a sink, or of its queue `dead`."""
         found = MARK.search(body)
         with self._lock:
@@ -59,7 +61,8 @@ class Ledger:
             if place == (flow.destination, flow.sink):
                 self._deliveries += 1
                 event.rank = event.rank or self._deliveries
-            elif place in ((flow.origin, "dead"), (flow.destination, "dead")):
+                event.messages.add(message)
+            elif place in ((flow.origin, "dead"), (flow.hub, "dead"), (flow.destination, "dead")):
                 event.is_dead = True
             else:
                 self._wrong.append(f"{place} got event {found[2]} of {flow.name}")
@@ -77,7 +80,7 @@ class Ledger:
             for event in events:
                 if flow.origin in accounts:
                     event.is_excused |= event.offered < stop and (event.acknowledged is None or event.acknowledged > backup)
-                elif flow.destination in accounts:
+                elif flow.destination in accounts or flow.hub in accounts:
                     event.is_excused |= event.offered < stop
 
     def missing(self, before):
@@ -92,12 +95,15 @@ class Ledger:
         return [flow.name for flow, events in self._all() if not any(e.rank and e.offered >= since for e in reversed(events))]
 
     def wrong(self):
-        """Deliveries that were altered, invented, misdirected or out of order."""
+        """Deliveries that were altered, invented, misdirected or out of order, and duplicates and gaps where none may be."""
         found = list(self._wrong)
         for flow, events in self._all():
-            ranks = [e.rank for e in events if e.rank and e.acknowledged is not None]
-            if flow.is_ordered and ranks != sorted(ranks):
+            ranks = [[e.rank for e in events[device::flow.devices] if e.rank and e.acknowledged is not None] for device in range(flow.devices)]
+            if flow.is_ordered and any(own != sorted(own) for own in ranks):
                 found.append(f"{flow.name}: messages arrived out of order")
+            for number, event in enumerate(events if flow.is_exact else []):
+                if not event.is_excused and (len(event.messages) > 1 or event.is_dead):
+                    found.append(f"{flow.name}: event {number} is " + ("a dead letter" if event.is_dead else f"in {sorted(event.messages)}"))
         return found
 
     def totals(self):

@@ -16,8 +16,10 @@ import namespaces
 import session_tools as tools
 import webhook
 from harness import REGION, bus_arn, check, equal, queue_arn
+from soak_checks import MARK
 from soak_machines import API, PATIENCE, WORK, succeeded, wait
-from soak_world import ACCOUNTS
+from soak_proxy import LossyProxy
+from soak_world import ACCOUNTS, Client
 
 COLLECTOR = f"http://{namespaces.HUB}:8000"
 SERVICES = [f"{name}.amazonaws.com" for name in ("events", "scheduler", "pipes", "lambda")]
@@ -72,7 +74,10 @@ class Flow:
     sink, has_queue = "inbox", True
     # An optional method that returns what has arrived.
     collect = None
-    is_ordered = False
+    # Whether the events of each device keep their order, and whether each is in exactly one message.
+    is_ordered, is_exact, devices = False, False, 1
+    # An account between the origin and the destination.
+    hub = None
     seconds_between = 3
     # Whether the last release lacks the service.
     is_new = False
@@ -129,6 +134,35 @@ class Fifo(Flow):
 
     def send(self, text):
         self.enqueue(self.sink, text, MessageGroupId="all")
+
+
+class Ordered(Flow):
+    """boto3 with its default retries, some of whose responses are lost, and an ordered rule on each hop to a FIFO queue."""
+
+    sink, seconds_between, is_new = "ordered.fifo", 1, True
+    is_ordered, is_exact, devices = True, True, 3
+
+    def __init__(self, world, origin, destination, hub=None):
+        super().__init__(world, origin, destination)
+        self.hub, self.proxy = ACCOUNTS.get(hub), LossyProxy(world.entrance(self.origin))
+
+    def order(self, account, **target):
+        events, tags = self.world.client(account, "events"), [{"Key": "busbar:order-by", "Value": "detail.device"}]
+        events.put_rule(Name=self.name, EventPattern=json.dumps({"source": [self.name]}), Tags=tags)
+        target |= {"Id": "t", "DeadLetterConfig": {"Arn": queue_arn(account, "dead")}}
+        equal(events.put_targets(Rule=self.name, Targets=[target])["FailedEntryCount"], 0)
+
+    def create(self):
+        make_queue(self.world.client(self.destination, "sqs"), self.destination, self.sink, FifoQueue="true")
+        self.order(self.hub or self.origin, Arn=self.inbox, SqsParameters={"MessageGroupId": "$.detail.device"})
+        if self.hub:
+            self.world.client(self.hub, "events").put_permission(StatementId=self.name, Action="events:PutEvents", Principal=self.origin)
+            self.order(self.origin, Arn=bus_arn(self.hub, "default"))
+
+    def send(self, text):
+        events = Client(self.world.entrance(self.origin), "events", self.world.keys[self.origin], url=self.proxy.url, config=None)
+        device = int(MARK.match(text)[2]) % self.devices
+        harness.put(events, harness.entry(0, None, self.name, device=f"d{device}", text=text))
 
 
 class Schedule(Flow):
@@ -328,5 +362,6 @@ def all_flows(world):
     pairs = ["west rover", "rover east", "east west", "west shop", "shop nomad", "shop mill", "mill west"]
     flows = [Forward(world, *pair.split()) for pair in pairs]
     flows += [Rule(world, "east", "rover"), Put(world, "nomad", "west"), Partner(world, "west", "nomad")]
+    flows += [Ordered(world, "mill", "rover", hub="nomad"), Ordered(world, "shop", "nomad")]
     flows += [kind(world, "rover") for kind in (Fifo, Function, Mapping, Destination, Source, Session)]
     return flows + [kind(world, "nomad") for kind in (Schedule, Replay, Pipe, Encrypted, Log)]

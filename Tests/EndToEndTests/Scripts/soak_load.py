@@ -111,9 +111,9 @@ class Load:
     def _consume(self, account, queue):
         sqs, url = self.world.client(account, "sqs"), f"/{account}/{queue}"
         while self.consuming.wait():
-            messages = sqs.receive_message(QueueUrl=url, MaxNumberOfMessages=10, WaitTimeSeconds=10).get("Messages", [])
+            messages = sqs.receive_message(QueueUrl=url, MaxNumberOfMessages=10, WaitTimeSeconds=10, AttributeNames=["SentTimestamp"]).get("Messages", [])
             for message in messages:
-                self.ledger.receive((account, queue), message["Body"])
+                self.ledger.receive((account, queue), message["Body"], (message["MessageId"], message["Attributes"]["SentTimestamp"]))
             if messages:
                 entries = [{"Id": str(n), "ReceiptHandle": message["ReceiptHandle"]} for n, message in enumerate(messages)]
                 sqs.delete_message_batch(QueueUrl=url, Entries=entries)

@@ -7,8 +7,9 @@ from collections import namedtuple
 import soak_checks as checks
 import soak_plan as plan
 
-Flow = namedtuple("Flow", "name origin destination sink is_ordered", defaults=["inbox", False])
+Flow = namedtuple("Flow", "name origin destination sink is_ordered is_exact hub devices", defaults=["inbox", False, False, None, 1])
 OUT, IN, ELSEWHERE, FIFO = Flow("out", "a", "b"), Flow("in", "b", "a"), Flow("elsewhere", "b", "c"), Flow("fifo", "a", "a", "inbox", True)
+EXACT = Flow("exact", "a", "c", is_ordered=True, is_exact=True, hub="b", devices=2)
 
 
 class LedgerTests(unittest.TestCase):
@@ -47,6 +48,25 @@ class LedgerTests(unittest.TestCase):
         self.assertEqual(self.ledger.wrong(), [])
         self.ledger.receive(("a", "inbox"), third)
         self.assertEqual(self.ledger.wrong(), ["fifo: messages arrived out of order"])
+
+    def test_each_device_has_its_own_order(self):
+        texts = [self.send(EXACT) for _ in range(4)]
+        for number in (1, 3, 2):
+            self.ledger.receive(("c", "inbox"), texts[number])
+        self.assertEqual(self.ledger.wrong(), [])
+        self.ledger.receive(("c", "inbox"), texts[0])
+        self.assertEqual(self.ledger.wrong(), ["exact: messages arrived out of order"])
+
+    def test_only_a_restore_excuses_a_second_message_or_a_dead_letter(self):
+        first, second = self.send(EXACT), self.send(EXACT)
+        for _ in range(2):
+            self.ledger.receive(("c", "inbox"), first, "m1")
+        self.assertEqual(self.ledger.wrong(), [])
+        self.ledger.receive(("c", "inbox"), first, "m2")
+        self.ledger.receive(("b", "dead"), second)
+        self.assertEqual(self.ledger.wrong(), ["exact: event 0 is in ['m1', 'm2']", "exact: event 1 is a dead letter"])
+        self.ledger.excuse(["b"], backup=0, stop=5)
+        self.assertEqual(self.ledger.wrong(), [])
 
     def test_dead_letters_and_old_events_are_no_traffic(self):
         self.ledger.receive(("b", "inbox"), self.send(OUT, 1))

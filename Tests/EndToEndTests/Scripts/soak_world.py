@@ -23,19 +23,19 @@ _creation = threading.Lock()
 
 
 @functools.lru_cache(256)
-def _client(machine, service, key):
+def _client(machine, service, key, url=API, config=harness._once):
     with _creation:
         return boto3.client(
-            service, harness.REGION, endpoint_url=API, config=harness._once,
+            service, harness.REGION, endpoint_url=url, config=config,
             **dict(zip(("aws_access_key_id", "aws_secret_access_key", "aws_session_token"), key)),
         )
 
 
 class Client:
-    """A client of boto3 that runs on a machine, and does not retry."""
+    """A client of boto3 that runs on a machine, and by default does not retry."""
 
-    def __init__(self, machine, service, key):
-        self._machine, self._client = machine, _client(machine, service, key)
+    def __init__(self, machine, service, key, **options):
+        self._machine, self._client = machine, _client(machine, service, key, **options)
 
     def __getattr__(self, operation):
         def call(**arguments):
