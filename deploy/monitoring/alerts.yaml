@@ -186,6 +186,22 @@ groups:
           summary: 'New certificate files are invalid, so the previous ones remain in use.'
           description: 'Correct the error shown in the log.'
           page: docs/operations/certificates.md#changed-files
+      - alert: BusbarCertificateRenewalFails
+        expr: 'busbar_certificate_renewal_fails == 1'
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: 'A node cannot renew its certificates.'
+          description: '`busbar doctor` there has the reason.'
+          page: docs/operations/certificates.md#automatic-renewal
+      - alert: BusbarNodeNotRenewed
+        expr: 'busbar_nodes_enrolled{state="late"} > 0'
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: 'An enrolled node has not renewed its certificates.'
+          description: '`busbar doctor` names it. Start it, or revoke it.'
+          page: docs/operations/certificates.md#automatic-renewal
       - alert: BusbarEdgeAuthorityExpires
         expr: 'busbar_edge_authority_expires_in_seconds < 30 * 86400'
         for: 10m

@@ -94,7 +94,19 @@ public struct CertificateStatus: Sendable, Hashable {
     public var loadedAt = Timestamp.zero
     /// The counters of all contexts.
     public var counters = TLSCounters()
+    /// Nil unless the node renews these files by itself.
+    package var renewal: CertificateRenewalStatus?
 
     /// An empty status.
     public init() {}
+}
+
+/// How the automatic renewal of a node's certificates is going.
+package struct CertificateRenewalStatus: Sendable, Hashable {
+    /// How often the node has got a new certificate from its issuer, or has reissued one itself.
+    package var renewals: UInt64 = 0
+    /// Why the node cannot renew; nil if it can, or has been failing only for a moment.
+    package var problem: String?
+
+    package init() {}
 }

@@ -41,6 +41,7 @@ public final class CertificateStore: Sendable {
         var reloads: UInt64 = 0
         var reloadFailures: UInt64 = 0
         var loadedAt: Timestamp
+        var renewal: CertificateRenewalStatus?
     }
 
     /// Reads the files.
@@ -146,10 +147,14 @@ public final class CertificateStore: Sendable {
             status.reloadFailures = state.reloadFailures
             status.usesFormerFiles = state.problem != nil
             status.loadedAt = state.loadedAt
+            status.renewal = state.renewal
             for context in state.contexts { status.counters += context.counters }
             return status
         }
     }
+
+    /// Sets ``CertificateStatus/renewal``.
+    package func note(_ renewal: CertificateRenewalStatus) { state.withLock { $0.renewal = renewal } }
 
     /// This node's own certificate and the intermediate ones; empty for a client without a certificate.
     public var ownChain: [X509Certificate] { state.withLock { $0.material.chain } }

@@ -153,5 +153,23 @@ extension AlertDeclaration {
             "Correct the error shown in the log.",
             page: "operations/certificates.md#changed-files"
         ),
+        .init(
+            "BusbarCertificateRenewalFails",
+            .warning,
+            when: "busbar_certificate_renewal_fails == 1",
+            for: "1h",
+            "A node cannot renew its certificates.",
+            "`busbar doctor` there has the reason.",
+            page: "operations/certificates.md#automatic-renewal"
+        ),
+        .init(
+            "BusbarNodeNotRenewed",
+            .warning,
+            when: #"busbar_nodes_enrolled{state="late"} > 0"#,
+            for: "1h",
+            "An enrolled node has not renewed its certificates.",
+            "`busbar doctor` names it. Start it, or revoke it.",
+            page: "operations/certificates.md#automatic-renewal"
+        ),
     ]
 }

@@ -1,6 +1,6 @@
 import Metrics
 
-/// Enrolled edges, and the placement of leaders.
+/// Enrolled edges and nodes, and the placement of leaders.
 extension SeriesDeclaration {
     static let fleetSeries: [SeriesDeclaration] = [
         .init("busbar_edges_enrolled", .gauge, labels: ["state"], "Edges that this cell has enrolled, by state."),
@@ -24,6 +24,20 @@ extension SeriesDeclaration {
         ),
         .init("busbar_edge_revocations", .gauge, "Revoked edges that this node knows."),
         .init("busbar_edge_revocations_lagging_cells", .gauge, "Cells that have not confirmed the revoked edges."),
+        .init(
+            "busbar_nodes_enrolled",
+            .gauge,
+            labels: ["state"],
+            "Nodes with certificates of this cell's node CA, by state."
+        ),
+        .init(
+            "busbar_node_certificates_total",
+            .counter,
+            labels: ["outcome"],
+            "Certificates issued or refused to nodes."
+        ),
+        .init("busbar_certificate_renewals_total", .counter, "Automatic renewals of this node's certificates."),
+        .init("busbar_certificate_renewal_fails", .gauge, "1 while this node cannot renew its certificates."),
         .init("busbar_cell_preferred_leader", .gauge, "1 if this member is the preferred leader of its cell."),
     ]
 }

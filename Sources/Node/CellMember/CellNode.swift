@@ -25,7 +25,13 @@ package struct CellProcess {
         }
         let services: [any Service] =
             [CellService(node: node), CellReloadService(node: node, signals: hangUps)]
-            + CertificateService.services(configuration, node.certificates, node.listeners.certificates) {
+            + CertificateService.services(
+                configuration,
+                node.certificates,
+                node.listeners.certificates,
+                on: node.shard,
+                log: log
+            ) {
                 node.take($0, isOfPeers: $1)
             }
         try await NodeProcess.run(services, log: log)

@@ -37,6 +37,7 @@ final class CellNode: Sendable {
     private let asked: AsyncStream<Event>.Continuation
 
     var certificates: CertificateStore { setup.certificates }
+    var shard: any EventLoop { setup.shard }
 
     /// Opens the listeners. The member takes part in its cell only with ``run()``.
     init(_ loaded: LoadedConfiguration, settings: LogSettings, log: Logger) async throws {

@@ -44,6 +44,8 @@ extension NodeConfiguration {
         var key: String
         var roots: String
         var revocationLists: [String] = []
+        /// The cell that renews these files; nil if the certificate is from an outside CA.
+        package var registrar: Registrar?
         /// The tolerated difference of clocks in the check of a certificate's validity.
         var clockSkew = Duration.seconds(60)
         /// How long a revocation list counts as current after its announced next update.

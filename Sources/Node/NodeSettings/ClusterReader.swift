@@ -160,6 +160,7 @@ enum ClusterReader {
         peers.listener = port.map { NodeConfiguration.Listener(host: host, port: $0, tls: nil) }
         peers.advertiseHost = advertiseHost
         peers.advertisePort = advertisePort
+        peers.registrar = reader.nested("enrolledBy").flatMap(EnrollmentReader.registrar)
         readTimes(reader, into: &peers)
         readForwarding(reader, into: &peers)
         if let flag = reader.bool("requireRevocationLists") { peers.requiresRevocationLists = flag }
@@ -367,7 +368,7 @@ extension ConfigurationReader {
 
 extension String {
     /// Whether the text is an IP address.
-    var isAddress: Bool { (try? SocketAddress(ipAddress: self, port: 1)) != nil }
+    package var isAddress: Bool { (try? SocketAddress(ipAddress: self, port: 1)) != nil }
 }
 
 extension NodeEndpoint {

@@ -2,15 +2,18 @@ import EventModel
 import Replication
 import SansIO
 import TLS
+import Yams
 
 extension NodeConfiguration {
-    /// How a cell issues certificates to edges.
+    /// How a cell issues certificates to edges, and perhaps to nodes.
     package struct Enrollment: Sendable {
         /// For edges without a valid certificate. It shows the node's certificate for peers.
         package var listener: Listener
         /// The PEM files of the edge CA.
         package var certificate: String
         package var key: String
+        /// Nil unless this is the issuing cell.
+        package var nodes: NodeAuthority?
         /// Where edges reach the listener of a member, if not at its advertised host with this node's port.
         package var addresses: [String: NodeEndpoint] = [:]
         package var lifetime: Duration = .seconds(30 * 86_400)
@@ -20,7 +23,7 @@ extension NodeConfiguration {
         package static let maximumGraceDays: Int = 365
     }
 
-    /// The cell that renews the certificate of this edge.
+    /// The cell that renews the certificates of this edge or node.
     package struct Registrar: Sendable {
         /// `AUTHORITY/CELL`.
         package var cell: String
@@ -29,10 +32,11 @@ extension NodeConfiguration {
     }
 }
 
-/// Reads `enrollment` and `uplink.enrolledBy`.
+/// Reads `enrollment` and `enrolledBy`.
 enum EnrollmentReader {
     /// `configuration` must already have the cluster.
     static func read(_ root: ConfigurationReader, into configuration: inout NodeConfiguration) {
+        checkRegistrar(root, configuration)
         guard let reader = root.nested("enrollment") else { return }
         let peers = configuration.cluster?.peers
         let host = reader.host("host") ?? peers?.listener?.host ?? "127.0.0.1"
@@ -42,6 +46,7 @@ enum EnrollmentReader {
         let seconds = reader.integer("certificateSeconds", in: 6...(366 * 86_400))
         let days = reader.integer("graceDays", in: 0...NodeConfiguration.Enrollment.maximumGraceDays)
         let addresses = addresses(reader, configuration)
+        let nodes = reader.nested("nodes").flatMap(nodeAuthority)
         reader.finish()
         guard let cluster = configuration.cluster, let listener = peers?.listener else {
             return reader.note("needs a peer listener, which the edges dial", unless: ["peers", "trustDomain"])
@@ -55,6 +60,7 @@ enum EnrollmentReader {
             listener: .init(host: host, port: port),
             certificate: certificate,
             key: key,
+            nodes: nodes,
             addresses: addresses
         )
         if let seconds { enrollment.lifetime = .seconds(seconds) }
@@ -67,6 +73,39 @@ enum EnrollmentReader {
         } catch {
             reader.obstruct("cannot be used: \(error)", key: "certificate")
         }
+        do {
+            _ = try nodes?.load(roots: store.authorities, trustDomain: cluster.trustDomain)
+        } catch {
+            reader.obstruct("cannot be used: \(error)", key: "nodes")
+        }
+    }
+
+    private static func nodeAuthority(_ reader: ConfigurationReader) -> NodeConfiguration.NodeAuthority? {
+        let (certificate, key) = (reader.file("certificate", isRequired: true), reader.file("key", isRequired: true))
+        reader.finish()
+        guard let certificate, let key else { return nil }
+        reader.warnOfReaders(key, key: "key")
+        return NodeConfiguration.NodeAuthority(certificate: certificate, key: key)
+    }
+
+    /// Checks `peers.enrolledBy` against the other sections.
+    private static func checkRegistrar(_ root: ConfigurationReader, _ node: NodeConfiguration) {
+        guard let cluster = node.cluster, let registrar = cluster.peers.registrar else { return }
+        let isIssuing = registrar.cell == "\(cluster.trustDomain)/\(node.cell)"
+        let hasAuthority = root.value("enrollment")?.mapping?["nodes"] != nil
+        let problem: String? =
+            if cluster.uplink?.registrar != nil {
+                "excludes uplink.enrolledBy"
+            } else if cluster.peers.revocationLists.isEmpty || cluster.peers.key == cluster.peers.certificate {
+                "needs a file each for certificate, key, roots and revocationLists"
+            } else if isIssuing != hasAuthority {
+                isIssuing
+                    ? "names this cell, which needs enrollment.nodes"
+                    : "names another cell, but this one has enrollment.nodes"
+            } else {
+                nil
+            }
+        if let problem { root.note("enrolledBy \(problem)", key: "peers", unless: ["peers.revocationLists"]) }
     }
 
     private static func addresses(_ reader: ConfigurationReader, _ node: NodeConfiguration) -> [String: NodeEndpoint] {

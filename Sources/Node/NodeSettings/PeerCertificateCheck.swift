@@ -33,7 +33,7 @@ struct PeerCertificateCheck {
     private var scope: AccountScope?
     /// The problems, each with its key of `peers`.
     private(set) var problems: [(key: String, text: String)] = []
-    /// Why other nodes would refuse the certificate of an edge if this machine's clock is right.
+    /// Why other nodes would refuse the certificate of an edge or an enrolled node if this machine's clock is right.
     private(set) var warning: String?
     private let trustDomain: String
     /// The bytes of each certificate of the chain.
@@ -75,7 +75,14 @@ struct PeerCertificateCheck {
                 warning = "would be refused by other nodes: \(error)"
             }
         } catch {
-            problems.append(("certificate", "would be refused by other nodes: \(error)"))
+            let text = "would be refused by other nodes: \(error)"
+            // The node must start to get the next one.
+            let isRenewable = [.certificateExpired, .certificateNotYetValid, .certificateRevoked].contains(error.code)
+            if cluster.peers.registrar != nil, isRenewable {
+                warning = text
+            } else {
+                problems.append(("certificate", text))
+            }
         }
     }
 

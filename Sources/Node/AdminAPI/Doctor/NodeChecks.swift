@@ -86,6 +86,13 @@ package struct NodeChecks: Sendable {
 
     private func check(_ status: CertificateStatus, now: Timestamp) -> [Finding] {
         var findings = status.validities.compactMap { Self.check($0, of: node, now: now) }
+        if let problem = status.renewal?.problem {
+            let remedy =
+                "Run `busbar doctor` at the cell of peers.enrolledBy (docs/operations/certificates.md#automatic-renewal)."
+            findings.append(
+                Finding(.warning, "enrollment", node, "its certificates cannot be renewed: \(problem)", remedy: remedy)
+            )
+        }
         if status.usesFormerFiles {
             let problem = "its certificate files cannot be used, so it keeps the former ones until it restarts"
             findings.append(

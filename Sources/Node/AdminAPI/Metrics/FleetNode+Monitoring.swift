@@ -18,7 +18,7 @@ extension FleetNode {
                 .warning,
                 "revocation",
                 cell.cell,
-                "it has not confirmed the revoked edges: \(problem)",
+                "it has not confirmed the revoked edges and nodes: \(problem)",
                 remedy: remedy
             )
         }
@@ -34,7 +34,7 @@ extension FleetNode {
                 Finding(.warning, "enrollment", node, "its certificate cannot be renewed: \(problem)", remedy: remedy)
             )
         }
-        findings += cloneFindings
+        findings += cloneFindings + issuerFindings
         guard cluster.configuration.enrollment != nil else { return findings }
         guard let enrollment else {
             return findings + [
@@ -85,7 +85,9 @@ extension FleetNode {
 
     func addMetrics(to page: inout MetricsPage) {
         page.addBytes(of: [cluster.links, cluster.rosterLinks, links])
-        page.single("busbar_edge_revocations", relay.set.lists.reduce(0) { $0 + $1.keys.count - $1.names.count })
+        addIssuerMetrics(to: &page)
+        let ofEdges = relay.set.lists.filter { !$0.isOfNodes(in: cluster.configuration.trustDomain) }
+        page.single("busbar_edge_revocations", ofEdges.reduce(0) { $0 + $1.keys.count - $1.names.count })
         page.single("busbar_edge_revocations_lagging_cells", hasRevocations ? spreader.lagging.count : 0)
         page.single("busbar_edges_cloned", cluster.uplinks.clones.count)
         guard let enrollment else { return }

@@ -33,5 +33,8 @@ extension MetricsPage {
             "busbar_certificate_uses_former_files",
             statuses.contains(where: \.usesFormerFiles) ? 1 : 0
         )
+        guard let renewal = statuses.compactMap(\.renewal).first else { return }
+        single("busbar_certificate_renewals_total", renewal.renewals)
+        single("busbar_certificate_renewal_fails", renewal.problem == nil ? 0 : 1)
     }
 }

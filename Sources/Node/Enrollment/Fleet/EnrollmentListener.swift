@@ -20,6 +20,12 @@ package final class EnrollmentListener: HTTPRequestHandler {
     package init(fleet: @escaping () -> FleetNode?) { self.fleet = fleet }
 
     package func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {
+        if request.method == "POST", [RenewalRequest.path, SignedRoots.nodePath].contains(request.target) {
+            guard let nodes = fleet()?.nodes else {
+                return reply.send(AdminResponse.text(503, fleet()?.issuerObstacle ?? "it is not the leader"))
+            }
+            return nodes.desk.answer(request, reply)
+        }
         guard request.method == "POST", [EnrollmentRequest.path, SignedRoots.path].contains(request.target) else {
             return reply.send(HTTPResponse(status: 404))
         }

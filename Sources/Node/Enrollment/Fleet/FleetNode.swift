@@ -23,6 +23,11 @@ package final class FleetNode {
     package let reporter: EdgeReporter?
     /// Nil without `enrollment`, and until the registry is loaded.
     package private(set) var enrollment: EnrollmentService?
+    /// Nil without `enrollment.nodes`, and until the records are loaded.
+    package private(set) var nodes: NodeIssuer?
+    /// Called with ``nodes`` before it takes requests.
+    package var onIssuer: [(NodeIssuer) -> Void] = []
+    var nodeHandlers: [String: NodeHandler] = [:]
     /// The last report of each edge, by its URI.
     package private(set) var contacts: [String: EdgeContact] = [:]
     package private(set) var members: () -> [AdvertisedMember] = { [] }
@@ -90,6 +95,7 @@ package final class FleetNode {
         schedule(after: .seconds(1))
         guard let settings = cluster.configuration.enrollment else { return side.eventLoop.makeSucceededVoidFuture() }
         let ids = members().map(\.id)
+        if settings.nodes != nil { startIssuer(settings, audit: audit) }
         return read(EdgeRegistry.prefix).and(read(Invitations.Kind.edge.prefix)).assumeIsolated().map {
             [self] edges, tokens in
             side.run {
@@ -115,7 +121,30 @@ package final class FleetNode {
         }.nonisolated()
     }
 
+    private func startIssuer(_ settings: NodeConfiguration.Enrollment, audit: AuditTrail?) {
+        read(NodeIssuer.prefix).assumeIsolated().whenComplete { [self] entries in
+            do {
+                let issuer = try NodeIssuer(
+                    settings,
+                    own: cluster.identity,
+                    entries: entries.get(),
+                    certificates: cluster.certificates,
+                    relay: relay,
+                    ports: (store, side, cluster.router.clock),
+                    log: cluster.log
+                )
+                (issuer.members, issuer.audit) = (members, audit)
+                for prepare in onIssuer { prepare(issuer) }
+                nodes = issuer
+                issuer.refresh()
+            } catch {
+                cluster.log.error("the enrolled nodes cannot be read", metadata: ["error": "\(error)"])
+            }
+        }
+    }
+
     package func stop() {
+        nodes?.desk.stop()
         if let timer { cluster.router.clock.cancel(timer) }
         _ = links.close(within: .zero)
         _ = unverified?.close(within: .zero)
@@ -141,6 +170,7 @@ package final class FleetNode {
         if relay.isUnsaved || relay.hasNewRoots { relay.update({ _ in }, completion: { _ in }) }
         enrollment?.refresh()
         enrollment?.maintain(contacts: contacts)
+        nodes?.maintain()
         cloned = logClones(since: cloned)
         let oldest = cluster.router.clock.wall.milliseconds - Self.contactRetention
         for (uri, contact) in contacts where contact.time < oldest { contacts[uri] = nil }

@@ -3,7 +3,7 @@ import NodeSupport
 import SansIO
 import TLS
 
-/// Fetches ``SignedRoots`` for an edge that cannot verify its cell, and adds them to its own. The renewal that follows runs over a
+/// Fetches ``SignedRoots`` for an edge or a node that cannot verify its cell, and adds them to its own. The renewal that follows runs over a
 /// verified connection, and removes the former ones. Belongs to the shard.
 struct RootRecovery {
     enum Outcome {
@@ -19,6 +19,7 @@ struct RootRecovery {
     /// They accept any server.
     let links: any PeerLinkPort
     let side: any SidePort
+    var path: String = SignedRoots.path
 
     func run(
         at peers: ArraySlice<PeerAddress>,
@@ -29,7 +30,7 @@ struct RootRecovery {
             return completion(otherwise)
         }
         let request = SignedRoots.Request(nonce: .random(in: 0..<1 << 63))
-        links.exchange(request.jsonBytes, path: SignedRoots.path, with: peer, timeout: .seconds(120)) { result in
+        links.exchange(request.jsonBytes, path: path, with: peer, timeout: .seconds(120)) { result in
             let response = (try? result.get()).flatMap { $0.status == 200 ? SignedRoots(json: $0.body) : nil }
             guard let response, response.isSigned(by: authority, for: request) else {
                 return run(

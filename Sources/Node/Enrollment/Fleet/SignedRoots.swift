@@ -2,7 +2,7 @@ import NodeSupport
 import SansIO
 import TLS
 
-/// The present roots of a cell, signed with the key of its edge CA. An edge that has missed a change of the root CA cannot verify
+/// The present roots of a cell, signed with the key of its edge CA or node CA. An edge or a node that has missed a change of the root CA cannot verify
 /// the cell's certificate, but has that key in its own chain.
 struct SignedRoots: JSONRecord, Sendable {
     struct Request: JSONRecord, Sendable {
@@ -16,6 +16,7 @@ struct SignedRoots: JSONRecord, Sendable {
     var signature: String = ""
 
     static let path: String = "/peer/v1/edge-roots"
+    static let nodePath: String = "/peer/v1/node-roots"
 
     init(_ roots: String, for request: Request, by issuer: CertificateIssuer) throws {
         self.roots = roots

@@ -36,6 +36,9 @@ package struct EdgeRevocations: Sendable {
         names = NameRevocation.Index(serials: list.serials)
     }
 
+    /// Whether it is the list of a node CA, which has the same form.
+    package func isOfNodes(in trustDomain: String) -> Bool { issuer.permittedNames.uriHosts == [trustDomain] }
+
     func precedes(_ other: EdgeRevocations) -> Bool { (list.number, digest) < (other.list.number, other.digest) }
 
     /// Whether this is a later list of the same CA that takes no revocation back.

@@ -41,7 +41,13 @@ package struct NodeProcess {
         defer { monitoring.cancel() }
         let (changes, asked) = AsyncStream.makeStream(of: CellChange.self)
         var services: [any Service] = [NodeService(node: node, changes: changes, ready: ready)]
-        services += CertificateService.services(configuration, node.certificates, node.listeners.certificates) {
+        services += CertificateService.services(
+            configuration,
+            node.certificates,
+            node.listeners.certificates,
+            on: node.eventLoop,
+            log: log
+        ) {
             if $1 { node.take($0) } else { node.report($0) }
         }
         if let file, let hangUps {

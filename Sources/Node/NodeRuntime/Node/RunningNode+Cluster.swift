@@ -70,16 +70,30 @@ package struct CertificateService: Service {
     let interval: Duration
     let report: @Sendable (CertificateEvent) -> Void
 
-    /// The services for the certificates for peers and those of the API listeners.
+    /// The services for the certificates for peers and those of the API listeners, with their renewal.
     package static func services(
         _ configuration: NodeConfiguration,
         _ peers: CertificateStore?,
         _ listeners: [CertificateStore],
+        on eventLoop: any EventLoop,
+        log: Logger,
         report: @escaping @Sendable (CertificateEvent, _ isOfPeers: Bool) -> Void
     ) -> [any Service] {
         var services: [any Service] = []
         if let peers, let interval = configuration.cluster?.peers.reloadInterval {
             services.append(CertificateService(store: peers, interval: interval) { report($0, true) })
+        }
+        if let peers, configuration.cluster?.peers.registrar != nil {
+            services.append(
+                RenewalService(
+                    configuration: configuration,
+                    peers: peers,
+                    listeners: listeners,
+                    eventLoop: eventLoop,
+                    log: log,
+                    report: report
+                )
+            )
         }
         for store in listeners {
             let interval = ListenerCertificates.lookInterval

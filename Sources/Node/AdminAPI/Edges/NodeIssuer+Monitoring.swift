@@ -1,0 +1,46 @@
+import Enrollment
+import EventModel
+import NodeCluster
+import NodeSettings
+import Router
+import SansIO
+
+/// The node CA in `busbar doctor` and in the metrics.
+extension FleetNode {
+    var issuerFindings: [Finding] {
+        guard cluster.configuration.enrollment?.nodes != nil else { return [] }
+        let own = cluster.identity
+        guard let nodes else {
+            return [Finding(.error, "enrollment", own.node, issuerObstacle, remedy: "Run the command again.")]
+        }
+        if case .failure(let error) = nodes.certifier {
+            let remedy = "Correct enrollment.nodes. Until then, no node is renewed or revoked."
+            return [Finding(.error, "enrollment", own.node, "the node CA cannot be used: \(error)", remedy: remedy)]
+        }
+        let late = lateNodes(nodes)
+        guard !late.isEmpty else { return [] }
+        let problem = "nodes have not renewed their certificates: \(ShortList.text(late))"
+        let remedy = "Start them, and run `busbar doctor` there. For one that is gone, run `busbar cell revoke`."
+        return [Finding(.warning, "enrollment", own.cell, problem, remedy: remedy)]
+    }
+
+    /// Those that are past half of the lifetime. A node renews after a third.
+    private func lateNodes(_ nodes: NodeIssuer) -> [String] {
+        let now = cluster.router.clock.wall
+        return nodes.records.values.filter { $0.revoked == nil && $0.isLate(at: now) }.map(\.id).sorted()
+    }
+
+    func addIssuerMetrics(to page: inout MetricsPage) {
+        guard let nodes else { return }
+        let (late, revoked) = (lateNodes(nodes).count, nodes.records.values.count { $0.revoked != nil })
+        page.family("busbar_nodes_enrolled")
+        for (state, count) in [("current", nodes.records.count - late - revoked), ("late", late), ("revoked", revoked)]
+        {
+            page.sample("busbar_nodes_enrolled", [("state", state)], count)
+        }
+        page.family("busbar_node_certificates_total")
+        for outcome in NodeIssuer.Outcome.allCases {
+            page.sample("busbar_node_certificates_total", [("outcome", outcome.rawValue)], nodes.outcomes[outcome] ?? 0)
+        }
+    }
+}

@@ -1,0 +1,32 @@
+import Enrollment
+import Logging
+import NIOCore
+import NodeSettings
+import ServiceLifecycle
+import TLS
+
+/// Runs the ``NodeRenewal`` of a node with `peers.enrolledBy`.
+struct RenewalService: Service {
+    let configuration: NodeConfiguration
+    let peers: CertificateStore
+    let listeners: [CertificateStore]
+    let eventLoop: any EventLoop
+    let log: Logger
+    let report: NodeRenewal.Report
+
+    func run() async throws {
+        let renewal = try await eventLoop.submit {
+            let started = try NodeRenewal.start(
+                configuration,
+                peers: peers,
+                listeners: listeners,
+                on: eventLoop,
+                log: log,
+                report: report
+            )
+            return NIOLoopBound(started, eventLoop: eventLoop)
+        }.get()
+        try? await gracefulShutdown()
+        eventLoop.execute { renewal.value?.stop() }
+    }
+}
