@@ -192,6 +192,32 @@ import Transport
         }
     }
 
+    /// A session ticket contains the client's certificate, and must fit into the first message of a handshake.
+    /// The size is `AccountScope.maximumNameBytes`.
+    @Test func theLargestCertificatesOfACellConnectAndResume() async throws {
+        let name = (0..<3).map { _ in String(repeating: "a", count: 56) + "." }.joined() + "packed.account.example.com"
+        let names = Array(
+            repeating: TestAuthority.Name.dns(name),
+            count: 56_000 / (name.count + 3)
+        )
+        for side in [server, client] {
+            try side.folder.write(root.issue { $0.names += names }, authorities: [root])
+            #expect(!side.store.reload().isEmpty)
+        }
+        try await start().use { server in
+            let links = try await TestLinks.make(context(client.store, .client, .http2)) {
+                $0.idleTimeout = .milliseconds(1)
+            }
+            for _ in 0..<2 {
+                let reply = try await links.exchange(with: TestLinks.address(server.port, uri: nil)).get()
+                #expect(reply.identity.dnsNames.count { $0 == name } == names.count)
+                try await server.wait { $0.connectionsOpen == 0 }
+            }
+            #expect(self.server.store.status.counters.resumedHandshakes == 1)
+            try await links.close()
+        }
+    }
+
     @Test func linksResumeWhatIsStillTrusted() async throws {
         try await start().use { server in
             let links = try await TestLinks.make(context(client.store, .client, .http2)) {

@@ -193,8 +193,9 @@ extension NodeConfiguration {
         identityAccounts = added
         accounts.merge(added)
         problems += accounts.duplicates.map { "accounts \($0)" }
-        if accounts.isEmpty, gateway == nil { problems.append("there is no account") }
-        if let cluster {
+        if accounts.isEmpty, gateway == nil, cluster?.peers.registrar == nil { problems.append("there is no account") }
+        // An enrolled node may have been down while its grants changed, and must start to renew its certificate.
+        if let cluster, cluster.peers.registrar == nil {
             let check = PeerCertificateCheck(cluster, cell: cell, node: node)
             for account in added where !check.covers(account.id) {
                 problems.append("account \(account.id) is not covered by the certificate of peers")

@@ -92,6 +92,12 @@ package struct TenantFiles {
         configuration.cluster.map { PeerCertificateCheck($0, cell: configuration.cell, node: configuration.node) }
     }
 
+    /// Whether the node has its certificates from an issuing cell, which grants it accounts.
+    package var isEnrolled: Bool { configuration.cluster?.peers.registrar != nil }
+
+    /// Whether the certificate in the node's files covers an account.
+    package func covers(_ account: AccountID) -> Bool { certificate?.covers(account) != false }
+
     /// Adds an account with an access key that acts as its root. Nothing is written if the node could not use it.
     package func add(
         _ account: AccountID,
@@ -101,7 +107,7 @@ package struct TenantFiles {
         guard !configuration.accounts.contains(where: { $0.id == account }) else {
             throw Failure(description: "\(path) declares account \(account) already")
         }
-        if let cluster = configuration.cluster, certificate?.covers(account) == false {
+        if let cluster = configuration.cluster, !covers(account) {
             throw Failure(description: Self.adviceOnCertificate(account, cluster))
         }
         try makeFiles()
@@ -195,7 +201,7 @@ package struct TenantFiles {
         guard !tenant.isConfigured else {
             throw Failure(description: "\(path) declares account \(account): remove it there, and reload the node")
         }
-        guard tenants.count > 1 else {
+        guard tenants.count > 1 || isEnrolled else {
             throw Failure(
                 description:
                     "\(account) is the only account, and a node needs one: add another one first, or stop the node"
@@ -233,7 +239,8 @@ extension TenantFiles {
 
     /// Checks whether the node can host an account that comes from another cell.
     package func checkArrival(of account: AccountID) throws {
-        guard certificate?.covers(account) != false else {
+        // The sender asks before it gets the grant, and checks the certificate itself afterwards.
+        guard isEnrolled || covers(account) else {
             throw Failure(description: "the certificate of the cell does not cover account \(account)")
         }
         try makeFiles()

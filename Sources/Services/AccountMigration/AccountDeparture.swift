@@ -45,8 +45,12 @@ final class AccountDeparture {
                 return end("\(gaps). Change that cell, or run `busbar account move` with --force")
             }
             status.warnings = findings.warnings + (findings.gaps.isEmpty ? [] : [gaps])
-            for text in status.warnings { moves.onNews(account, text) }
-            act(.offer)
+            moves.cover(account, in: cell) { [self] coverage in
+                guard coverage.obstacles.isEmpty else { return end(coverage.obstacles.joined(separator: "; ")) }
+                status.warnings += coverage.warnings
+                for text in status.warnings { moves.onNews(account, text) }
+                act(.offer)
+            }
         }
     }
 

@@ -1,6 +1,7 @@
 import Accounting
 import Cluster
 import EventModel
+import Membership
 import PeerProtocol
 import Router
 import SansIO
@@ -56,7 +57,58 @@ extension AccountMoves {
                     let frame = MoveFrame(account: account, copy: 1, request: .offer(offer))
                     question["offer"] = .string(Hexadecimal.text(frame.encoded))
                 }
-                send(question, about: account, to: cell, completion: completion)
+                grant(account, to: cell, isDryRun: true) { [self, question] result in
+                    if case .failure(let fault) = result { return refuse(fault.text) }
+                    let isGranted = (try? result.get()) != nil
+                    send(question, about: account, to: cell, needsCoverage: !isGranted, completion: completion)
+                }
+            }
+        }
+    }
+
+    private func grant(
+        _ account: AccountID,
+        to cell: String,
+        isDryRun: Bool,
+        completion: @escaping (Result<[String]?, MoveFault>) -> Void
+    ) {
+        guard let grantor else { return completion(.success(nil)) }
+        switch findCell(cell) {
+        case .success(let node):
+            grantor.grant(account, to: CellIdentity(of: node.identity), isDryRun: isDryRun, completion: completion)
+        case .failure(let missing): completion(.failure(missing))
+        }
+    }
+
+    /// Has the certificates of a cell cover an account, if this cell can arrange that.
+    func cover(_ account: AccountID, in cell: String, completion: @escaping (MoveFindings) -> Void) {
+        grant(account, to: cell, isDryRun: false) { [self] result in
+            switch result {
+            case .failure(let fault): completion(MoveFindings(obstacles: [fault.text]))
+            case .success(nil): completion(MoveFindings())
+            case .success(let lagging?):
+                let warnings = lagging.map { "\($0) cannot lead cell \(cell) until it has renewed its certificate" }
+                awaitCoverage(of: account, in: cell, tries: 40) {
+                    completion(MoveFindings(obstacles: $0, warnings: warnings))
+                }
+            }
+        }
+    }
+
+    /// A connection shows the former certificate until it is replaced.
+    private func awaitCoverage(
+        of account: AccountID,
+        in cell: String,
+        tries: Int,
+        completion: @escaping ([String]) -> Void
+    ) {
+        let started = context.clock.now
+        send(["account": .string(account.description)], about: account, to: cell, needsCoverage: true) { [self] found in
+            guard !found.obstacles.isEmpty, tries > 1, context.clock.now - started < .seconds(5) else {
+                return completion(found.obstacles)
+            }
+            _ = context.clock.schedule(after: .milliseconds(500)) { [self] in
+                awaitCoverage(of: account, in: cell, tries: tries - 1, completion: completion)
             }
         }
     }
@@ -65,6 +117,7 @@ extension AccountMoves {
         _ question: JSONObject,
         about account: AccountID,
         to cell: String,
+        needsCoverage: Bool,
         completion: @escaping (MoveFindings) -> Void
     ) {
         let refuse = { (text: String) in completion(MoveFindings(obstacles: [text])) }
@@ -81,7 +134,7 @@ extension AccountMoves {
             switch result {
             case .failure(let error): refuse("cell \(cell) does not respond: \(error.message)")
             case .success(let reply):
-                guard AccountScope(reply.identity, trustDomain: trustDomain).covers(account) else {
+                guard !needsCoverage || AccountScope(reply.identity, trustDomain: trustDomain).covers(account) else {
                     return refuse("the certificate of cell \(cell) does not cover account \(account)")
                 }
                 if reply.status == 200, let found = (try? JSONValue(parsing: reply.body))?.object {

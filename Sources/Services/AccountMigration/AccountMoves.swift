@@ -24,6 +24,18 @@ public protocol IdentityKeeper: AnyObject {
     func remove(_ account: AccountID, completion: @escaping (String?) -> Void)
 }
 
+/// Has the certificates of another cell cover an account that moves there.
+package protocol MoveGrantor: AnyObject {
+    /// Completes with the members of the cell that lack their new certificates, or with nil if the cell has its certificates from
+    /// elsewhere. A dry run changes nothing.
+    func grant(
+        _ account: AccountID,
+        to cell: CellIdentity,
+        isDryRun: Bool,
+        completion: @escaping (Result<[String]?, MoveFault>) -> Void
+    )
+}
+
 /// The moves of accounts from this cell to others, and from others to this one (forwarding.md, "When an account moves").
 public final class AccountMoves: MigrationPort {
     /// How far a move from this cell is.
@@ -53,6 +65,9 @@ public final class AccountMoves: MigrationPort {
     /// Called when an account stays frozen for minutes because its move does not go on.
     public var onFrozen: (FrozenAccount) -> Void = { _ in }
 
+    /// Nil if operators issue the certificates.
+    package weak var grantor: (any MoveGrantor)?
+
     /// What accounts may need of the settings of a cell.
     let requirements: [CellRequirement]
 
@@ -76,6 +91,9 @@ public final class AccountMoves: MigrationPort {
 
     /// The state of the last move of an account from this cell since the start; nil if there was none.
     public func status(of account: AccountID) -> Status? { departures[account]?.status }
+
+    /// The accounts that are moving away, also before the store knows.
+    package var leaving: [AccountID] { departures.filter { !$0.value.status.isOver }.map(\.key) }
 
     /// What an operator has to do after the move of an account from this cell; empty until another cell hosts the account.
     public func advice(on account: AccountID) -> [String] {

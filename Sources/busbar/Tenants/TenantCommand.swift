@@ -9,7 +9,7 @@ struct TenantCommand: AsyncParsableCommand {
         commandName: "tenant",
         abstract: "Add, remove and list the tenants of the node on this machine.",
         discussion: "A tenant is an account of the identity file. The node uses a change at once, without a restart.",
-        subcommands: [Add.self, Remove.self, List.self]
+        subcommands: [Add.self, Remove.self, List.self, Grant.self, Grants.self]
     )
 
     /// Reads an account's twelve digits.
@@ -76,6 +76,7 @@ struct TenantCommand: AsyncParsableCommand {
             if let region, !files.configuration.regions.contains(region) {
                 throw ValidationError("The node does not accept the region \(region).")
             }
+            try node.obtainGrant(for: account, organization: organization, force: force, files)
             let key = try files.add(
                 account,
                 name: name,

@@ -104,9 +104,11 @@ package struct BalancePlan: JSONRecord, Sendable {
             }
         }
         func obstacle(_ candidate: Candidate, _ target: Int) -> String? {
-            candidate.account.obstacle ?? loads[target].obstacle
+            let isGranted = loads[target].issuer != nil && loads[target].issuer == loads[candidate.cell].issuer
+            return candidate.account.obstacle ?? loads[target].obstacle
                 ?? limits.refusals[candidate.account.id]?[loads[target].cell]
-                ?? Self.uncovered(candidate.account, by: scopes[target], source: scopes[candidate.cell])
+                ?? (isGranted
+                    ? nil : Self.uncovered(candidate.account, by: scopes[target], source: scopes[candidate.cell]))
         }
         while moves.count < limits.maximumMoves {
             let options = options(candidates, limits)

@@ -34,6 +34,7 @@ package struct LoadEndpoint {
             epoch: epoch,
             uptime: router.clock.uptime.milliseconds,
             certificates: members.compactMap(\.certificate?.dnsNames),
+            issuer: cluster.configuration.peers.registrar?.cell,
             obstacle: router.isDraining ? "it is drained" : silent,
             accounts: router.catalog.state.accounts.map { id in
                 let usage = router.ledger[id]

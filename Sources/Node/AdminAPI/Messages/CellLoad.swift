@@ -24,6 +24,8 @@ package struct CellLoad: AdminOutput, JSONRecord {
     var uptime: Int64
     /// The DNS names in the certificate of each member.
     var certificates: [[String]]
+    /// The cell that grants it accounts; nil if it has none.
+    var issuer: String?
     /// Why the cell takes no accounts.
     var obstacle: String?
     package var accounts: [Account]

@@ -27,6 +27,8 @@ package struct AdminRoutes: Sendable {
     package let account: Route<AccountID, AccountView> = .init("GET /accounts/ID", .viewer, audit: .never)
     package let identities: Route<String, IdentitiesView> = .init("GET /iam/ACCOUNT", .viewer, audit: .never)
     package let changeKey: Route<KeyInput, KeyView> = .init("POST /iam/keys", .operator, audit: .change)
+    package let grant: Route<GrantInput, GrantView> = .init("POST /grants", .operator, audit: .change)
+    package let grants: Page<GrantListing> = .init("GET /grants", .viewer, audit: .never)
     package let move: Route<MoveInput, MoveView> = .init("POST /moves", .operator, audit: .change)
     package let checkMove: Route<MoveInput, MoveCheckView> = .init("POST /moves/check", .viewer, audit: .never)
     package let moveStatus: Route<AccountID, MoveView> = .init("GET /moves/ACCOUNT", .viewer, audit: .never)

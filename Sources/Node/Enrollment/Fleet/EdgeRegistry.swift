@@ -84,6 +84,8 @@ package struct EdgeRegistry: Sendable {
         }
     }
 
+    func holder(of account: AccountID) -> String? { holders[account.description] }
+
     /// Checks that a name and accounts are free, or belong to a key already.
     func checkRoom(for name: String, accounts: [String], key: String?) throws(JoinFailure) {
         if let record = records[name], record.revoked == nil, record.key != key {

@@ -1,4 +1,5 @@
 import AdminAPI
+import Assembly
 import Enrollment
 import NIOCore
 import NodeCluster
@@ -25,6 +26,12 @@ extension NodeCore {
             LoadEndpoint(cluster: fleet.cluster, file: file, side: fleet.side, members: members).answer
         )
         admin.fleet = fleet
+        let cluster = fleet.cluster.configuration
+        GrantEndpoints(
+            client: cluster.peers.registrar == nil ? nil : GrantClient(fleet, moves: parts.moves, file: file),
+            service: cluster.enrollment?.nodes == nil ? nil : GrantService(fleet, store: store),
+            side: fleet.side
+        ).serve(admin.routes)
         return fleet.start(members: members, audit: audit?.trail)
     }
 
