@@ -209,7 +209,7 @@ stage_documentation() {
     stage_files 'docs/*.md' "$share/doc/busbar"
     stage_files 'docs/*.png' "$share/doc/busbar"
     stage_files 'certs/*' "$share/busbar"
-    for folder in examples compose kubernetes; do
+    for folder in examples compose kubernetes chart; do
         stage_files "deploy/$folder/*" "$share/busbar/source"
         mv "$share/busbar/source/deploy/$folder" "$share/busbar/$folder"
         ln -s "../../../busbar/$folder" "$share/doc/busbar/deploy/$folder"
@@ -236,6 +236,7 @@ make_image() {
     install -m 644 "$work/versions" "$work/layer/usr/share/doc/busbar/versions"
     {
         cat "$work/versions"
+        dpkg-query -W -f='${Package} ${Version}\n' tzdata ca-certificates
         for library in $(libraries "$program/usr/bin/busbar"); do
             case $library in */busbar/*) ;; *) debian_version "$library" ;; esac
         done
