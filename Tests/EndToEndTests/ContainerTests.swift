@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 extension LightNodeTests {
@@ -10,6 +11,30 @@ extension LightNodeTests {
 
         @Test func theFilesForContainersWork() async throws {
             expectSuccess(try await runWithOwnNodes("containers.py", [try Tools.aws().path], within: 600))
+        }
+
+        @Test func aSupervisedNodeIsRestarted() async throws {
+            expectSuccess(try await runWithOwnNodes("supervised_node.py"))
+        }
+
+        @Test(.enabled(if: Tools.helm != nil, "no Helm: install micromamba"))
+        func theChartRendersTheManifestsAndRefusesBadValues() async throws {
+            expectSuccess(try await runWithOwnNodes("chart_values.py", [try #require(Tools.helm)]))
+        }
+
+        @Test(
+            .long,
+            .needsNetworkNamespaces,
+            .enabled(if: !TestScale.isLong || Tools.kubernetesAPIServer != nil, "no Kubernetes: install micromamba")
+        )
+        func theChartInstallsAndUpgrades() async throws {
+            let programs = [try #require(Tools.helm), try #require(Tools.kubernetesAPIServer)]
+            expectSuccess(try await runWithOwnNodes("chart_install.py", programs, within: 1200))
+        }
+
+        @Test(.enabled(if: Tools.helm != nil, "no Helm: install micromamba"))
+        func aReleaseStopsAtAFailureAndRecordsWhatItSkipped() async throws {
+            expectSuccess(try await runWithOwnNodes("release_command.py"))
         }
 
         /// The alerts fire when they should, as Prometheus' own tool finds.

@@ -25,13 +25,13 @@ import Yams
 
     @Test func everyFileIsYAML() throws {
         let paths = (Repository.trackedFiles ?? []).filter { $0.hasPrefix("deploy/") && $0.hasSuffix(".yaml") }
-        for path in paths {
+        for path in paths where !path.hasPrefix("deploy/chart/templates/") {
             let text = try String(contentsOf: Repository.root.appending(path: path), encoding: .utf8)
             #expect(try !Array(Yams.compose_all(yaml: text)).isEmpty, "\(path)")
         }
     }
 
-    @Test(arguments: ["node", "cell"]) func partsBelongTogether(name: String) throws {
+    @Test(arguments: ["node", "cell", "edge"]) func partsBelongTogether(name: String) throws {
         let objects = try Self.objects(name)
         let set = try #require(objects["StatefulSet"]?.first)
         let pod = try #require(set["spec"]?["template"])
@@ -59,7 +59,7 @@ import Yams
     }
 
     /// Kubernetes ends a pod that takes longer.
-    @Test(arguments: ["node", "cell"]) func podsMayTakeAsLongAsUnderSystemd(name: String) throws {
+    @Test(arguments: ["node", "cell", "edge"]) func podsMayTakeAsLongAsUnderSystemd(name: String) throws {
         let pod = try #require(try Self.objects(name)["StatefulSet"]?.first?["spec"]?["template"]?["spec"])
         let unit = Repository.root.appending(path: "deploy/systemd/busbar@.service")
         let seconds = try #require(pod["terminationGracePeriodSeconds"]?.int)
@@ -67,7 +67,7 @@ import Yams
     }
 
     /// Namespaces whose Pod Security is `restricted` refuse other pods.
-    @Test(arguments: ["node", "cell"]) func restrictedNamespacesAdmitThePods(name: String) throws {
+    @Test(arguments: ["node", "cell", "edge"]) func restrictedNamespacesAdmitThePods(name: String) throws {
         let pod = try #require(try Self.objects(name)["StatefulSet"]?.first?["spec"]?["template"]?["spec"])
         #expect(pod["securityContext"]?["runAsNonRoot"]?.bool == true)
         #expect(pod["securityContext"]?["seccompProfile"]?["type"]?.string == "RuntimeDefault")

@@ -247,9 +247,11 @@ class Run:
             self.step("install_function_tools")
             self.step("install_old_aws_clients")
             self.step("install_promtool")
+            self.step("install_helm")
             if self.options.long:
                 self.step("install_minio")
                 self.step("install_vault")
+                self.step("install_kubernetes")
                 self.step("install_packages", "chromium")
             self.step("install_tinyproxy")
 

@@ -33,20 +33,16 @@ install_promtool() {
     if is_debian_12; then unpack_packages prometheus prometheus; else unpack_packages prometheus promtool; fi
 }
 
-# install_from_conda PROGRAM PACKAGE: for programs that Debian lacks. Without a client for conda-forge, their tests are reported as skipped.
-install_from_conda() {
-    local client
-    if [ -x "$tools/$1/bin/$1" ]; then return; fi
-    client=$(command -v micromamba || command -v mamba || command -v conda) || return 0
-    "$client" create --yes --quiet --prefix "$tools/$1" --override-channels --channel conda-forge "$2"
-}
-
 install_minio() {
     [ -n "${BUSBAR_MINIO:-}" ] || install_from_conda minio minio-server=2025.01.20.14.49.07
 }
 
 install_vault() {
     [ -n "${BUSBAR_VAULT:-}" ] || install_from_conda vault vault=2.0.1
+}
+
+install_kubernetes() {
+    install_from_conda kube-apiserver kubernetes-server=1.34.3 kubernetes-client=1.34.3 etcd=3.4.16
 }
 
 # Debian 12's ESLint predates the console's syntax. Without a client for conda-forge, Biome's check is reported as skipped.

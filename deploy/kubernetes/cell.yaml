@@ -1,105 +1,168 @@
 # A cell of three nodes that keep the same data. docs/operations/kubernetes.md says how to make the certificates and secrets first.
-# The files differ only in `node` and in the names of the certificate and its key. Each pod reads the one that has its name.
+# Generated from the Helm chart by deploy/manifests.
+# Who may connect. The admin address is on loopback, so nobody can reach it from outside of the pod.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: busbar
+spec:
+  podSelector:
+    matchLabels: {app: busbar}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{protocol: TCP, port: api}]
+    - from:
+        - podSelector:
+            matchLabels: {app: busbar}
+      ports: [{protocol: TCP, port: peers}]
+    - ports:
+        - {protocol: TCP, port: monitoring}
+      from:                      # the namespace of Prometheus
+        - namespaceSelector:
+            matchLabels: {kubernetes.io/metadata.name: "monitoring"}
+---
+# A drain of machines takes one pod at a time, so that a quorum keeps running.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: busbar
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: busbar}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: busbar
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: busbar
 data:
   busbar-0.yaml: |
+    admin:
+      host: 127.0.0.1
+      port: 9090
+      users:
+      - name: admin
+        role: operator
+        tokenFile: /etc/busbar/admin.token
     cell:
-      name: main
       members:
         busbar-0: busbar-0.busbar-nodes:7401
         busbar-1: busbar-1.busbar-nodes:7401
         busbar-2: busbar-2.busbar-nodes:7401
+      name: main
+    data: /var/lib/busbar/main
+    encryption:
+      rootKey:
+        file: /etc/busbar/root.key
+    identities:
+      file: /var/lib/busbar/main/identities.json
+      sealingKeyFile: /etc/busbar/identities.key
+    listeners:
+    - host: 0.0.0.0
+      port: 8443
+      tls:
+        certificate: /etc/busbar/api.pem
+        key: /etc/busbar/api.key
+    log:
+      format: json
+    monitoring:
+      host: 0.0.0.0
+      port: 9091
     node: busbar-0
-    data: /var/lib/busbar/main
-    encryption: {rootKey: {file: /etc/busbar/root.key}}
-    trustDomain: example.com
-    listeners:
-      - host: 0.0.0.0
-        port: 8443
-        tls: {certificate: /etc/busbar/api.pem, key: /etc/busbar/api.key}
-    admin:
-      host: 127.0.0.1
-      port: 9090
-      users:
-        - {name: admin, role: operator, tokenFile: /etc/busbar/admin.token}
-    monitoring: {host: 0.0.0.0, port: 9091}
     peers:
-      host: 0.0.0.0
-      port: 7401
       certificate: /etc/busbar/busbar-0.pem
+      host: 0.0.0.0
       key: /etc/busbar/busbar-0.key
+      port: 7401
       roots: /etc/busbar/ca.pem
-    identities:
-      file: /var/lib/busbar/main/identities.json
-      sealingKeyFile: /etc/busbar/identities.key
-    log: {format: json}
+    trustDomain: example.com
   busbar-1.yaml: |
+    admin:
+      host: 127.0.0.1
+      port: 9090
+      users:
+      - name: admin
+        role: operator
+        tokenFile: /etc/busbar/admin.token
     cell:
-      name: main
       members:
         busbar-0: busbar-0.busbar-nodes:7401
         busbar-1: busbar-1.busbar-nodes:7401
         busbar-2: busbar-2.busbar-nodes:7401
+      name: main
+    data: /var/lib/busbar/main
+    encryption:
+      rootKey:
+        file: /etc/busbar/root.key
+    identities:
+      file: /var/lib/busbar/main/identities.json
+      sealingKeyFile: /etc/busbar/identities.key
+    listeners:
+    - host: 0.0.0.0
+      port: 8443
+      tls:
+        certificate: /etc/busbar/api.pem
+        key: /etc/busbar/api.key
+    log:
+      format: json
+    monitoring:
+      host: 0.0.0.0
+      port: 9091
     node: busbar-1
-    data: /var/lib/busbar/main
-    encryption: {rootKey: {file: /etc/busbar/root.key}}
+    peers:
+      certificate: /etc/busbar/busbar-1.pem
+      host: 0.0.0.0
+      key: /etc/busbar/busbar-1.key
+      port: 7401
+      roots: /etc/busbar/ca.pem
     trustDomain: example.com
-    listeners:
-      - host: 0.0.0.0
-        port: 8443
-        tls: {certificate: /etc/busbar/api.pem, key: /etc/busbar/api.key}
+  busbar-2.yaml: |
     admin:
       host: 127.0.0.1
       port: 9090
       users:
-        - {name: admin, role: operator, tokenFile: /etc/busbar/admin.token}
-    monitoring: {host: 0.0.0.0, port: 9091}
-    peers:
-      host: 0.0.0.0
-      port: 7401
-      certificate: /etc/busbar/busbar-1.pem
-      key: /etc/busbar/busbar-1.key
-      roots: /etc/busbar/ca.pem
-    identities:
-      file: /var/lib/busbar/main/identities.json
-      sealingKeyFile: /etc/busbar/identities.key
-    log: {format: json}
-  busbar-2.yaml: |
+      - name: admin
+        role: operator
+        tokenFile: /etc/busbar/admin.token
     cell:
-      name: main
       members:
         busbar-0: busbar-0.busbar-nodes:7401
         busbar-1: busbar-1.busbar-nodes:7401
         busbar-2: busbar-2.busbar-nodes:7401
-    node: busbar-2
+      name: main
     data: /var/lib/busbar/main
-    encryption: {rootKey: {file: /etc/busbar/root.key}}
-    trustDomain: example.com
-    listeners:
-      - host: 0.0.0.0
-        port: 8443
-        tls: {certificate: /etc/busbar/api.pem, key: /etc/busbar/api.key}
-    admin:
-      host: 127.0.0.1
-      port: 9090
-      users:
-        - {name: admin, role: operator, tokenFile: /etc/busbar/admin.token}
-    monitoring: {host: 0.0.0.0, port: 9091}
-    peers:
-      host: 0.0.0.0
-      port: 7401
-      certificate: /etc/busbar/busbar-2.pem
-      key: /etc/busbar/busbar-2.key
-      roots: /etc/busbar/ca.pem
+    encryption:
+      rootKey:
+        file: /etc/busbar/root.key
     identities:
       file: /var/lib/busbar/main/identities.json
       sealingKeyFile: /etc/busbar/identities.key
-    log: {format: json}
+    listeners:
+    - host: 0.0.0.0
+      port: 8443
+      tls:
+        certificate: /etc/busbar/api.pem
+        key: /etc/busbar/api.key
+    log:
+      format: json
+    monitoring:
+      host: 0.0.0.0
+      port: 9091
+    node: busbar-2
+    peers:
+      certificate: /etc/busbar/busbar-2.pem
+      host: 0.0.0.0
+      key: /etc/busbar/busbar-2.key
+      port: 7401
+      roots: /etc/busbar/ca.pem
+    trustDomain: example.com
 ---
-# For clients: leads to all nodes that can serve.
+# For clients: leads to all pods that can serve.
 apiVersion: v1
 kind: Service
 metadata:
@@ -109,7 +172,7 @@ spec:
   ports:
     - {name: api, port: 443, targetPort: api}
 ---
-# Gives each node a name, such as busbar-0.busbar-nodes, also before it is ready.
+# Gives each pod a name, such as busbar-0.busbar-nodes, also before it is ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -136,14 +199,17 @@ spec:
     matchLabels: {app: busbar}
   template:
     metadata:
-      labels: {app: busbar}
+      labels:
+        app: busbar
     spec:
-      affinity:                  # each node on a machine of its own
+      affinity:                  # each pod on a machine of its own
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: {app: busbar}
+      serviceAccountName: busbar
+      automountServiceAccountToken: true
       enableServiceLinks: false
       # A stop takes at most twice stopTimeoutSeconds and 11 s.
       terminationGracePeriodSeconds: 60
@@ -155,11 +221,11 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       containers:
-        - name: busbar
+        - name: "busbar"
           image: busbar:latest
           imagePullPolicy: IfNotPresent
           args: [serve, --config, /etc/busbar/$(POD_NAME).yaml]
-          env:                   # for `kubectl exec busbar-0 -- busbar ...`
+          env:                   # for `kubectl exec busbar-0 -c busbar -- busbar ...`
             - name: POD_NAME
               valueFrom: {fieldRef: {apiVersion: v1, fieldPath: metadata.name}}
             - {name: BUSBAR_CONFIG, value: /etc/busbar/$(POD_NAME).yaml}
@@ -182,7 +248,9 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
           resources:
-            requests: {cpu: 500m, memory: 512Mi}
+            requests:
+              cpu: 500m
+              memory: 512Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -211,33 +279,3 @@ spec:
         resources:
           requests: {storage: 20Gi}
       status: {phase: Pending}
----
-# A drain of machines takes one node at a time, because two of the three must run.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: busbar
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app: busbar}
----
-# Who may connect. The admin address is on loopback, so nobody can reach it from outside of the pod.
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata:
-  name: busbar
-spec:
-  podSelector:
-    matchLabels: {app: busbar}
-  policyTypes: [Ingress]
-  ingress:
-    - ports: [{protocol: TCP, port: api}]
-    - ports: [{protocol: TCP, port: peers}]
-      from:
-        - podSelector:
-            matchLabels: {app: busbar}
-    - ports: [{protocol: TCP, port: monitoring}]
-      from:                      # the namespace of Prometheus
-        - namespaceSelector:
-            matchLabels: {kubernetes.io/metadata.name: monitoring}

@@ -1,195 +1,478 @@
-# Three cells on three machines, behind one address. Each pod has a member of each cell, and leads one of them. The members of cell a
-# are the gateways. docs/operations/load-balancing.md says how to make the certificates and secrets first.
+# Three cells on three machines, behind one address. docs/operations/load-balancing.md says how to make the certificates and secrets first.
+# Generated from the Helm chart by deploy/manifests.
+# Who may connect. The admin address is on loopback, so nobody can reach it from outside of the pod.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: busbar
+spec:
+  podSelector:
+    matchLabels: {app: busbar}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{protocol: TCP, port: api}]
+    - from:
+        - podSelector:
+            matchLabels: {app: busbar}
+    - ports:
+        - {protocol: TCP, port: monitoring-a}
+        - {protocol: TCP, port: monitoring-b}
+        - {protocol: TCP, port: monitoring-c}
+      from:                      # the namespace of Prometheus
+        - namespaceSelector:
+            matchLabels: {kubernetes.io/metadata.name: "monitoring"}
+---
+# A drain of machines takes one pod at a time, so that a quorum keeps running.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: busbar
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: busbar}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: busbar
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: busbar
 data:
   busbar-0-a.yaml: |
+    admin:
+      host: 127.0.0.1
+      port: 9091
+      users:
+      - name: admin
+        role: operator
+        tokenFile: /etc/busbar/admin.token
     cell:
+      members:
+        a-0: busbar-0.busbar-nodes:7401
+        a-1: busbar-1.busbar-nodes:7401
+        a-2: busbar-2.busbar-nodes:7401
       name: a
       preferredLeader: a-0
-      members: {a-0: "busbar-0.busbar-nodes:7401", a-1: "busbar-1.busbar-nodes:7401", a-2: "busbar-2.busbar-nodes:7401"}
+    data: /var/lib/busbar/a
+    encryption:
+      rootKey:
+        file: /etc/busbar/root.key
+    gateway:
+      enabled: true
+    gossip:
+      host: busbar-0
+      keyRing: /etc/busbar/gossip.keys
+      port: 7501
+      seeds:
+      - busbar-0.busbar-nodes:7402
+      - busbar-1.busbar-nodes:7402
+      - busbar-2.busbar-nodes:7402
+    identities:
+      file: /var/lib/busbar/a/identities.json
+      sealingKeyFile: /etc/busbar/identities.key
+    listeners:
+    - host: 0.0.0.0
+      port: 8443
+      tls:
+        certificate: /etc/busbar/api.pem
+        key: /etc/busbar/api.key
+    log:
+      format: json
+    monitoring:
+      host: 0.0.0.0
+      port: 9101
     node: a-0
-    data: /var/lib/busbar/a
-    encryption: {rootKey: {file: /etc/busbar/root.key}}
+    peers:
+      certificate: /etc/busbar/a-0.pem
+      host: 0.0.0.0
+      key: /etc/busbar/a-0.key
+      port: 7401
+      roots: /etc/busbar/ca.pem
     trustDomain: example.com
-    gateway: {enabled: true}
-    listeners: [{host: 0.0.0.0, port: 8443, tls: {certificate: /etc/busbar/api.pem, key: /etc/busbar/api.key}}]
-    admin: {host: 127.0.0.1, port: 9091, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
-    monitoring: {host: 0.0.0.0, port: 9101}
-    peers: {host: 0.0.0.0, port: 7401, certificate: /etc/busbar/a-0.pem, key: /etc/busbar/a-0.key, roots: /etc/busbar/ca.pem}
-    gossip:
-      host: busbar-0
-      port: 7501
-      keyRing: /etc/busbar/gossip.keys
-      seeds: ["busbar-0.busbar-nodes:7402", "busbar-1.busbar-nodes:7402", "busbar-2.busbar-nodes:7402"]
-    identities: {file: /var/lib/busbar/a/identities.json, sealingKeyFile: /etc/busbar/identities.key}
-    log: {format: json}
-  busbar-1-a.yaml: |
-    cell:
-      name: a
-      preferredLeader: a-0
-      members: {a-0: "busbar-0.busbar-nodes:7401", a-1: "busbar-1.busbar-nodes:7401", a-2: "busbar-2.busbar-nodes:7401"}
-    node: a-1
-    data: /var/lib/busbar/a
-    encryption: {rootKey: {file: /etc/busbar/root.key}}
-    trustDomain: example.com
-    gateway: {enabled: true}
-    listeners: [{host: 0.0.0.0, port: 8443, tls: {certificate: /etc/busbar/api.pem, key: /etc/busbar/api.key}}]
-    admin: {host: 127.0.0.1, port: 9091, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
-    monitoring: {host: 0.0.0.0, port: 9101}
-    peers: {host: 0.0.0.0, port: 7401, certificate: /etc/busbar/a-1.pem, key: /etc/busbar/a-1.key, roots: /etc/busbar/ca.pem}
-    gossip:
-      host: busbar-1
-      port: 7501
-      keyRing: /etc/busbar/gossip.keys
-      seeds: ["busbar-0.busbar-nodes:7402", "busbar-1.busbar-nodes:7402", "busbar-2.busbar-nodes:7402"]
-    identities: {file: /var/lib/busbar/a/identities.json, sealingKeyFile: /etc/busbar/identities.key}
-    log: {format: json}
-  busbar-2-a.yaml: |
-    cell:
-      name: a
-      preferredLeader: a-0
-      members: {a-0: "busbar-0.busbar-nodes:7401", a-1: "busbar-1.busbar-nodes:7401", a-2: "busbar-2.busbar-nodes:7401"}
-    node: a-2
-    data: /var/lib/busbar/a
-    encryption: {rootKey: {file: /etc/busbar/root.key}}
-    trustDomain: example.com
-    gateway: {enabled: true}
-    listeners: [{host: 0.0.0.0, port: 8443, tls: {certificate: /etc/busbar/api.pem, key: /etc/busbar/api.key}}]
-    admin: {host: 127.0.0.1, port: 9091, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
-    monitoring: {host: 0.0.0.0, port: 9101}
-    peers: {host: 0.0.0.0, port: 7401, certificate: /etc/busbar/a-2.pem, key: /etc/busbar/a-2.key, roots: /etc/busbar/ca.pem}
-    gossip:
-      host: busbar-2
-      port: 7501
-      keyRing: /etc/busbar/gossip.keys
-      seeds: ["busbar-0.busbar-nodes:7402", "busbar-1.busbar-nodes:7402", "busbar-2.busbar-nodes:7402"]
-    identities: {file: /var/lib/busbar/a/identities.json, sealingKeyFile: /etc/busbar/identities.key}
-    log: {format: json}
   busbar-0-b.yaml: |
+    admin:
+      host: 127.0.0.1
+      port: 9092
+      users:
+      - name: admin
+        role: operator
+        tokenFile: /etc/busbar/admin.token
     cell:
+      members:
+        b-0: busbar-0.busbar-nodes:7402
+        b-1: busbar-1.busbar-nodes:7402
+        b-2: busbar-2.busbar-nodes:7402
       name: b
       preferredLeader: b-1
-      members: {b-0: "busbar-0.busbar-nodes:7402", b-1: "busbar-1.busbar-nodes:7402", b-2: "busbar-2.busbar-nodes:7402"}
+    data: /var/lib/busbar/b
+    encryption:
+      rootKey:
+        file: /etc/busbar/root.key
+    gossip:
+      host: busbar-0
+      keyRing: /etc/busbar/gossip.keys
+      port: 7502
+      seeds:
+      - busbar-0.busbar-nodes:7403
+      - busbar-1.busbar-nodes:7403
+      - busbar-2.busbar-nodes:7403
+    identities:
+      file: /var/lib/busbar/b/identities.json
+      sealingKeyFile: /etc/busbar/identities.key
+    listeners:
+    - host: 127.0.0.1
+      port: 8082
+    log:
+      format: json
+    monitoring:
+      host: 0.0.0.0
+      port: 9102
     node: b-0
-    data: /var/lib/busbar/b
-    encryption: {rootKey: {file: /etc/busbar/root.key}}
+    peers:
+      certificate: /etc/busbar/b-0.pem
+      host: 0.0.0.0
+      key: /etc/busbar/b-0.key
+      port: 7402
+      roots: /etc/busbar/ca.pem
     trustDomain: example.com
-    listeners: [{host: 127.0.0.1, port: 8082}]
-    admin: {host: 127.0.0.1, port: 9092, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
-    monitoring: {host: 0.0.0.0, port: 9102}
-    peers: {host: 0.0.0.0, port: 7402, certificate: /etc/busbar/b-0.pem, key: /etc/busbar/b-0.key, roots: /etc/busbar/ca.pem}
-    gossip:
-      host: busbar-0
-      port: 7502
-      keyRing: /etc/busbar/gossip.keys
-      seeds: ["busbar-0.busbar-nodes:7403", "busbar-1.busbar-nodes:7403", "busbar-2.busbar-nodes:7403"]
-    identities: {file: /var/lib/busbar/b/identities.json, sealingKeyFile: /etc/busbar/identities.key}
-    log: {format: json}
-  busbar-1-b.yaml: |
-    cell:
-      name: b
-      preferredLeader: b-1
-      members: {b-0: "busbar-0.busbar-nodes:7402", b-1: "busbar-1.busbar-nodes:7402", b-2: "busbar-2.busbar-nodes:7402"}
-    node: b-1
-    data: /var/lib/busbar/b
-    encryption: {rootKey: {file: /etc/busbar/root.key}}
-    trustDomain: example.com
-    listeners: [{host: 127.0.0.1, port: 8082}]
-    admin: {host: 127.0.0.1, port: 9092, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
-    monitoring: {host: 0.0.0.0, port: 9102}
-    peers: {host: 0.0.0.0, port: 7402, certificate: /etc/busbar/b-1.pem, key: /etc/busbar/b-1.key, roots: /etc/busbar/ca.pem}
-    gossip:
-      host: busbar-1
-      port: 7502
-      keyRing: /etc/busbar/gossip.keys
-      seeds: ["busbar-0.busbar-nodes:7403", "busbar-1.busbar-nodes:7403", "busbar-2.busbar-nodes:7403"]
-    identities: {file: /var/lib/busbar/b/identities.json, sealingKeyFile: /etc/busbar/identities.key}
-    log: {format: json}
-  busbar-2-b.yaml: |
-    cell:
-      name: b
-      preferredLeader: b-1
-      members: {b-0: "busbar-0.busbar-nodes:7402", b-1: "busbar-1.busbar-nodes:7402", b-2: "busbar-2.busbar-nodes:7402"}
-    node: b-2
-    data: /var/lib/busbar/b
-    encryption: {rootKey: {file: /etc/busbar/root.key}}
-    trustDomain: example.com
-    listeners: [{host: 127.0.0.1, port: 8082}]
-    admin: {host: 127.0.0.1, port: 9092, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
-    monitoring: {host: 0.0.0.0, port: 9102}
-    peers: {host: 0.0.0.0, port: 7402, certificate: /etc/busbar/b-2.pem, key: /etc/busbar/b-2.key, roots: /etc/busbar/ca.pem}
-    gossip:
-      host: busbar-2
-      port: 7502
-      keyRing: /etc/busbar/gossip.keys
-      seeds: ["busbar-0.busbar-nodes:7403", "busbar-1.busbar-nodes:7403", "busbar-2.busbar-nodes:7403"]
-    identities: {file: /var/lib/busbar/b/identities.json, sealingKeyFile: /etc/busbar/identities.key}
-    log: {format: json}
   busbar-0-c.yaml: |
+    admin:
+      host: 127.0.0.1
+      port: 9093
+      users:
+      - name: admin
+        role: operator
+        tokenFile: /etc/busbar/admin.token
     cell:
+      members:
+        c-0: busbar-0.busbar-nodes:7403
+        c-1: busbar-1.busbar-nodes:7403
+        c-2: busbar-2.busbar-nodes:7403
       name: c
       preferredLeader: c-2
-      members: {c-0: "busbar-0.busbar-nodes:7403", c-1: "busbar-1.busbar-nodes:7403", c-2: "busbar-2.busbar-nodes:7403"}
-    node: c-0
     data: /var/lib/busbar/c
-    encryption: {rootKey: {file: /etc/busbar/root.key}}
-    trustDomain: example.com
-    listeners: [{host: 127.0.0.1, port: 8083}]
-    admin: {host: 127.0.0.1, port: 9093, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
-    monitoring: {host: 0.0.0.0, port: 9103}
-    peers: {host: 0.0.0.0, port: 7403, certificate: /etc/busbar/c-0.pem, key: /etc/busbar/c-0.key, roots: /etc/busbar/ca.pem}
+    encryption:
+      rootKey:
+        file: /etc/busbar/root.key
     gossip:
       host: busbar-0
-      port: 7503
       keyRing: /etc/busbar/gossip.keys
-      seeds: ["busbar-0.busbar-nodes:7401", "busbar-1.busbar-nodes:7401", "busbar-2.busbar-nodes:7401"]
-    identities: {file: /var/lib/busbar/c/identities.json, sealingKeyFile: /etc/busbar/identities.key}
-    log: {format: json}
-  busbar-1-c.yaml: |
-    cell:
-      name: c
-      preferredLeader: c-2
-      members: {c-0: "busbar-0.busbar-nodes:7403", c-1: "busbar-1.busbar-nodes:7403", c-2: "busbar-2.busbar-nodes:7403"}
-    node: c-1
-    data: /var/lib/busbar/c
-    encryption: {rootKey: {file: /etc/busbar/root.key}}
+      port: 7503
+      seeds:
+      - busbar-0.busbar-nodes:7401
+      - busbar-1.busbar-nodes:7401
+      - busbar-2.busbar-nodes:7401
+    identities:
+      file: /var/lib/busbar/c/identities.json
+      sealingKeyFile: /etc/busbar/identities.key
+    listeners:
+    - host: 127.0.0.1
+      port: 8083
+    log:
+      format: json
+    monitoring:
+      host: 0.0.0.0
+      port: 9103
+    node: c-0
+    peers:
+      certificate: /etc/busbar/c-0.pem
+      host: 0.0.0.0
+      key: /etc/busbar/c-0.key
+      port: 7403
+      roots: /etc/busbar/ca.pem
     trustDomain: example.com
-    listeners: [{host: 127.0.0.1, port: 8083}]
-    admin: {host: 127.0.0.1, port: 9093, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
-    monitoring: {host: 0.0.0.0, port: 9103}
-    peers: {host: 0.0.0.0, port: 7403, certificate: /etc/busbar/c-1.pem, key: /etc/busbar/c-1.key, roots: /etc/busbar/ca.pem}
+  busbar-1-a.yaml: |
+    admin:
+      host: 127.0.0.1
+      port: 9091
+      users:
+      - name: admin
+        role: operator
+        tokenFile: /etc/busbar/admin.token
+    cell:
+      members:
+        a-0: busbar-0.busbar-nodes:7401
+        a-1: busbar-1.busbar-nodes:7401
+        a-2: busbar-2.busbar-nodes:7401
+      name: a
+      preferredLeader: a-0
+    data: /var/lib/busbar/a
+    encryption:
+      rootKey:
+        file: /etc/busbar/root.key
+    gateway:
+      enabled: true
     gossip:
       host: busbar-1
-      port: 7503
       keyRing: /etc/busbar/gossip.keys
-      seeds: ["busbar-0.busbar-nodes:7401", "busbar-1.busbar-nodes:7401", "busbar-2.busbar-nodes:7401"]
-    identities: {file: /var/lib/busbar/c/identities.json, sealingKeyFile: /etc/busbar/identities.key}
-    log: {format: json}
-  busbar-2-c.yaml: |
+      port: 7501
+      seeds:
+      - busbar-0.busbar-nodes:7402
+      - busbar-1.busbar-nodes:7402
+      - busbar-2.busbar-nodes:7402
+    identities:
+      file: /var/lib/busbar/a/identities.json
+      sealingKeyFile: /etc/busbar/identities.key
+    listeners:
+    - host: 0.0.0.0
+      port: 8443
+      tls:
+        certificate: /etc/busbar/api.pem
+        key: /etc/busbar/api.key
+    log:
+      format: json
+    monitoring:
+      host: 0.0.0.0
+      port: 9101
+    node: a-1
+    peers:
+      certificate: /etc/busbar/a-1.pem
+      host: 0.0.0.0
+      key: /etc/busbar/a-1.key
+      port: 7401
+      roots: /etc/busbar/ca.pem
+    trustDomain: example.com
+  busbar-1-b.yaml: |
+    admin:
+      host: 127.0.0.1
+      port: 9092
+      users:
+      - name: admin
+        role: operator
+        tokenFile: /etc/busbar/admin.token
     cell:
+      members:
+        b-0: busbar-0.busbar-nodes:7402
+        b-1: busbar-1.busbar-nodes:7402
+        b-2: busbar-2.busbar-nodes:7402
+      name: b
+      preferredLeader: b-1
+    data: /var/lib/busbar/b
+    encryption:
+      rootKey:
+        file: /etc/busbar/root.key
+    gossip:
+      host: busbar-1
+      keyRing: /etc/busbar/gossip.keys
+      port: 7502
+      seeds:
+      - busbar-0.busbar-nodes:7403
+      - busbar-1.busbar-nodes:7403
+      - busbar-2.busbar-nodes:7403
+    identities:
+      file: /var/lib/busbar/b/identities.json
+      sealingKeyFile: /etc/busbar/identities.key
+    listeners:
+    - host: 127.0.0.1
+      port: 8082
+    log:
+      format: json
+    monitoring:
+      host: 0.0.0.0
+      port: 9102
+    node: b-1
+    peers:
+      certificate: /etc/busbar/b-1.pem
+      host: 0.0.0.0
+      key: /etc/busbar/b-1.key
+      port: 7402
+      roots: /etc/busbar/ca.pem
+    trustDomain: example.com
+  busbar-1-c.yaml: |
+    admin:
+      host: 127.0.0.1
+      port: 9093
+      users:
+      - name: admin
+        role: operator
+        tokenFile: /etc/busbar/admin.token
+    cell:
+      members:
+        c-0: busbar-0.busbar-nodes:7403
+        c-1: busbar-1.busbar-nodes:7403
+        c-2: busbar-2.busbar-nodes:7403
       name: c
       preferredLeader: c-2
-      members: {c-0: "busbar-0.busbar-nodes:7403", c-1: "busbar-1.busbar-nodes:7403", c-2: "busbar-2.busbar-nodes:7403"}
-    node: c-2
     data: /var/lib/busbar/c
-    encryption: {rootKey: {file: /etc/busbar/root.key}}
+    encryption:
+      rootKey:
+        file: /etc/busbar/root.key
+    gossip:
+      host: busbar-1
+      keyRing: /etc/busbar/gossip.keys
+      port: 7503
+      seeds:
+      - busbar-0.busbar-nodes:7401
+      - busbar-1.busbar-nodes:7401
+      - busbar-2.busbar-nodes:7401
+    identities:
+      file: /var/lib/busbar/c/identities.json
+      sealingKeyFile: /etc/busbar/identities.key
+    listeners:
+    - host: 127.0.0.1
+      port: 8083
+    log:
+      format: json
+    monitoring:
+      host: 0.0.0.0
+      port: 9103
+    node: c-1
+    peers:
+      certificate: /etc/busbar/c-1.pem
+      host: 0.0.0.0
+      key: /etc/busbar/c-1.key
+      port: 7403
+      roots: /etc/busbar/ca.pem
     trustDomain: example.com
-    listeners: [{host: 127.0.0.1, port: 8083}]
-    admin: {host: 127.0.0.1, port: 9093, users: [{name: admin, role: operator, tokenFile: /etc/busbar/admin.token}]}
-    monitoring: {host: 0.0.0.0, port: 9103}
-    peers: {host: 0.0.0.0, port: 7403, certificate: /etc/busbar/c-2.pem, key: /etc/busbar/c-2.key, roots: /etc/busbar/ca.pem}
+  busbar-2-a.yaml: |
+    admin:
+      host: 127.0.0.1
+      port: 9091
+      users:
+      - name: admin
+        role: operator
+        tokenFile: /etc/busbar/admin.token
+    cell:
+      members:
+        a-0: busbar-0.busbar-nodes:7401
+        a-1: busbar-1.busbar-nodes:7401
+        a-2: busbar-2.busbar-nodes:7401
+      name: a
+      preferredLeader: a-0
+    data: /var/lib/busbar/a
+    encryption:
+      rootKey:
+        file: /etc/busbar/root.key
+    gateway:
+      enabled: true
     gossip:
       host: busbar-2
-      port: 7503
       keyRing: /etc/busbar/gossip.keys
-      seeds: ["busbar-0.busbar-nodes:7401", "busbar-1.busbar-nodes:7401", "busbar-2.busbar-nodes:7401"]
-    identities: {file: /var/lib/busbar/c/identities.json, sealingKeyFile: /etc/busbar/identities.key}
-    log: {format: json}
+      port: 7501
+      seeds:
+      - busbar-0.busbar-nodes:7402
+      - busbar-1.busbar-nodes:7402
+      - busbar-2.busbar-nodes:7402
+    identities:
+      file: /var/lib/busbar/a/identities.json
+      sealingKeyFile: /etc/busbar/identities.key
+    listeners:
+    - host: 0.0.0.0
+      port: 8443
+      tls:
+        certificate: /etc/busbar/api.pem
+        key: /etc/busbar/api.key
+    log:
+      format: json
+    monitoring:
+      host: 0.0.0.0
+      port: 9101
+    node: a-2
+    peers:
+      certificate: /etc/busbar/a-2.pem
+      host: 0.0.0.0
+      key: /etc/busbar/a-2.key
+      port: 7401
+      roots: /etc/busbar/ca.pem
+    trustDomain: example.com
+  busbar-2-b.yaml: |
+    admin:
+      host: 127.0.0.1
+      port: 9092
+      users:
+      - name: admin
+        role: operator
+        tokenFile: /etc/busbar/admin.token
+    cell:
+      members:
+        b-0: busbar-0.busbar-nodes:7402
+        b-1: busbar-1.busbar-nodes:7402
+        b-2: busbar-2.busbar-nodes:7402
+      name: b
+      preferredLeader: b-1
+    data: /var/lib/busbar/b
+    encryption:
+      rootKey:
+        file: /etc/busbar/root.key
+    gossip:
+      host: busbar-2
+      keyRing: /etc/busbar/gossip.keys
+      port: 7502
+      seeds:
+      - busbar-0.busbar-nodes:7403
+      - busbar-1.busbar-nodes:7403
+      - busbar-2.busbar-nodes:7403
+    identities:
+      file: /var/lib/busbar/b/identities.json
+      sealingKeyFile: /etc/busbar/identities.key
+    listeners:
+    - host: 127.0.0.1
+      port: 8082
+    log:
+      format: json
+    monitoring:
+      host: 0.0.0.0
+      port: 9102
+    node: b-2
+    peers:
+      certificate: /etc/busbar/b-2.pem
+      host: 0.0.0.0
+      key: /etc/busbar/b-2.key
+      port: 7402
+      roots: /etc/busbar/ca.pem
+    trustDomain: example.com
+  busbar-2-c.yaml: |
+    admin:
+      host: 127.0.0.1
+      port: 9093
+      users:
+      - name: admin
+        role: operator
+        tokenFile: /etc/busbar/admin.token
+    cell:
+      members:
+        c-0: busbar-0.busbar-nodes:7403
+        c-1: busbar-1.busbar-nodes:7403
+        c-2: busbar-2.busbar-nodes:7403
+      name: c
+      preferredLeader: c-2
+    data: /var/lib/busbar/c
+    encryption:
+      rootKey:
+        file: /etc/busbar/root.key
+    gossip:
+      host: busbar-2
+      keyRing: /etc/busbar/gossip.keys
+      port: 7503
+      seeds:
+      - busbar-0.busbar-nodes:7401
+      - busbar-1.busbar-nodes:7401
+      - busbar-2.busbar-nodes:7401
+    identities:
+      file: /var/lib/busbar/c/identities.json
+      sealingKeyFile: /etc/busbar/identities.key
+    listeners:
+    - host: 127.0.0.1
+      port: 8083
+    log:
+      format: json
+    monitoring:
+      host: 0.0.0.0
+      port: 9103
+    node: c-2
+    peers:
+      certificate: /etc/busbar/c-2.pem
+      host: 0.0.0.0
+      key: /etc/busbar/c-2.key
+      port: 7403
+      roots: /etc/busbar/ca.pem
+    trustDomain: example.com
 ---
-# For clients: leads to all gateways that can serve.
+# For clients: leads to all pods that can serve.
 apiVersion: v1
 kind: Service
 metadata:
@@ -228,7 +511,8 @@ spec:
     matchLabels: {app: busbar}
   template:
     metadata:
-      labels: {app: busbar}
+      labels:
+        app: busbar
     spec:
       affinity:                  # each pod on a machine of its own
         podAntiAffinity:
@@ -236,6 +520,8 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: {app: busbar}
+      serviceAccountName: busbar
+      automountServiceAccountToken: true
       enableServiceLinks: false
       # A stop takes at most twice stopTimeoutSeconds and 11 s.
       terminationGracePeriodSeconds: 60
@@ -247,7 +533,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       containers:
-        - name: a
+        - name: "a"
           image: busbar:latest
           imagePullPolicy: IfNotPresent
           args: [serve, --config, /etc/busbar/$(POD_NAME)-a.yaml]
@@ -270,12 +556,14 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 60
-          readinessProbe:        # only of the gateway, so that an outage of b or c leaves the other accounts reachable
+          readinessProbe:
             httpGet: {path: /readyz, port: monitoring-a}
             periodSeconds: 5
             timeoutSeconds: 5
           resources:
-            requests: {cpu: 500m, memory: 512Mi}
+            requests:
+              cpu: 500m
+              memory: 512Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -283,7 +571,7 @@ spec:
           volumeMounts:
             - {name: files, mountPath: /etc/busbar, readOnly: true}
             - {name: data, mountPath: /var/lib/busbar}
-        - name: b
+        - name: "b"
           image: busbar:latest
           imagePullPolicy: IfNotPresent
           args: [serve, --config, /etc/busbar/$(POD_NAME)-b.yaml]
@@ -292,6 +580,7 @@ spec:
               valueFrom: {fieldRef: {apiVersion: v1, fieldPath: metadata.name}}
             - {name: BUSBAR_CONFIG, value: /etc/busbar/$(POD_NAME)-b.yaml}
             - {name: BUSBAR_ADMIN, value: "http://127.0.0.1:9092"}
+            # A container that exits, or that a probe kills, would take the gateway of its pod out of the service.
             - {name: BUSBAR_SUPERVISE, value: "1"}
           ports:
             - {name: monitoring-b, containerPort: 9102}
@@ -302,7 +591,9 @@ spec:
             periodSeconds: 5
             failureThreshold: 720
           resources:
-            requests: {cpu: 500m, memory: 512Mi}
+            requests:
+              cpu: 500m
+              memory: 512Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -310,7 +601,7 @@ spec:
           volumeMounts:
             - {name: files, mountPath: /etc/busbar, readOnly: true}
             - {name: data, mountPath: /var/lib/busbar}
-        - name: c
+        - name: "c"
           image: busbar:latest
           imagePullPolicy: IfNotPresent
           args: [serve, --config, /etc/busbar/$(POD_NAME)-c.yaml]
@@ -319,6 +610,7 @@ spec:
               valueFrom: {fieldRef: {apiVersion: v1, fieldPath: metadata.name}}
             - {name: BUSBAR_CONFIG, value: /etc/busbar/$(POD_NAME)-c.yaml}
             - {name: BUSBAR_ADMIN, value: "http://127.0.0.1:9093"}
+            # A container that exits, or that a probe kills, would take the gateway of its pod out of the service.
             - {name: BUSBAR_SUPERVISE, value: "1"}
           ports:
             - {name: monitoring-c, containerPort: 9103}
@@ -329,7 +621,9 @@ spec:
             periodSeconds: 5
             failureThreshold: 720
           resources:
-            requests: {cpu: 500m, memory: 512Mi}
+            requests:
+              cpu: 500m
+              memory: 512Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -358,32 +652,3 @@ spec:
         resources:
           requests: {storage: 60Gi}
       status: {phase: Pending}
----
-# A drain of machines takes one pod at a time, because two of the three must run.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: busbar
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app: busbar}
----
-# Who may connect. The admin address is on loopback, so nobody can reach it from outside of the pod.
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata:
-  name: busbar
-spec:
-  podSelector:
-    matchLabels: {app: busbar}
-  policyTypes: [Ingress]
-  ingress:
-    - ports: [{protocol: TCP, port: api}]
-    - from:
-        - podSelector:
-            matchLabels: {app: busbar}
-    - ports: [{protocol: TCP, port: monitoring-a}, {protocol: TCP, port: monitoring-b}, {protocol: TCP, port: monitoring-c}]
-      from:                      # the namespace of Prometheus
-        - namespaceSelector:
-            matchLabels: {kubernetes.io/metadata.name: monitoring}

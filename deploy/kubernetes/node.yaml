@@ -1,30 +1,64 @@
 # A lone node. docs/operations/kubernetes.md says how to make the secrets first.
+# Generated from the Helm chart by deploy/manifests.
+# Who may connect. The admin address is on loopback, so nobody can reach it from outside of the pod.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: busbar
+spec:
+  podSelector:
+    matchLabels: {app: busbar}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{protocol: TCP, port: api}]
+    - ports:
+        - {protocol: TCP, port: monitoring}
+      from:                      # the namespace of Prometheus
+        - namespaceSelector:
+            matchLabels: {kubernetes.io/metadata.name: "monitoring"}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: busbar
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: busbar
 data:
   main.yaml: |
-    cell: main
-    node: busbar-0
-    data: /var/lib/busbar/main
-    encryption: {rootKey: {file: /etc/busbar/root.key}}
-    listeners:
-      - host: 0.0.0.0
-        port: 8443
-        tls: {certificate: /etc/busbar/api.pem, key: /etc/busbar/api.key}
+    accounts:
+    - id: "111122223333"
+      keys:
+      - id: AKIAEXAMPLESHOP00000
+        secretFile: /etc/busbar/shop.secret
     admin:
       host: 127.0.0.1
       port: 9090
       users:
-        - {name: admin, role: operator, tokenFile: /etc/busbar/admin.token}
-    monitoring: {host: 0.0.0.0, port: 9091}
-    accounts:
-      - id: "111122223333"
-        keys:
-          - {id: AKIAEXAMPLESHOP00000, secretFile: /etc/busbar/shop.secret}
-    endpoints: {sealingKeyFile: /etc/busbar/sealing.key}
-    log: {format: json}
+      - name: admin
+        role: operator
+        tokenFile: /etc/busbar/admin.token
+    cell: main
+    data: /var/lib/busbar/main
+    encryption:
+      rootKey:
+        file: /etc/busbar/root.key
+    endpoints:
+      sealingKeyFile: /etc/busbar/sealing.key
+    listeners:
+    - host: 0.0.0.0
+      port: 8443
+      tls:
+        certificate: /etc/busbar/api.pem
+        key: /etc/busbar/api.key
+    log:
+      format: json
+    monitoring:
+      host: 0.0.0.0
+      port: 9091
+    node: busbar-0
 ---
 # For clients. A node with a full disk is not ready, but its consumers must reach it to make room.
 apiVersion: v1
@@ -48,8 +82,11 @@ spec:
     matchLabels: {app: busbar}
   template:
     metadata:
-      labels: {app: busbar}
+      labels:
+        app: busbar
     spec:
+      serviceAccountName: busbar
+      automountServiceAccountToken: true
       enableServiceLinks: false
       # A stop takes at most twice stopTimeoutSeconds and 11 s.
       terminationGracePeriodSeconds: 60
@@ -61,10 +98,10 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       containers:
-        - name: busbar
+        - name: "busbar"
           image: busbar:latest
           imagePullPolicy: IfNotPresent
-          env:                   # for `kubectl exec busbar-0 -- busbar ...`
+          env:                   # for `kubectl exec busbar-0 -c busbar -- busbar ...`
             - {name: BUSBAR_ADMIN, value: "http://127.0.0.1:9090"}
           ports:
             - {name: api, containerPort: 8443}
@@ -83,7 +120,9 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
           resources:
-            requests: {cpu: 500m, memory: 512Mi}
+            requests:
+              cpu: 500m
+              memory: 512Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -112,19 +151,3 @@ spec:
         resources:
           requests: {storage: 20Gi}
       status: {phase: Pending}
----
-# Who may connect. The admin address is on loopback, so nobody can reach it from outside of the pod.
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata:
-  name: busbar
-spec:
-  podSelector:
-    matchLabels: {app: busbar}
-  policyTypes: [Ingress]
-  ingress:
-    - ports: [{protocol: TCP, port: api}]
-    - ports: [{protocol: TCP, port: monitoring}]
-      from:                      # the namespace of Prometheus
-        - namespaceSelector:
-            matchLabels: {kubernetes.io/metadata.name: monitoring}

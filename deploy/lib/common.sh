@@ -214,6 +214,26 @@ install_python_tools() {
         cp "$pins" "$place/requirements.txt"
 }
 
+# install_from_conda PROGRAM PACKAGE...: for programs that Debian lacks. Without a client for conda-forge it installs nothing, and their
+# tests are reported as skipped.
+install_from_conda() {
+    local client
+    if [ -x "$tools/$1/bin/$1" ]; then return; fi
+    client=$(command -v micromamba || command -v mamba || command -v conda) || return 0
+    "$client" create --yes --quiet --prefix "$tools/$1" --override-channels --channel conda-forge "${@:2}"
+}
+
+install_helm() {
+    install_from_conda helm kubernetes-helm=4.2.0
+}
+
+# Sets `helm` to the pinned Helm, or else to the one on the PATH.
+prepare_helm() {
+    install_helm >&2
+    helm=$tools/helm/bin/helm
+    [ -x "$helm" ] || helm=$(command -v helm) || die "Helm is missing: install it, or micromamba"
+}
+
 # The AWS command line tool and boto3: those on the PATH, or a virtual environment of our own.
 # Sets BUSBAR_PYTHON and BUSBAR_AWS.
 prepare_aws_tools() {

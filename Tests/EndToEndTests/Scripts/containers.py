@@ -18,6 +18,7 @@ import textwrap
 import boto3
 import cluster
 import harness
+import yaml
 from cell_members import _free_ports, _loopback
 from harness import check, equal, part, until
 
@@ -120,14 +121,16 @@ def pods(manifest, heading, hosts):
     names = {name: port for name, port in re.findall(r"\{name: (\w+), containerPort: (\d+)\}", text)} | {"admin": "9090"}
     ports = dict(zip(names, _free_ports(hosts[0], len(names))))
     found = []
-    for (name, lines), host in zip(re.findall(r"^  (main|busbar-\d)\.yaml: \|\n((?:    .*\n)+)", text, re.M), hosts):
+    [files] = [item["data"] for item in yaml.safe_load_all(text) if item["kind"] == "ConfigMap"]
+    for (file, lines), host in zip(files.items(), hosts):
+        name = file.removesuffix(".yaml")
         data = os.path.join(harness.WORK, f"{manifest}.{name}")
         os.makedirs(data)
         places = {"/etc/busbar": etc, "/var/lib/busbar": data, "0.0.0.0": host, "127.0.0.1": host}
         places |= {port: str(ports[name]) for name, port in names.items()}
         if len(hosts) > 1:
             places |= {f"busbar-{n}.busbar-nodes": other for n, other in enumerate(hosts)}
-        found.append(Container(name, textwrap.dedent(lines), etc, places))
+        found.append(Container(name, lines, etc, places))
     equal(len(found), len(hosts), "configurations")
     for pod in found:
         pod.start()
@@ -147,6 +150,19 @@ def node():
         aws_access_key_id="AKIAEXAMPLESHOP00000", aws_secret_access_key=secret, verify=os.path.join(etc, "api.pem"),
     )
     harness.put(events, harness.entry(1))
+    part("a worker accepts the certificate of the manual, and runs an event")
+    variables = {"AWS_ACCESS_KEY_ID": "AKIAEXAMPLESHOP00000", "AWS_SECRET_ACCESS_KEY": secret, "AWS_CA_BUNDLE": os.path.join(etc, "api.pem")}
+    invoked = os.path.join(harness.WORK, "invoked")
+    worker = subprocess.Popen(
+        [cluster.BUSBAR, "function", "run", "--name", "note", "--endpoint", events.meta.endpoint_url, "--region", harness.REGION,
+         "--handler", f"touch {invoked}", "--", "sh", os.path.join(ROOT, "deploy/examples/bootstrap.sh")], env=os.environ | variables,
+    )
+    atexit.register(worker.kill)
+    cluster.route(events, harness.A, "default", "note", f"arn:aws:lambda:{harness.REGION}:{harness.A}:function:note")
+    harness.put(events, harness.entry(2))
+    until("the function has run", lambda: os.path.exists(invoked), 60)
+    worker.terminate()
+    equal(worker.wait(40), 0, "status of the worker")
     part("the port for Prometheus has metrics, and nothing for operators")
     monitoring = f"http://127.0.0.1:{ports['monitoring']}"
     check("busbar_events_accepted_total" in harness.page("/metrics", monitoring)[1])

@@ -109,6 +109,10 @@ enum Tools {
 
     static var vault: String? { variable("BUSBAR_VAULT") ?? installed("vault/bin/vault") }
 
+    static var helm: String? { installed("helm/bin/helm") }
+
+    static var kubernetesAPIServer: String? { installed("kube-apiserver/bin/kube-apiserver") }
+
     static var tinyproxy: String? { installed("tinyproxy/usr/bin/tinyproxy") }
 
     private static func installed(_ program: String) -> String? {

@@ -1,0 +1,248 @@
+"""Installs and upgrades the Helm chart with the commands of the manual, and uses its nodes. No kubelet and no cert-manager run.
+
+`chart_install.py HELM KUBE_APISERVER`. With BUSBAR_FORMER_BINARY, that program is the image of the last release's manifests.
+"""
+
+import by_hand  # noqa: F401, I001
+
+import atexit
+import json
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+import textwrap
+
+import boto3
+import cluster
+import harness
+import namespaces
+import yaml
+from harness import A, B, check, equal, part, until
+from kubernetes_cluster import SERVER, WORK, ControlPlane, Kubelet, children
+
+ROOT, PROGRAMS = pathlib.Path(__file__).resolve().parents[3], pathlib.Path(sys.argv[2]).parent
+RELEASE = re.search(r'LAST_RELEASE: str = "(\w+)"', (ROOT / "Tests/Runner/main.py").read_text())[1]
+SMALL = {"store": {"journalSegmentMegabytes": 4, "journalLimitMegabytes": 64, "minimumFreeMegabytes": 16}}
+equal(namespaces.enter(), None)
+os.environ.update(PATH=f"{pathlib.Path(sys.argv[1]).parent}:{PROGRAMS}:{os.environ['PATH']}", HOME=str(WORK))
+(WORK / "hosts").write_text("127.0.0.1 localhost\n")
+subprocess.run(["mount", "--bind", WORK / "hosts", "/etc/hosts"], check=True)
+(WORK / "deploy").symlink_to(ROOT / "deploy")
+control = ControlPlane(PROGRAMS)
+kubelet = Kubelet(control)
+
+
+@atexit.register
+def show_logs():
+    if hasattr(sys, "last_value"):
+        for log in sorted(WORK.glob("pods/*/*.log")):
+            print(f"== {log}", *log.read_text().splitlines()[-6:], sep="\n", file=sys.stderr)
+
+
+def shell(commands, text=None, error=None):
+    done = subprocess.run(["bash", "-ec", "umask 077\n" + commands], input=text, cwd=WORK, capture_output=True, text=True, check=False)
+    check(done.returncode != 0 and error in done.stderr if error else done.returncode == 0, commands, done.stdout, done.stderr)
+    check("Warning" not in done.stderr, done.stderr)
+    return done.stdout
+
+
+def block(page, marker, language="sh"):
+    """The code block of a page that contains a text."""
+    blocks = re.findall(rf"```{language}\n(.*?)```", (ROOT / f"docs/operations/{page}.md").read_text(), re.DOTALL)
+    return textwrap.dedent(next(text for text in blocks if marker in text))
+
+
+def enter(namespace, *blocks):
+    """Makes a restricted namespace the current one, and runs commands of the manual except those that install."""
+    commands = re.sub(r"(?m)^(kubectl apply|helm) .*", "", "".join(blocks))
+    shell(block("kubernetes", "create namespace").replace("=events", f"={namespace}") + commands)
+    shell(f"kubectl label namespace {namespace} pod-security.kubernetes.io/{{enforce,warn}}=restricted")
+
+
+def install(example, values, options="", error=None):
+    command = f"helm upgrade --install busbar deploy/chart --values deploy/chart/examples/{example}.yaml --values - {options}"
+    shell(command, json.dumps(values), error)
+
+
+def roll_out(namespace):
+    kubelet.watched.add(namespace)
+    shell(f"kubectl --namespace {namespace} rollout status statefulset/busbar --timeout 240s")
+
+    def is_current():
+        status = control.call(f"/apis/apps/v1/namespaces/{namespace}/statefulsets/busbar")["status"]
+        return status.get("readyReplicas") == status.get("updatedReplicas") == status["replicas"] == len(endpoints(namespace))
+
+    until("all pods are current and in the service", is_current, 120)
+
+
+def endpoints(namespace):
+    subsets = control.get(namespace, "endpoints/busbar").get("subsets", [])
+    return [address["ip"] for subset in subsets for address in subset.get("addresses", [])]
+
+
+def client(service, namespace, key, authority):
+    """A client of the first endpoint of the service."""
+    with (WORK / "hosts").open("a") as file:
+        file.write(f"{endpoints(namespace)[0]} busbar.{namespace}.svc\n")
+    return boto3.client(service, harness.REGION, endpoint_url=f"https://busbar.{namespace}.svc:8443", aws_access_key_id=key[0],
+                        aws_secret_access_key=key[1], verify=str(WORK / authority))
+
+
+def tenant(pod, container, account):
+    until("the cell serves", lambda: pod.run(container, "cell", "status"), 60)
+    printed = pod.run(container, "tenant", "add", account)
+    check(printed, "tenant add failed")
+    return [re.search(rf"(?i){name}\W+?\s*([\w/+]{{20,}})", printed)[1] for name in ("access_key_id", "secret_access_key")]
+
+
+def lasting(namespace):
+    """What an upgrade must not change."""
+    services = {item["metadata"]["name"]: item["spec"] for item in control.get(namespace, "services")["items"]}
+    claims = {item["metadata"]["name"]: item["metadata"]["uid"] for item in control.get(namespace, "persistentvolumeclaims")["items"]}
+    found = control.call(f"/apis/apps/v1/namespaces/{namespace}/statefulsets/busbar")
+    containers = [(item["name"], item["ports"], item["volumeMounts"]) for item in found["spec"]["template"]["spec"]["containers"]]
+    files = {name: yaml.safe_load(text) for name, text in control.get(namespace, "configmaps/busbar")["data"].items()}
+    return services, claims, found["metadata"]["uid"], containers, files
+
+
+def apply_release(example):
+    shell("kubectl apply -f -", subprocess.check_output(["git", "show", f"{RELEASE}:deploy/kubernetes/{example}.yaml"], cwd=ROOT, text=True))
+
+
+def manifests():
+    for example, pods in (("node", 1), ("cell", 3), ("cluster", 3)):
+        part(f"{example}.yaml of the last release is upgraded by the manifest, and then by the chart")
+        namespace = f"plain-{example}"
+        enter(namespace)
+        apply_release(example)
+        until("the pods are admitted", lambda namespace=namespace, pods=pods: len(control.get(namespace, "pods")["items"]) == pods, 60)
+        before = lasting(namespace)
+        shell(f"kubectl apply -f deploy/kubernetes/{example}.yaml")
+        equal(lasting(namespace), before)
+        shell(f"kubectl diff -f deploy/kubernetes/{example}.yaml")
+        shell(block("helm", "--take-ownership").replace("cell.yaml", f"{example}.yaml"))
+        equal(lasting(namespace), before)
+
+
+def cell_and_edge():
+    part("a running cell of the last release is adopted and upgraded, and keeps its data")
+    enter("events", block("kubernetes", "for node in"), block("kubernetes", "--from-file=busbar-0.pem"), "cp api.pem cell.pem")
+    apply_release("cell")
+    shell("""kubectl patch statefulset busbar --patch '{"spec": {"minReadySeconds": 0}}'""")
+    roll_out("events")
+    key = tenant(kubelet.pods["events", "busbar-0"], "busbar", A)
+    sqs, events = (client(service, "events", key, "cell.pem") for service in ("sqs", "events"))
+    url = harness.make_queue(sqs, A, "orders")
+    cluster.route(events, A, "default", "orders", harness.queue_arn(A, "orders"))
+    events.put_permission(StatementId="edge", Action="events:PutEvents", Principal=B)
+    sqs.send_message(QueueUrl=url, MessageBody="kept")
+    values = {"minReadySeconds": 1, "config": SMALL, "peerServices": {"enabled": True}} | yaml.safe_load(block("helm", "peersFrom:", "yaml"))
+    install("cell", values, "--take-ownership --force-conflicts")
+    roll_out("events")
+    equal(harness.receive(sqs, url)["Body"], "kept")
+
+    part("an upgrade that would strand the data is refused")
+    for change in ({"mode": "cluster"}, {"members": 5}, {"cell": "other"}):
+        install("cell", values | change, error="cannot change")
+
+    part("an edge in another namespace sends events, also after the cell has restarted for a new setting")
+    enter("shop", block("helm", "shop-7/node"))
+    install("edge", {"config": SMALL})
+    roll_out("shop")
+    edge = client("events", "shop", ("AKIAEXAMPLEEDGE00000", (WORK / "shop.secret").read_text().strip()), "api.pem")
+    cluster.route(edge, B, "default", "up", harness.bus_arn(A, "default"))
+    harness.put(edge, harness.entry(1))
+    equal(json.loads(harness.receive(sqs, url, 20)["Body"])["detail"], {"number": 1})
+    before = {pod.uid for (namespace, _), pod in kubelet.pods.items() if namespace == "events"}
+    install("cell", values | {"config": SMALL | {"log": {"level": "debug"}}}, "--namespace events")
+    roll_out("events")
+    check(not before & {pod.uid for pod in kubelet.pods.values()}, "a pod was not restarted")
+    harness.put(edge, harness.entry(2))
+    until("the second event arrives", lambda: {"number": 2} in [json.loads(body)["detail"] for body in harness.drain(sqs, url, 1)], 3)
+
+    part("uninstalling keeps the volumes and the secrets")
+    kubelet.watched.clear()
+    shell("helm uninstall busbar --namespace events")
+    equal(len(control.get("events", "persistentvolumeclaims")["items"]), 3)
+    control.get("events", "secrets/busbar")
+
+
+def define(group, *kinds):
+    """Custom resources without a schema."""
+    version = {"name": "v1", "served": True, "storage": True,
+               "schema": {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}}
+    for kind in kinds:
+        names = {"kind": kind, "plural": kind.lower() + "s"}
+        control.call("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", {
+            "metadata": {"name": f"{names['plural']}.{group}"},
+            "spec": {"group": group, "scope": "Namespaced", "names": names, "versions": [version]},
+        })
+    shell("kubectl wait --for condition=established crd --all")
+
+
+def issue(namespace):
+    """In place of cert-manager: signs what each Certificate asks for."""
+    usages = {"server auth": "serverAuth", "client auth": "clientAuth"}
+    for item in control.call(f"/apis/cert-manager.io/v1/namespaces/{namespace}/certificates")["items"]:
+        spec = item["spec"]
+        names = [f"URI:{name}" for name in spec.get("uris", [])] + [f"DNS:{name}" for name in spec["dnsNames"]]
+        shell(f"""openssl req -x509 -CA ca.pem -CAkey ca.key -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout tls.key -out tls.crt \\
+            -subj /CN={spec["commonName"]} -addext basicConstraints=critical,CA:FALSE -addext 'subjectAltName={",".join(names)}' \\
+            -addext extendedKeyUsage={",".join(usages[name] for name in spec["usages"] if name in usages)}
+            kubectl create secret tls {spec["secretName"]} --cert=tls.crt --key=tls.key""")
+
+
+def several_cells():
+    part("three cells start with the certificates that the chart asks cert-manager for")
+    define("cert-manager.io", "Certificate")
+    define("monitoring.coreos.com", "PodMonitor", "PrometheusRule")
+    enter("shared", block("helm", "gossip.keys"))
+    values = {"config": SMALL, "minReadySeconds": 1, "prometheus": {"podMonitor": True, "rules": True}}
+    install("cluster", values | yaml.safe_load(block("helm", "issuerRef", "yaml")))
+    issue("shared")
+    roll_out("shared")
+    pods = [kubelet.pods["shared", f"busbar-{number}"] for number in range(3)]
+    sqs = client("sqs", "shared", tenant(pods[0], "c", A), "ca.pem")
+    until("the gateways know the account", lambda: A in (pods[0].run("a", "cluster", "members", "--json") or ""), 60)
+    url = sqs.create_queue(QueueName="work")["QueueUrl"]
+
+    part("while cell b crashes in every pod, all pods stay in the service, and cell c serves")
+    before = control.get("shared", "endpoints/busbar")
+    for pod in pods:
+        (pod.folder / f"etc/busbar/{pod.name}-b.yaml").write_text("broken: true\n")
+        [supervisor] = children(pod.processes["b"].pid)
+        os.kill(children(supervisor)[0], signal.SIGKILL)
+    until("b keeps failing", lambda: all((pod.folder / "b.log").read_text().count("exited with status 1") >= 2 for pod in pods), 60)
+    equal(control.get("shared", "endpoints/busbar"), before)
+    sqs.send_message(QueueUrl=url, MessageBody="served")
+    equal(harness.receive(sqs, url)["Body"], "served")
+    kubelet.watched.clear()
+
+
+def lone_node():
+    part("a node verifies a service account's token at the API server, with the pod's own token")
+    enter("lone", block("kubernetes", "> shop.secret"))
+    kubelet.on_loopback.add("lone")
+    mounted = "/run/secrets/kubernetes.io/serviceaccount"
+    issuer = {"url": SERVER, "allowedNetworks": ["127.0.0.1"], "authorities": f"{mounted}/ca.crt", "tokenFile": f"{mounted}/token"}
+    install("node", {"config": SMALL | {"issuers": [issuer]}})
+    roll_out("lone")
+    until("the node is ready", lambda: kubelet.pods["lone", "busbar-0"].is_ready, 60)
+    key = ("AKIAEXAMPLESHOP00000", (WORK / "shop.secret").read_text().strip())
+    iam, sts = (client(service, "lone", key, "api.pem") for service in ("iam", "sts"))
+    provider = iam.create_open_id_connect_provider(Url=SERVER, ClientIDList=["busbar"])["OpenIDConnectProviderArn"]
+    statement = {"Effect": "Allow", "Action": "sts:AssumeRoleWithWebIdentity", "Principal": {"Federated": provider},
+                 "Condition": {"StringEquals": {SERVER.removeprefix("https://") + ":sub": "system:serviceaccount:lone:default"}}}
+    role = iam.create_role(RoleName="worker", AssumeRolePolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
+    token = control.token_of("lone", "default", "busbar")
+    session = sts.assume_role_with_web_identity(RoleArn=role["Role"]["Arn"], RoleSessionName="test", WebIdentityToken=token)
+    equal(session["SubjectFromWebIdentityToken"], "system:serviceaccount:lone:default")
+
+
+manifests()
+cell_and_edge()
+several_cells()
+lone_node()

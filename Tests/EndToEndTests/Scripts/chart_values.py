@@ -1,0 +1,83 @@
+"""What the Helm chart renders, without a cluster. `chart_values.py HELM` needs the path of Helm."""
+
+import json
+import os
+import pathlib
+import subprocess
+import sys
+
+import yaml
+from harness import check, equal, part
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+CHART = ROOT / "deploy/chart"
+ISSUER = {"issuerRef": {"name": "nodes"}}
+
+
+def helm(example, values):
+    command = [sys.argv[1], "template", "busbar", CHART, "--values", CHART / f"examples/{example}.yaml", "--values", "-"]
+    return subprocess.run(command, input=json.dumps(values), capture_output=True, text=True, check=False)
+
+
+def render(example, **values):
+    done = helm(example, values)
+    check(done.returncode == 0, done.stderr)
+    return {(item["kind"], item["metadata"]["name"]): item for item in yaml.safe_load_all(done.stdout)}
+
+
+def pod(objects):
+    return objects["StatefulSet", "busbar"]["spec"]["template"]
+
+
+part("the plain manifests and the versions are current")
+subprocess.run([ROOT / "deploy/manifests", "--check"], check=True)
+version = subprocess.check_output([os.environ["BUSBAR_BINARY"], "--version"], text=True).strip()
+described = yaml.safe_load((CHART / "Chart.yaml").read_text())
+equal((described["version"], described["appVersion"]), (version, version), "deploy/chart/Chart.yaml")
+
+part("two renders are equal, and have no secret")
+everything = {
+    "members": 5, "certManager": {"api": ISSUER, "peers": ISSUER | {"accounts": ["*"]}}, "prometheus": {"podMonitor": True, "rules": True},
+    "cellConfig": {"b": {"log": {"level": "debug"}}, "c": {"stopTimeoutSeconds": 100}},
+}
+equal(helm("cluster", everything).stdout, helm("cluster", everything).stdout)
+objects = render("cluster", **everything)
+kinds = [kind for kind, _ in objects]
+equal((kinds.count("Secret"), kinds.count("Certificate")), (0, 16))
+equal(objects["PrometheusRule", "busbar"]["spec"], yaml.safe_load((ROOT / "deploy/monitoring/alerts.yaml").read_text()))
+equal([item["port"] for item in objects["PodMonitor", "busbar"]["spec"]["podMetricsEndpoints"]], [f"monitoring-{cell}" for cell in "abc"])
+equal(pod(objects)["spec"]["terminationGracePeriodSeconds"], 220)
+files = objects["ConfigMap", "busbar"]["data"]
+equal([yaml.safe_load(files[f"busbar-4-{cell}.yaml"])["log"].get("level") for cell in "abc"], [None, "debug", None])
+
+part("only the gateway can take its pod out of the service after the start")
+for container in pod(objects)["spec"]["containers"][1:]:
+    check({"name": "BUSBAR_SUPERVISE", "value": "1"} in container["env"])
+    equal([key for key in container if key.endswith("Probe")], ["startupProbe"])
+
+part("settings reach the nodes unchanged, and restart them")
+own = {"encryption": {"rootKey": {"vault": {"key": "k"}}}, "console": {}, "audit": {"enabled": False}, "uplink": {"queueEvents": 50000000}}
+changed = render("edge", config=own)
+text = changed["ConfigMap", "busbar"]["data"]["main.yaml"]
+for key in ("encryption", "console", "audit"):
+    equal(yaml.safe_load(text)[key], own[key])
+check("queueEvents: 50000000\n" in text, text)
+check(pod(changed)["metadata"] != pod(render("edge"))["metadata"])
+check(pod(changed)["spec"]["automountServiceAccountToken"])
+
+part("bad values are refused")
+for example, values, message in [
+    ("cell", {"replicas": 3}, "replicas"),
+    ("cell", {"members": 2}, "members"),
+    ("cell", {"mode": "node"}, "needs an account"),
+    ("cell", {"config": {"peers": {"port": 1}}}, "config.peers.port: the chart sets"),
+    ("cell", {"cellConfig": {"a": {}}}, "needs mode cluster"),
+    ("cell", {"certManager": {"peers": ISSUER}}, "needs both issuerRef and accounts"),
+    ("cluster", {"cells": ["a", "longer"]}, "cells"),
+    ("cluster", {"cellConfig": {"b": {"data": "/tmp"}}}, "config.data: the chart sets"),
+    ("node", {"config": {"accounts": [{"id": 111122223333}]}}, "string"),
+    ("node", {"mode": "edge"}, "config.uplink.seeds"),
+    ("edge", {"certManager": {"peers": ISSUER | {"accounts": ["*"]}}}, "wildcard"),
+]:
+    refused = helm(example, values)
+    check(refused.returncode != 0 and message in refused.stderr, values, refused.stderr)

@@ -1,0 +1,65 @@
+{{/* The container of one cell. Takes `root`, `layout` and `cell`. */}}
+{{- define "busbar.container" -}}
+{{- $v := .root.Values -}}
+{{- $cell := .cell -}}
+{{- $file := printf "/etc/busbar/$(POD_NAME)%s.yaml" $cell.suffix -}}
+{{- $version := printf ":%s" ($v.image.tag | default .root.Chart.AppVersion) -}}
+- name: {{ $cell.container | quote }}
+  image: {{ $v.image.repository }}{{ ternary $version (printf "@%s" $v.image.digest) (empty $v.image.digest) }}
+  imagePullPolicy: {{ $v.image.pullPolicy }}
+  {{- if .layout.replicated }}
+  args: [serve, --config, {{ $file }}]
+  {{- end }}
+  env:                   # for `kubectl exec {{ $v.name }}-0 -c {{ $cell.container }} -- busbar ...`
+    {{- if .layout.replicated }}
+    - name: POD_NAME
+      valueFrom: {fieldRef: {apiVersion: v1, fieldPath: metadata.name}}
+    - {name: BUSBAR_CONFIG, value: {{ $file }}}
+    {{- end }}
+    - {name: BUSBAR_ADMIN, value: "http://127.0.0.1:{{ $cell.admin }}"}
+    {{- if $cell.index }}
+    # A container that exits, or that a probe kills, would take the gateway of its pod out of the service.
+    - {name: BUSBAR_SUPERVISE, value: "1"}
+    {{- end }}
+    {{- range $v.env }}
+    - {{ toJson . }}
+    {{- end }}
+  ports:
+    {{- if not $cell.index }}
+    - {name: api, containerPort: 8443}
+    {{- range $v.service.extraPorts }}
+    - {name: {{ .name }}, containerPort: {{ .port }}}
+    {{- end }}
+    {{- end }}
+    - {name: monitoring{{ $cell.suffix }}, containerPort: {{ $cell.monitoring }}}
+    {{- if .layout.replicated }}
+    - {name: peers{{ $cell.suffix }}, containerPort: {{ $cell.peers }}}
+    {{- end }}
+    {{- if $cell.gossip }}
+    - {name: gossip{{ $cell.suffix }}, containerPort: {{ $cell.gossip }}, protocol: UDP}
+    {{- end }}
+  startupProbe:          # a large store may take minutes to open after a crash
+    httpGet: {path: /livez, port: monitoring{{ $cell.suffix }}}
+    periodSeconds: 5
+    failureThreshold: 720
+  {{- if not $cell.index }}
+  livenessProbe:{{ if .layout.replicated }}         # a member that becomes active opens its store first{{ end }}
+    httpGet: {path: /livez, port: monitoring{{ $cell.suffix }}}
+    periodSeconds: 10
+    timeoutSeconds: 10
+    failureThreshold: {{ ternary 60 6 .layout.replicated }}
+  readinessProbe:
+    httpGet: {path: /readyz, port: monitoring{{ $cell.suffix }}}
+    periodSeconds: 5
+    timeoutSeconds: 5
+  {{- end }}
+  resources:
+    {{- toYaml $v.resources | nindent 4 }}
+  securityContext:
+    allowPrivilegeEscalation: false
+    readOnlyRootFilesystem: true
+    capabilities: {drop: [ALL]}
+  volumeMounts:
+    - {name: files, mountPath: /etc/busbar, readOnly: true}
+    - {name: data, mountPath: /var/lib/busbar}
+{{- end -}}
