@@ -9,7 +9,7 @@ struct BusbarCommand: AsyncParsableCommand {
         abstract: "A distributed, cross-account event router that speaks AWS EventBridge's API.",
         version: Release.version,
         subcommands: [
-            ServeCommand.self, DevCommand.self, EnvCommand.self,
+            InitCommand.self, ServeCommand.self, DevCommand.self, EnvCommand.self,
             ConfigCommand.self, PatternCommand.self, PolicyCommand.self,
             CellCommand.self, ClusterCommand.self, MapCommand.self, ExplainCommand.self, AccountCommand.self,
             PrincipalCommand.self,

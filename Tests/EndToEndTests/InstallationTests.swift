@@ -8,6 +8,12 @@ extension ClientTests {
             expectSuccess(try await runWithOwnNodes("own_certificate.py"))
         }
 
+        @Test(.needsMounts, .needsNetworkNamespaces) func theInstallationPageLeadsToACellThatCanBeRestored()
+            async throws
+        {
+            expectSuccess(try await runWithOwnNodes("installation.py", within: 600))
+        }
+
         /// Builds a small package, which takes half a minute.
         @Test(.long) func anotherPackageUsesTheEventPatterns() async throws {
             expectSuccess(try await runWithOwnNodes("event_pattern.py", within: 600))

@@ -37,7 +37,9 @@ package struct KitRecord: Codable, Equatable, Sendable {
         // The node must be able to read it, whichever user it runs as. That user owns the data directory.
         var status = stat()
         let owner = geteuid() == 0 && stat(layout.data, &status) == 0 ? (status.st_uid, status.st_gid) : nil
-        let bytes = [UInt8](try JSONEncoder().encode(self))
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        let bytes = [UInt8](try encoder.encode(self))
         try DurableFile.write(bytes, to: Self.path(beside: layout.configuration), owner: owner)
     }
 

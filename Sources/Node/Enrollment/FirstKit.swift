@@ -1,0 +1,91 @@
+import Foundation
+import NodeSettings
+import SansIO
+import TLS
+
+/// Makes everything that the first node of an installation needs, in memory.
+package enum FirstKit {
+    /// The intermediates last as long as the root, because only its offline key could renew them.
+    private static let authorityLifetime: Duration = .seconds(20 * 365 * 86_400)
+
+    /// `hosts` are the names and addresses of the API.
+    package static func make(for node: CellFounding, hosts: [String], now: Timestamp) throws -> RecoveryKit {
+        let root = try authority("root", signedBy: nil, permitted: nil, now: now)
+        let signer = try CertificateIssuer(certificate: root.certificate, key: root.key)
+        let domain = node.trustDomain
+        let nodes = try authority("node", signedBy: signer, permitted: .init(uris: [domain], dnsNames: []), now: now)
+        let edgeNames = CertificateIdentity(
+            uris: ["edges.\(domain)"],
+            dnsNames: ["account.\(domain)", "organization.\(domain)"]
+        )
+        let edges = try authority("edge", signedBy: signer, permitted: edgeNames, now: now)
+        let (peerKey, apiKey) = (try SigningRequest.makeKey(), try SigningRequest.makeKey())
+        let issued = try NodeCertifier(
+            issuer: CertificateIssuer(certificate: nodes.certificate, key: nodes.key),
+            trustDomain: domain,
+            roots: [signer.certificate],
+            lifetime: node.enrollment?.certificateSeconds.map { .seconds($0) } ?? .seconds(30 * 86_400)
+        ).first(
+            cell: node.cell,
+            node: node.node,
+            peerKey: peerKey,
+            apiKey: apiKey,
+            hosts: Set(hosts + [node.gossip.host]).sorted(),
+            now: now
+        )
+        let secrets = try (node.secretFiles + [node.inData("gossip.keys")]).map {
+            ($0, try SealingKey.generate() + "\n")
+        }
+        let tracked =
+            secrets + [
+                (node.beside("node-ca.pem"), nodes.certificate), (node.beside("node-ca.key"), nodes.key),
+                (node.beside("edge-ca.pem"), edges.certificate), (node.beside("edge-ca.key"), edges.key),
+                (node.layout.roots, issued.peers.roots),
+            ]
+        let renewable = [
+            (node.layout.key, peerKey), (node.layout.certificate, issued.peers.chain), (node.beside("api.key"), apiKey),
+            (node.inData("api.pem"), issued.api ?? ""), (node.inData("revocations.pem"), issued.peers.revocationLists),
+        ]
+        let files: [RecoveryKit.File] =
+            tracked.map { .init($0, Data($1.utf8)) } + renewable.map { .init($0, Data($1.utf8), isTracked: false) }
+            + [.init(node.beside("ca.pem"), Data(root.certificate.utf8), isPublic: true, isTracked: false)]
+        // With the names in it, the configuration differs whenever the options of two runs do.
+        let text = "# Written by `busbar init` for \(hosts.joined(separator: ", ")).\n" + node.configuration
+        var kit = RecoveryKit(
+            cell: node.cell,
+            node: node.node,
+            now: now,
+            data: node.layout.data,
+            configuration: .init(node.layout.configuration, Data(text.utf8)),
+            files: files
+        )
+        kit.authority = root
+        return kit
+    }
+
+    private static func authority(
+        _ kind: String,
+        signedBy signer: CertificateIssuer?,
+        permitted: CertificateIdentity?,
+        now: Timestamp
+    ) throws -> RecoveryKit.Authority {
+        let key = try SigningRequest.makeKey()
+        let request = try SigningRequest(key: key)
+        // Revocation lists name their issuer, so each key has a name of its own.
+        let name = "busbar \(kind) CA \(request.keyID.prefix(16))"
+        // The first byte keeps the number positive.
+        let serial: [UInt8] = [1] + (0..<15).map { _ in .random(in: .min ... .max) }
+        // A day earlier, for machines whose clocks are behind.
+        let validity = (now + .seconds(-86_400))...(now + authorityLifetime)
+        let certificate =
+            try signer?.issueAuthority(
+                to: request,
+                commonName: name,
+                permitted: permitted,
+                serial: serial,
+                validity: validity
+            )
+            ?? CertificateIssuer.makeRoot(key: key, commonName: name, serial: serial, validity: validity)
+        return RecoveryKit.Authority(certificate: certificate.pem, key: key)
+    }
+}

@@ -1,0 +1,140 @@
+"""Follows the installation page on four hosts, kills the leader, and then restores the lost cell as the page on backups says."""
+
+import atexit
+import configparser
+import json
+import os
+import re
+import shutil
+import ssl
+import sys
+import time
+import urllib.request
+
+import boto3
+import cluster
+import harness
+import installed_hosts
+import namespaces
+from botocore.config import Config
+from harness import REGION, A, check, entry, equal, part, put
+from installed_hosts import ROOT, USER, WORK, Host
+
+NAME = "busbar.example.com"
+URL = f"https://{NAME}"
+HANDLER = 'def handler(event, context):\n    open(f"invoked-{event[\'detail\'][\'number\']}", "w").close()\n'
+
+
+def commands(page, title):
+    """The commands of a section, each with the place that the comment before it names."""
+    section = re.split(r"^## ", (ROOT / "docs/operations" / page).read_text().split(f"\n## {title}\n")[1], flags=re.MULTILINE)[0]
+    pieces = re.split(r"^# on (.*)\n", "".join(re.findall(r"^```sh\n(.*?)^```", section, re.MULTILINE | re.DOTALL)), flags=re.MULTILINE)
+    check(not pieces[0] and len(pieces) > 1, f"'{title}' does not say where its commands run")
+    return [(where, line.replace("10.0.0.", "10.99.0.")) for where, text in zip(pieces[1::2], pieces[2::2], strict=True) for line in text.splitlines()]
+
+
+def eventually(what, attempt, seconds=60):
+    """Repeats a slow attempt until it returns no problem."""
+    deadline = time.monotonic() + seconds * harness.SLOWDOWN
+    while problem := attempt():
+        check(time.monotonic() < deadline, what, problem)
+
+
+def findings(host):
+    return json.loads(host.attempt("sudo busbar doctor --json")[1])["findings"]
+
+
+def leader():
+    found = re.search(r"^hub-(\d) +active", members[0].run("sudo busbar cell status"), re.MULTILINE)
+    return members[int(found[1]) - 1]
+
+
+def expect_invocation(number):
+    put(events, entry(number))
+    harness.until(f"the worker gets event {number}", (client.home / f"invoked-{number}").exists, 60)
+
+
+installed_hosts.prepare("".join(f"10.99.0.{n} {NAME}\n" for n in (1, 2, 3)))
+titles = ["the first machine", "the second machine", "the third machine", "the edge", "a client"]
+hosts = {title: Host(namespaces.Place(n + 1)) for n, title in enumerate(titles)}
+*members, edge, client = hosts.values()
+
+part("at most ten commands, and no edited file")
+steps, token, printed = commands("installation.md", "Install a cell"), "", {}
+check(len(steps) <= 10 and all(line.startswith("sudo busbar ") for _, line in steps), steps)
+for where, line in steps:
+    part(f"{where}: {line}")
+    printed[line.split()[2]] = output = hosts[where].run(line.replace("TOKEN", token))
+    if " invite" in line:
+        token = output.strip()
+check(all(text in printed["init"] for text in ("hub.kit", "busbar cell invite", "busbar tenant add")), printed["init"])
+check(re.search(r"^shop-7 .*connected", members[0].run("sudo busbar edge list"), re.MULTILINE))
+
+part("the root's key is only in the kit, and a second init changes nothing")
+kit = shutil.move(members[0].home / "hub.kit", WORK / "hub.kit")
+secret = json.loads(kit.read_text())["kit"]["authority"]["key"].splitlines()[2].encode()
+for host in members:
+    files = list((host.etc / "busbar").glob("hub.*"))
+    check(all(file.stat().st_uid == USER and (file.stat().st_mode & 0o77 == 0) != (file.name == "hub.ca.pem") for file in files), files)
+    check(not any(secret in file.read_bytes() for file in files + list((host.root / "lib/busbar/hub").glob("*.*")) if file.is_file()))
+status, _, error = members[0].attempt(steps[0][1])
+check(status == 1 and "hub.yaml exists" in error and not (members[0].home / "hub.kit").exists(), error)
+
+part("aws, a worker and the console connect over TLS")
+key = dict(re.findall(r"(aws_access_key_id|aws_secret_access_key) *= *(\S+)", printed["tenant"]))
+profiles = configparser.ConfigParser()
+profiles["profile shop"] = {**key, "region": REGION}
+(client.home / ".aws").mkdir()
+with (client.home / ".aws/config").open("w") as file:
+    profiles.write(file)
+authority = str(shutil.copy(members[2].etc / "busbar/hub.ca.pem", client.home))
+os.environ["PATH"] = f"{os.path.dirname(sys.executable)}:{os.environ['PATH']}"
+eventually("doctor is clean", lambda: findings(members[0]))
+checks = commands("installation.md", "Check that it works")
+outputs = {where: hosts[where].run("\n".join(line for place, line in checks if place == where)) for where in dict(checks)}
+equal(json.loads(outputs["a client"])["Account"], A)
+session = boto3.Session(**key, region_name=REGION)
+retries = Config(retries={"total_max_attempts": 10, "mode": "standard"})
+events, sqs = (session.client(name, endpoint_url=URL, verify=authority, config=retries) for name in ("events", "sqs"))
+cluster.route(events, A, "default", "note", f"arn:aws:lambda:{REGION}:{A}:function:note")
+(client.home / "app.py").write_text(HANDLER)
+run = f"busbar function run --name note --handler app.handler --endpoint {URL} -- {sys.executable} {ROOT}/deploy/examples/bootstrap.py"
+worker = client.start(f"AWS_PROFILE=shop AWS_CA_BUNDLE={authority} exec {run}")
+atexit.register(worker.kill)
+expect_invocation(1)
+for name in [NAME] + [host.place.host for host in members]:
+    with urllib.request.urlopen(f"https://{name}/console/", context=ssl.create_default_context(cafile=authority), timeout=30) as page:
+        check("<html" in page.read().decode(), name)
+
+part("the leader is killed")
+victim = leader()
+victim.kill()
+expect_invocation(2)
+victim.run("sudo systemctl start busbar@hub")
+for host in [*members, edge]:
+    eventually(f"doctor is clean on {host.place.host}", lambda host=host: findings(host))
+
+part("a rotation makes the kit stale, until a new one is written")
+members[0].run("sudo busbar cluster keys rotate")
+equal([(found["check"], found["subject"], "gossip.keys" in found["problem"]) for found in findings(members[1])], [("kit", "hub-1", True)])
+members[0].run(f"sudo busbar kit write second.kit --from {kit}")
+equal(findings(members[1]), [])
+
+part("all members are lost, and the first kit and a backup bring the cell back")
+queue = sqs.create_queue(QueueName="kept")["QueueUrl"]
+sqs.send_message(QueueUrl=queue, MessageBody="before the loss")
+source = leader()
+source.run("sudo busbar backup /var/lib/busbar-backups/hub/last")
+worker.kill()
+for host in members:
+    host.kill()
+lost, members = source.root, [Host(host.place) for host in members[:2]]
+shutil.copy(kit, members[0].home)
+members[0].run(f"cp -a {lost}/lib/busbar-backups/hub/last /var/lib/backup")
+for _, line in commands("backup.md", "Restore a backup"):
+    members[0].run(line.replace("/path/to/backup", "/var/lib/backup"))
+eventually("the restored node leads", lambda: not re.search(r"^hub-1 +active", members[0].attempt("sudo busbar cell status")[1], re.MULTILINE))
+equal(harness.receive(sqs, queue)["Body"], "before the loss")
+members[1].run(f"sudo busbar join {members[0].run('sudo busbar cell invite').strip()} --start")
+eventually("doctor finds no error", lambda: [found for found in findings(members[0]) if found["severity"] == "error"])
+eventually("the edge is back", lambda: not re.search(r"^shop-7 .*connected", members[0].run("sudo busbar edge list"), re.MULTILINE), 120)
