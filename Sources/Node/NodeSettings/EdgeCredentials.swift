@@ -1,4 +1,5 @@
 import Foundation
+import SansIO
 import TLS
 
 /// What an edge gets when it enrolls or renews, as PEM text. None of it is secret.
@@ -16,7 +17,7 @@ package struct EdgeCredentials: Codable, Equatable, Sendable {
     /// Replaces the files of an edge, if it could start with the new ones. The key stays, and the lists go into the first list file.
     package func install(in files: CertificateFiles) throws { try install(in: files, owner: nil) }
 
-    func install(in files: CertificateFiles, owner: (user: uid_t, group: gid_t)?) throws {
+    func install(in files: CertificateFiles, owner: (user: uid_t, group: gid_t)?, now: Timestamp = .system) throws {
         guard let certificate = files.certificateChainFile, let authorities = files.authorityFiles.first,
             let lists = files.revocationListFiles.first
         else { throw JoinFailure("peers must name a certificate, roots and a revocation list") }
@@ -32,7 +33,7 @@ package struct EdgeCredentials: Codable, Equatable, Sendable {
                 revocationListFiles: [lists + suffix]
             )
         )
-        _ = try ChainVerifier(trial).verify(trial.ownChain, usage: .client, now: .system)
+        _ = try ChainVerifier(trial).verify(trial.ownChain, usage: .client, now: now)
         // New roots come first and former ones go last, so that the edge can start after a crash at any point.
         try Self.add(roots: roots, to: authorities, owner: owner)
         for (path, _) in contents {

@@ -14,9 +14,10 @@ package struct NodeCredentialSet: Codable, Equatable, Sendable {
     package func install(
         in files: CertificateFiles,
         api apiFiles: CertificateFiles?,
-        owner: (user: uid_t, group: gid_t)? = nil
+        owner: (user: uid_t, group: gid_t)? = nil,
+        now: Timestamp = .system
     ) throws {
-        try peers.install(in: files, owner: owner)
+        try peers.install(in: files, owner: owner, now: now)
         guard let api, let path = apiFiles?.certificateChainFile, let key = apiFiles?.privateKeyFile,
             (try? TextFile.read(path)) != api
         else { return }

@@ -46,7 +46,7 @@ struct NodeFiles: Sendable {
     }
 
     /// Stores a response of the issuing cell, and takes it into use.
-    func install(_ response: RenewalResponse) throws -> Reload {
+    func install(_ response: RenewalResponse, now: Timestamp) throws -> Reload {
         if IssuerAddresses.read(beside: peers.files) != response.issuers {
             let text = String(decoding: response.issuers.jsonBytes, as: UTF8.self)
             try DurableFile.write(text, to: IssuerAddresses.path(beside: peers.files))
@@ -54,7 +54,7 @@ struct NodeFiles: Sendable {
         var credentials = response.credentials
         // The issuing cell is the source of the roots, so its operator changes them, one member after the other.
         if authority != nil { credentials.peers.roots = try present().roots }
-        return try install(credentials)
+        return try install(credentials, now: now)
     }
 
     private func present() throws -> EdgeCredentials {
@@ -66,11 +66,11 @@ struct NodeFiles: Sendable {
         )
     }
 
-    private func install(_ credentials: NodeCredentialSet) throws -> Reload {
+    private func install(_ credentials: NodeCredentialSet, now: Timestamp) throws -> Reload {
         let before = stores.map(\.ownChain.first?.fingerprint)
         let api = try? listeners.first?.files.certificateChainFile.map { try TextFile.read($0) }
         if (try? present()) != credentials.peers || credentials.api ?? api != api {
-            try credentials.install(in: peers.files, api: listeners.first?.files)
+            try credentials.install(in: peers.files, api: listeners.first?.files, now: now)
         }
         var reload = Reload(peers: peers.reload(), listeners: listeners.flatMap { $0.reload() })
         reload.isRenewed = stores.map(\.ownChain.first?.fingerprint) != before
@@ -113,6 +113,6 @@ struct NodeFiles: Sendable {
             let leaf = try certifier.api(node, SigningRequest(key: Self.key(of: store)), hosts: api.hosts, now: now)
             credentials.api = certifier.chain(leaf.pem)
         }
-        return try credentials.api == nil && credentials.peers == present() ? nil : install(credentials)
+        return try credentials.api == nil && credentials.peers == present() ? nil : install(credentials, now: now)
     }
 }

@@ -156,6 +156,7 @@ package final class NodeRenewal {
         guard let endpoint = endpoints.first else { return recoverRoots(round) }
         let (peer, timeout) = (PeerAddress(endpoint: endpoint, uri: nil), RenewalRequest.longestWait + .seconds(5))
         links.exchange(round.body, path: RenewalRequest.path, with: peer, timeout: timeout) { [self] result in
+            guard !isStopped else { return }
             var round = round
             switch result {
             case .failure(let error):
@@ -196,8 +197,8 @@ package final class NodeRenewal {
     }
 
     private func install(_ response: RenewalResponse, from endpoint: NodeEndpoint) {
-        side.run { [files] in
-            Result { (try files.install(response), files.uses(response.credentials)) }
+        side.run { [files, now = clock.wall] in
+            Result { (try files.install(response, now: now), files.uses(response.credentials)) }
         } then: { [self] result in
             do {
                 let (reload, isInUse) = try result.get()
