@@ -29,6 +29,15 @@ import Testing
         #expect(orders == [nil])
     }
 
+    @Test(arguments: ["s", "other"]) func aDenyOnTheSourceOfTheRuleHoldsForItsTag(source: String) {
+        putRule()
+        scene.deny(
+            "'Action':'events:PutRule','Resource':'*','Condition':{'StringEquals':{'events:source':'\(source)'}}"
+        )
+        #expect(scene.error("events:TagResource", "\(rule),\(tags("source"))").isEmpty == (source != "s"))
+        #expect(scene.error("events:UntagResource", "\(rule),'TagKeys':['busbar:order-by']").isEmpty == (source != "s"))
+    }
+
     @Test func aBusCannotHaveTheTag() {
         let bus = "'ResourceARN':'\(scene.arn("events", "event-bus/default"))'"
         #expect(scene.error("events:TagResource", "\(bus),\(tags("source"))").contains("applies to rules"))

@@ -21,7 +21,7 @@ extension EventService {
         ]
         return [
             AWSOperation("PutRule", on: rule(), audit: .change(put)) { [self] in RuleFields(&$0, catalog.state.quotas) }
-                .costlyConditions(Self.patternPaths.map { "events:\($0)" }) {
+                .costlyConditions(Self.patternKeys) {
                     Self.conditions(of: $0.fields.pattern, work: $0.call.work)
                 }
                 .validating { request throws(AWSError) in
@@ -118,7 +118,9 @@ extension EventService {
         "source", "detail-type", "detail.userIdentity.principalId", "detail.service", "detail.eventTypeCode",
     ]
 
-    private static func conditions(of pattern: String?, work: WorkBudget) -> ConditionValues {
+    static let patternKeys: [String] = patternPaths.map { "events:\($0)" }
+
+    static func conditions(of pattern: String?, work: WorkBudget) -> ConditionValues {
         // If the budget runs out here, the policies refuse the call.
         guard let pattern, let parsed = try? Pattern.parse(pattern, mode: .stored, work: work) else { return [] }
         return patternPaths.map { ("events:\($0)", parsed.literalStrings(at: $0)) }.filter { !$0.values.isEmpty }

@@ -31,13 +31,19 @@ extension EventService {
         ]
     }
 
-    private static let ordering: DeclaredAction = DeclaredAction("events:PutRule", on: ["rule"], keys: ruleKeys)
+    private static let ordering: DeclaredAction = DeclaredAction(
+        "events:PutRule",
+        on: ["rule"],
+        keys: ruleKeys + patternKeys
+    )
 
-    /// The order is part of what a rule does, so the permission to tag it is not enough.
+    /// The order is part of what a rule does, so the caller must be allowed to put the rule with the pattern that it has.
     private func checkOrderChange(_ request: Request<TaggedResource, TagEdit>) throws(AWSError) {
         let keys = request.fields.added.map(\.key) + request.fields.removed
-        guard request.address.isRule, keys.contains(Rule.orderTag) else { return }
-        try request.access.require("events:PutRule", on: request.resource)
+        guard case .rule(let name, let bus) = request.address, keys.contains(Rule.orderTag) else { return }
+        let pattern = try? catalog.state.existingRule(name, on: bus).pattern
+        let conditions = Self.conditions(of: pattern, work: request.call.work)
+        try request.access.require("events:PutRule", on: request.resource, conditions: conditions)
     }
 
     /// Refuses an order tag that would have no effect.
