@@ -104,6 +104,21 @@ import Testing
         scene.expectEverythingInOrder()
     }
 
+    @Test(arguments: [50, 1_000]) func keysThatOpenTheBreakerDelayOthersBySeconds(count: Int) {
+        let scene = Scene(takesChains: false)
+        scene.failure = { key, _ in key == "good" ? nil : Scene.down }
+        for key in 0..<count {
+            scene.put("bad\(key)")
+            scene.run(.milliseconds(3))
+        }
+        for round in 1...20 {
+            scene.put("good")
+            scene.run(.seconds(3))
+            #expect(scene.taken["good"]?.count == round)
+            scene.run(.seconds(30))
+        }
+    }
+
     @Test(arguments: [Duration.seconds(30), .milliseconds(20)]) func aSlowKeyWithManyEventsDoesNotHideTheOthers(
         delay: Duration
     ) {

@@ -42,6 +42,8 @@ extension DeliveryDriver {
         if dispatcher.isPaused(queue.target) { return now + .seconds(1) }
         if let end = queue.backlog.restTime(now: now, longest: settings.heldBackDelay) { return end }
         guard hasMemory(for: queue, cost: averageCost(inBacklogOf: queue)) else { return now + settings.heldBackDelay }
+        let untried = untriedKeys(of: queue)
+        if untried > 0 { queue.health.probe(by: now + .seconds(1)) }
         switch queue.health.admit(now: now) {
         case .refused(let until), .probing(let until): return max(until, now + .milliseconds(1))
         case .admitted(let pass):
@@ -53,7 +55,8 @@ extension DeliveryDriver {
                 upTo: drainSlots(of: queue),
                 within: readGrant(settings.drainBytes)
             )
-            let limit = pass.isProbe ? min(slots, probes(of: queue)) : allowance(queue, slots: slots, now: now)
+            let probes = max(untried, probes(of: queue))
+            let limit = pass.isProbe ? min(slots, probes) : allowance(queue, slots: slots, now: now)
             guard limit > 0 else {
                 queue.health.cancel(pass)
                 return max(queue.health.nextRetry(now: now, hasRoom: slots > 0), now + .milliseconds(1))

@@ -13,6 +13,13 @@ extension DeliveryDriver {
     /// A larger event travels apart from the others, so it could not keep its place in a chain.
     private static let chainedBytes: Int = 16 << 10
 
+    /// How many keys one probe tries. The failures of an external target may be those of some keys, so it is probed with the
+    /// others once a second, however long it has failed.
+    func untriedKeys(of queue: TargetQueue) -> Int {
+        guard let order = queue.order, !dispatcher.takesChains(queue.target) else { return 0 }
+        return min(order.untriedCount, Self.lanesPerRead)
+    }
+
     func slot(of event: [UInt8], target: UInt64) -> Timestamp {
         KeyLanes.slot(of: dispatcher.key(of: event, target: target))
     }

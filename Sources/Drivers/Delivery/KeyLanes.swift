@@ -160,12 +160,18 @@ final class KeyLanes {
 
     var hasReadable: Bool { !readable.waiting.isEmpty || !readable.failed.isEmpty }
 
+    /// How many keys can be read whose last attempt has not failed.
+    var untriedCount: Int { readable.waiting.count }
+
     /// Holds lanes for a read. A probe prefers keys that have not failed, because a failing key says little about its target.
+    /// It takes the oldest and the newest, so that a burst of failing keys does not hide those that come after it.
     func takeReadable(_ limit: Int, isProbe: Bool) -> [Lane] {
         var taken: [Lane] = []
+        func untried() -> Lane? {
+            taken.count.isMultiple(of: 2) ? readable.waiting.popFirst() : readable.waiting.popLast()
+        }
         while taken.count < limit,
-            let lane = (isProbe ? readable.waiting.popFirst() : nil) ?? readable.failed.popFirst()
-                ?? readable.waiting.popFirst()
+            let lane = (isProbe ? untried() : nil) ?? readable.failed.popFirst() ?? readable.waiting.popFirst()
         {
             (lane.isListed, lane.holds) = (false, 1)
             taken.append(lane)

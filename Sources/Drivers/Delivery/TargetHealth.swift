@@ -51,6 +51,9 @@ struct TargetHealth {
 
     mutating func cancel(_ pass: CircuitBreaker.Pass) { breaker.cancel(pass) }
 
+    /// Makes an open breaker allow a probe at this time at the latest.
+    mutating func probe(by time: Timestamp) { breaker.endOpenTime(by: time) }
+
     /// Notes first attempts; they earn permissions for retries.
     mutating func beginFresh(_ count: Int, now: Timestamp) {
         for _ in 0..<count { budget.noteFreshAttempt(now: now) }
