@@ -12,8 +12,9 @@ extension BusbarCommand {
     /// Runs the command as ArgumentParser does, but escapes error messages, which may quote a tenant.
     static func runEscapingErrors() async {
         var isParsed = false
+        let line = TokenArguments(Array(CommandLine.arguments.dropFirst()))
         do {
-            var command = try await asyncParseAsRoot()
+            var command = try await asyncParseAsRoot(line.arguments)
             isParsed = true
             if var command = command as? any AsyncParsableCommand {
                 try await command.run()
@@ -29,7 +30,7 @@ extension BusbarCommand {
                 let bytes = Array(text.utf8).replacing(Array(message.utf8), with: TerminalText.escaped(message).utf8)
                 text = String(decoding: bytes, as: UTF8.self)
             }
-            for line in TerminalText.lines(text) { StandardStreams.say(line) }
+            for shown in TerminalText.lines(line.hiding(text)) { StandardStreams.say(shown) }
             Glibc.exit(status.rawValue)
         }
     }

@@ -17,11 +17,13 @@ import TLS
 
 /// The leader's part of joining: it issues tokens, redeems them, and adds each node once it runs. Belongs to the shard.
 final class JoinService {
-    private let setup: CellSetup
-    private let core: NodeCore
+    let setup: CellSetup
+    let core: NodeCore
     private let control: any CellControl
     private let file: String?
-    private var invitations: Invitations
+    var invitations: Invitations
+    /// The nodes whose tokens the issuing cell is making.
+    var inviting: [String] = []
     /// The nodes that are being added.
     private var adding: Set<String> = []
     /// Why the last attempt to add each node failed.
@@ -29,7 +31,6 @@ final class JoinService {
     /// The members at the last look.
     private var known: Set<String> = []
 
-    private static let lifetimes: ClosedRange<Int> = 1...86_400
     private static let interval: Duration = .milliseconds(500)
 
     /// `entries` are those of the store with ``Invitations/prefix``.
@@ -40,48 +41,15 @@ final class JoinService {
         addPending()
     }
 
-    private var members: [CellMember] { control.status.members.map(\.member) }
+    var members: [CellMember] { control.status.members.map(\.member) }
 
-    private var addresses: [String: String] {
+    var addresses: [String: String] {
         Dictionary(members.map { ($0.name, "\($0.endpoint)") }) { first, _ in first }
     }
 
     /// The nodes that have used a token and cannot be added, each with the reason.
     var awaited: [(node: String, obstacle: String)] {
         invitations.pending(now: core.router.now).compactMap { _, use in obstacles[use.node].map { (use.node, $0) } }
-    }
-
-    func invite(_ input: InviteInput, _ reply: AdminReply<InviteView>) throws {
-        let (name, seconds) = (input.node, input.seconds)
-        guard Self.lifetimes.contains(seconds) else { return reply.refuse(InviteInput.usage) }
-        if let name, setup.identities.uri(of: name) == nil {
-            return reply.refuse("'\(name)' is not a valid node name")
-        }
-        var random: any RandomNumberGenerator = SystemRandomNumberGenerator()
-        let expires = core.router.now + .seconds(seconds)
-        let roots = setup.certificates.authorities.map(\.fingerprint)
-        let token = JoinToken(
-            cellOf: setup.identities.own,
-            members: addresses,
-            roots: roots,
-            expires: expires,
-            using: &random
-        )
-        try checkRoom(for: name, at: nil)
-        let text = try token.text()
-        let invitation = Invitation(
-            tokenDigest: JoinToken.digest(text),
-            expires: token.expires,
-            issuers: members.map(\.id),
-            invitedBy: reply.user,
-            node: name
-        )
-        core.store.configure(try invitations.add(invitation, id: token.id, now: core.router.now)) { result in
-            if case .failure(let error) = result {
-                return reply.refuse("the invitation cannot be stored: \(error)", status: 503)
-            }
-            reply.send(InviteView(token: text, id: token.id, expires: CivilTime(expires).iso8601))
-        }
     }
 
     /// Answers a ``JoinRequest`` of the node that a verified certificate of this cell names. A refusal does not spend the token.
@@ -100,7 +68,7 @@ final class JoinService {
                 // Another node may have come while the files were read.
                 let address = "\(try admit(join, node, request.connection))"
                 bundle.members = addresses.merging([node: address]) { $1 }
-                bundle.callerHost = Self.host(of: request.connection)
+                bundle.callerHost = request.connection.callerHost
                 let body = [UInt8](try JSONEncoder().encode(bundle))
                 core.store.configure(try invitations.redeem(join, from: node, at: address, now: core.router.now)) {
                     guard case .failure(let error) = $0 else { return respond(HTTPResponse(status: 200, body: body)) }
@@ -115,7 +83,7 @@ final class JoinService {
     /// Checks the token and the node, and returns the node's address.
     private func admit(_ join: JoinRequest, _ node: String, _ connection: HTTPConnectionInfo) throws -> NodeEndpoint {
         _ = try invitations.check(join, from: node, now: core.router.now)
-        let caller = NodeEndpoint(host: Self.host(of: connection), port: setup.member.own.endpoint.port)
+        let caller = NodeEndpoint(host: connection.callerHost, port: setup.member.own.endpoint.port)
         guard let address = NodeEndpoint(text: join.address ?? "\(caller)"), !["0.0.0.0", "::"].contains(address.host)
         else {
             throw JoinFailure("--address must be one that the members can reach, like 10.0.0.4:7401")
@@ -128,13 +96,7 @@ final class JoinService {
         return address
     }
 
-    /// A listener on `::` sees IPv4 callers as mapped addresses.
-    private static func host(of connection: HTTPConnectionInfo) -> String {
-        let host = connection.remoteAddress
-        return host.contains(".") ? String(host.trimmingPrefix("::ffff:")) : host
-    }
-
-    private func checkRoom(for node: String?, at address: NodeEndpoint?) throws {
+    func checkRoom(for node: String?, at address: NodeEndpoint?) throws {
         if let member = members.first(where: { $0.name == node || $0.endpoint == address }) {
             let typo = member.name == node ? "" : "check --address, or "
             throw JoinFailure(

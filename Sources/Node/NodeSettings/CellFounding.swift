@@ -33,18 +33,17 @@ package struct CellFounding: Sendable {
         ipAddress: String,
         issuer: (cell: String, addresses: [String])
     ) {
-        layout = JoinLayout(configuration: configuration, data: data, certificate: nil, key: nil, roots: nil)
+        layout = JoinLayout(enrolledAt: configuration, data: data)
         (self.cell, self.node, self.trustDomain, self.address, self.issuer) = (cell, node, trustDomain, address, issuer)
         gossip = NodeEndpoint(host: ipAddress, port: 7402)
         api = NodeEndpoint(host: ipAddress.contains(":") ? "::" : "0.0.0.0", port: 443)
-        (layout.certificate, layout.key, layout.roots) = (inData("node.pem"), beside("node.key"), inData("roots.pem"))
     }
 
     /// A file beside the configuration, such as `/etc/busbar/hub.api.key`.
-    package func beside(_ suffix: String) -> String { "\(layout.folder)/\(layout.instance).\(suffix)" }
+    package func beside(_ suffix: String) -> String { layout.beside(suffix) }
 
     /// A file that the node rewrites.
-    package func inData(_ name: String) -> String { "\(layout.data)/\(name)" }
+    package func inData(_ name: String) -> String { layout.inData(name) }
 
     /// The host of the listeners for other nodes.
     package var anyHost: String { gossip.host.contains(":") ? "::" : "0.0.0.0" }

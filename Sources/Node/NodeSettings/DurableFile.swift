@@ -8,7 +8,9 @@ package enum DurableFile {
     }
 
     /// The same for any bytes. Root can give the file to another owner.
-    static func write(_ bytes: [UInt8], to path: String, owner: (user: uid_t, group: gid_t)?) throws(TextFile.Failure) {
+    static func write(_ bytes: [UInt8], to path: String, owner: (user: uid_t, group: gid_t)?, mode: mode_t = 0o600)
+        throws(TextFile.Failure)
+    {
         let temporary = path + ".new"
         unlink(temporary)
         let descriptor = open(temporary, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0o600)
@@ -18,6 +20,7 @@ package enum DurableFile {
             unlink(temporary)
         }
         if let owner, fchown(descriptor, owner.user, owner.group) != 0 { throw failure(path) }
+        if mode != 0o600, fchmod(descriptor, mode) != 0 { throw failure(path) }
         var rest = bytes[...]
         while !rest.isEmpty {
             let count = rest.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }

@@ -56,7 +56,7 @@ package struct EdgeInstaller {
         }
         (layout.data, layout.key) = (reading.configuration.dataDirectory, keyFile)
         (self.layout, self.edge, self.files, proxy) = (layout, edge, files, reading.configuration.proxy)
-        pendingKey = "\(layout.claimFile)-\(token.id)"
+        pendingKey = layout.pendingKeys(of: token)
         isResumed = FileManager.default.fileExists(atPath: pendingKey)
         key = isResumed ? try TextFile.read(pendingKey) : try SigningRequest.makeKey()
         try layout.makeDirectory(layout.folder)
@@ -65,12 +65,7 @@ package struct EdgeInstaller {
 
     /// A store that trusts the roots of the token, and has no certificate.
     package func makeTrust() throws -> CertificateStore {
-        let path = pendingKey + ".roots"
-        defer { unlink(path) }
-        try layout.write(edge.roots.utf8, to: path)
-        return try CertificateStore(
-            files: .init(certificateChainFile: nil, privateKeyFile: nil, authorityFiles: [path])
-        )
+        try layout.trust(edge.roots, through: pendingKey + ".roots")
     }
 
     /// Cleans up after the cell has refused the token.

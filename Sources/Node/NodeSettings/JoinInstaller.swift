@@ -46,18 +46,7 @@ package struct JoinInstaller {
             try layout.write(file.content, to: file.path)
             lines.append("Wrote \(file.path)")
         }
-        let environment = TenantFiles.environment([:], beside: layout.configuration)
-        let reading = try ConfigurationFile.read(
-            plan.configuration,
-            file: layout.configuration,
-            environment: environment
-        )
-        let problems =
-            reading.problems.map(\.description) + AddressCheck.problems(of: reading) + reading.configuration.obstacles
-        guard problems.isEmpty else {
-            throw ConfigurationFile.Invalid(file: "The cell's configuration", problems: problems)
-        }
-        try layout.write(Data(plan.configuration.utf8), to: layout.configuration)
+        try layout.writeConfiguration(plan.configuration)
         unlink(layout.claimFile)
         return lines + ["Wrote \(layout.configuration)"]
     }

@@ -1,9 +1,13 @@
 import Foundation
 import Glibc
+import TLS
 
 extension JoinLayout {
     /// Holds the secret with which this machine alone can repeat an unfinished join.
     var claimFile: String { configuration + ".joining" }
+
+    /// Holds the new keys until the join is complete. Each token has its own, because earlier keys may be revoked.
+    func pendingKeys(of token: JoinToken) -> String { "\(claimFile)-\(token.id)" }
 
     /// The user of the node, if root acts for it: the owner of the private key, or else `busbar`.
     var owner: (user: uid_t, group: gid_t)? {
@@ -34,6 +38,27 @@ extension JoinLayout {
         guard mkdir(path, 0o700) == 0, owner.map({ lchown(path, $0.user, $0.group) }) ?? 0 == 0 else {
             throw DurableFile.failure(path)
         }
+    }
+
+    /// A store that trusts roots, and has no certificate. `path` is a temporary file.
+    func trust(_ roots: String, through path: String) throws -> CertificateStore {
+        defer { unlink(path) }
+        try write(roots.utf8, to: path)
+        return try CertificateStore(
+            files: .init(certificateChainFile: nil, privateKeyFile: nil, authorityFiles: [path])
+        )
+    }
+
+    /// - Throws: ``ConfigurationFile/Invalid`` if the node would not start on this machine.
+    func writeConfiguration(_ text: String) throws {
+        let environment = TenantFiles.environment([:], beside: configuration)
+        let reading = try ConfigurationFile.read(text, file: configuration, environment: environment)
+        let problems =
+            reading.problems.map(\.description) + AddressCheck.problems(of: reading) + reading.configuration.obstacles
+        guard problems.isEmpty else {
+            throw ConfigurationFile.Invalid(file: "The cell's configuration", problems: problems)
+        }
+        try write(text.utf8, to: configuration)
     }
 
     func write(_ content: some Sequence<UInt8>, to path: String) throws {

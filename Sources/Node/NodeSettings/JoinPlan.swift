@@ -22,6 +22,17 @@ package struct JoinLayout: Sendable {
         self.roots = absolute(roots ?? "\(folder)/ca.pem")
     }
 
+    /// The layout of a node whose certificates come from a node CA. It rewrites them, so they are in its data directory.
+    package init(enrolledAt configuration: String, data: String?) {
+        self.init(configuration: configuration, data: data, certificate: nil, key: nil, roots: nil)
+        (certificate, key, roots) = (inData("node.pem"), beside("node.key"), inData("roots.pem"))
+    }
+
+    /// A file beside the configuration, such as `/etc/busbar/hub.api.key`.
+    package func beside(_ suffix: String) -> String { "\(folder)/\(instance).\(suffix)" }
+
+    package func inData(_ name: String) -> String { "\(data)/\(name)" }
+
     package var folder: String { URL(fileURLWithPath: configuration).deletingLastPathComponent().path }
 
     /// The instance name of the systemd unit.
@@ -51,30 +62,39 @@ package struct JoinPlan {
     /// The new path for a key and its value in the leader's configuration.
     private var moved: [[String]: String] = [:]
 
-    package init(_ bundle: JoinBundle, node: String, layout: JoinLayout) throws {
+    /// `token` is given if the node has got its certificates with it.
+    package init(_ bundle: JoinBundle, node: String, layout: JoinLayout, token: JoinToken? = nil) throws {
         guard let address = bundle.members[node].flatMap({ NodeEndpoint(text: $0) }),
             let former = try? YAMLText.compose(bundle.configuration)
         else { throw JoinFailure("the leader's response has no configuration for \(node)") }
         (self.bundle, self.address) = (bundle, address)
-        try placeFiles(in: layout)
+        try placeFiles(in: layout, isEnrolled: token?.node != nil)
         try placeVariables(in: layout)
         var root = rewritten(former, at: "")
         root["node"] = Self.quoted(node)
         let members = bundle.members.sorted { $0.key < $1.key }.map { (Self.quoted($0.key), Self.quoted($0.value)) }
         root["cell"]?["members"] = Node(members)
         root["peers"]?["port"] = Node(String(address.port))
-        configuration = try Yams.serialize(node: root, width: -1, allowUnicode: true)
+        // Gossip takes no host name, and a leader that has an IP address needs no such key.
+        if !address.host.isAddress, root["gossip"] != nil, root["gossip"]?["advertiseHost"] == nil {
+            root["gossip"]?["advertiseHost"] = Self.quoted(bundle.callerHost)
+        }
+        if let token, let addresses = token.node?.addresses.values.sorted() {
+            root["peers"]?["enrolledBy"]?["addresses"] = Node(addresses.map(Self.quoted))
+            configuration = NodeInstaller.heading(for: token)
+        }
+        configuration += try Yams.serialize(node: root, width: -1, allowUnicode: true)
     }
 
-    private mutating func placeFiles(in layout: JoinLayout) throws {
+    private mutating func placeFiles(in layout: JoinLayout, isEnrolled: Bool) throws {
         let given = [
             "data": layout.data, "peers.certificate": layout.certificate, "peers.key": layout.key,
             "peers.roots": layout.roots,
         ]
         // By the leader's path. A file that serves peers and clients there does so here too.
-        var places: [String: String] = [:]
+        var places = isEnrolled ? renewedPlaces(in: layout) : [:]
         for named in bundle.paths where given[named.key] != nil { places[named.path] = given[named.key] }
-        var taken = Set(given.values).union([layout.configuration])
+        var taken = Set(given.values).union(places.values).union([layout.configuration])
         for named in bundle.paths {
             if places[named.path] == nil {
                 let path = try place(of: named, in: layout, avoiding: taken)
@@ -89,6 +109,21 @@ package struct JoinPlan {
             }
             moved[[named.key, named.text]] = given[named.key] ?? places[named.path]
         }
+    }
+
+    /// The files that this node has got from the node CA or made itself, by the leader's path.
+    private func renewedPlaces(in layout: JoinLayout) -> [String: String] {
+        var places: [String: String] = [:]
+        func map(_ key: String, to path: String) {
+            if let named = bundle.paths.first(where: { $0.key == key }) { places[named.path] = path }
+        }
+        map("peers.revocationLists", to: layout.inData("revocations.pem"))
+        for named in bundle.paths
+        where named.path == bundle.data + "/api.pem" && named.key.hasSuffix(".tls.certificate") {
+            map(named.key, to: layout.inData("api.pem"))
+            map(named.key.dropLast("certificate".count) + "key", to: layout.beside("api.key"))
+        }
+        return places
     }
 
     private func place(of named: NamedPath, in layout: JoinLayout, avoiding taken: Set<String>) throws -> String {

@@ -14,7 +14,7 @@ package struct JoinFailure: Error, Equatable, CustomStringConvertible {
 /// The payload is JSON in base64url, and readers skip unknown fields. The checksum only detects copying errors. The cell stores a
 /// digest of the whole text, which detects deliberate changes.
 package struct JoinToken: Codable, Equatable, Sendable {
-    /// What the invited node becomes: ``memberKind`` or ``edgeKind``.
+    /// What the invited node becomes: ``memberKind``, ``nodeKind`` or ``edgeKind``.
     package var kind: String = JoinToken.memberKind
     /// Identifies the invitation in the store and in the audit log.
     package var id: String
@@ -22,15 +22,19 @@ package struct JoinToken: Codable, Equatable, Sendable {
     /// The host in the URIs of the members' certificates.
     package var authority: String
     package var cell: String
-    /// The peer address of each member, by name; for an edge, its enrollment address.
+    /// The peer address of each member, by name; for an edge, its enrollment address. Empty for the first node of a cell.
     package var members: [String: String]
     /// The SHA-256 fingerprints of the root certificates that the cell trusts; empty for an edge.
     package var roots: [String]
     /// Milliseconds since 1970.
     package var expires: Int64
     package var edge: EdgeInvitation?
+    package var node: NodeInvitation?
 
+    /// A member that has its certificate already.
     static let memberKind: String = "member"
+    /// A member that gets its certificates with the token.
+    package static let nodeKind: String = "node"
     package static let edgeKind: String = "edge"
     private static let prefix: String = "busbar"
     private static let version: Int = 1
@@ -58,19 +62,21 @@ package struct JoinToken: Codable, Equatable, Sendable {
         guard version == Self.version else {
             throw JoinFailure("the token has version \(version), which this program cannot read; upgrade Busbar here")
         }
-        let altered = JoinFailure("the token is incomplete or was altered; copy it again")
+        let altered = JoinFailure("the token is incomplete or was altered; copy it again, and put it in quotes")
         guard parts.count == 3, Self.checksum("\(head).\(parts[1])") == parts[2] else { throw altered }
         let padding = String(repeating: "=", count: (4 - parts[1].count % 4) % 4)
         let base64 = String(parts[1]).replacing("-", with: "+").replacing("_", with: "/") + padding
         guard let payload = Data(base64Encoded: base64),
             let kind = (try? JSONValue(parsing: [UInt8](payload)))?.object?["kind"]?.string
         else { throw altered }
-        guard kind == Self.memberKind || kind == Self.edgeKind else {
+        guard [Self.memberKind, Self.nodeKind, Self.edgeKind].contains(kind) else {
             throw JoinFailure("the token invites a kind of node that this program cannot set up; upgrade Busbar here")
         }
-        guard let token = try? JSONDecoder().decode(Self.self, from: payload), !token.members.isEmpty,
+        guard let token = try? JSONDecoder().decode(Self.self, from: payload),
+            !token.members.isEmpty || kind == Self.nodeKind,
             token.peers.count == token.members.count, Hexadecimal.bytes(token.id)?.count == 8,
-            (token.edge != nil) == (kind == Self.edgeKind), token.edge?.problem == nil
+            (token.edge != nil) == (kind == Self.edgeKind), token.edge?.problem == nil,
+            (token.node != nil) == (kind == Self.nodeKind), token.node.map(token.isValid) != false
         else { throw altered }
         self = token
     }
@@ -85,7 +91,19 @@ package struct JoinToken: Codable, Equatable, Sendable {
     }
 
     /// The members, each with the identity that it must prove.
-    package var peers: [PeerAddress] {
+    package var peers: [PeerAddress] { peers(members, of: cell) }
+
+    /// The port of a new node's peer listener, unless the operator names another.
+    package var peerPort: UInt16 { peers.first?.endpoint.port ?? 7401 }
+
+    /// The enrollment listeners at which the node gets its certificates.
+    package var issuers: [PeerAddress] { node.map { peers($0.addresses, of: $0.issuer) } ?? [] }
+
+    private func isValid(_ node: NodeInvitation) -> Bool {
+        [cell, node.name].allSatisfy(NodeInvitation.isName) && !issuers.isEmpty && issuers.count == node.addresses.count
+    }
+
+    private func peers(_ members: [String: String], of cell: String) -> [PeerAddress] {
         members.sorted { $0.key < $1.key }.compactMap { name, address in
             guard let identity = NodeIdentity(authority: authority, cell: cell, node: name) else { return nil }
             return NodeEndpoint(text: address).map { PeerAddress(endpoint: $0, uri: identity.uri) }
@@ -100,6 +118,12 @@ package struct JoinToken: Codable, Equatable, Sendable {
     /// What the cell stores in place of a token or another secret.
     package static func digest(_ text: String) -> String {
         Hexadecimal.text(OpenSSLDigest.sha256(Array(compact(text).utf8)))
+    }
+
+    /// Whether a text begins like a token.
+    package static func isStart(_ text: String) -> Bool {
+        // Every payload begins with `{"`.
+        text.drop(while: \.isWhitespace).prefixMatch(of: #/busbar\d+\.ey/#) != nil
     }
 
     private static func checksum(_ body: String) -> Substring { digest(body).prefix(8) }

@@ -8,7 +8,10 @@ struct CellCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cell",
         abstract: "Inspect and change a cell's members and leader.",
-        subcommands: [Status.self, InviteCommand.self, Add.self, Remove.self, HandOver.self, GoAloneCommand.self]
+        subcommands: [
+            Status.self, InviteCommand.self, Add.self, Remove.self, HandOver.self, GoAloneCommand.self,
+            RevokeTokenCommand.self, RevokeNodeCommand.self,
+        ]
     )
 
     struct Status: AsyncParsableCommand {

@@ -1,21 +1,36 @@
 import AdminAPI
 import ArgumentParser
+import NodeSettings
 import NodeSupport
 
 struct InviteCommand: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "invite",
-        abstract: "Print a token with which one new machine joins the cell.",
+        abstract: "Print a token with which one new machine joins the cell, or begins a further cell.",
         discussion: CommandScope.cell.help(
             """
-            Run `busbar join TOKEN` on the new machine. The token works once, and only with a certificate for a node of this \
-            cell. Keep it secret: the two together give access to the cell's keys and data.
+            Run `busbar join TOKEN` on the new machine. The token works once. Keep it secret: it gives access to the cell's \
+            keys and data. If the certificates come from an outside CA, the machine also needs one for a node of this cell.
             """
         )
     )
 
-    @Argument(help: "The only node that may use the token; without it, any node of this cell.")
-    var name: String?
+    @Argument(
+        help: ArgumentHelp(
+            "The only node that may use the token; by default the next free one of CELL-1, CELL-2 and so on, or with an outside CA any node.",
+            valueName: "node"
+        )
+    )
+    var invited: String?
+
+    @Option(help: "Invite the first node of a further cell with this name. Only the issuing cell can.")
+    var newCell: String?
+
+    @Option(help: "The host name or IP address of the new machine; by default the IP address from which it joins.")
+    var address: String?
+
+    @Option(help: "A further name for the certificate of its API. A member also gets those that the others share.")
+    var name: [String] = []
 
     @Option(help: "Seconds until the token expires, at most 86400.")
     var ttl: Int = 900
@@ -24,12 +39,64 @@ struct InviteCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard (1...86_400).contains(ttl) else { throw ValidationError("--ttl takes 1 to 86400 seconds") }
+        guard invited.map(JoinToken.isStart) != true else { throw ValidationError("`busbar join` takes a token") }
     }
 
     func run() async throws {
-        let response = try node.client().call(\.invite, .with { ($0.seconds, $0.node) = (ttl, name) })
+        let input = try InviteInput.with {
+            ($0.seconds, $0.node, $0.newCell) = (ttl, invited, newCell)
+            ($0.address, $0.names) = (address, name.isEmpty ? nil : name)
+        }
+        let response = try node.client().call(\.invite, input)
         print(response.token)
-        let (id, end) = (response.id, response.expires)
-        StandardStreams.say("Invitation \(id) expires at \(end). On the new machine: sudo busbar join TOKEN --start")
+        let (id, end, whom) = (response.id, response.expires, response.name.map { " for \($0)" } ?? "")
+        StandardStreams.say(
+            "Invitation \(id)\(whom) expires at \(end). On the new machine: sudo busbar join TOKEN --start"
+        )
+    }
+}
+
+struct RevokeTokenCommand: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "revoke-token",
+        abstract: "Revoke a token of `cell invite` before its node has become a member.",
+        discussion: CommandScope.cell.help()
+    )
+
+    @Argument(help: "The id that `cell invite` has printed, the token itself, or the name of the invited node.")
+    var invitation: String
+
+    @OptionGroup var node: AdminOptions
+
+    func run() async throws {
+        let key = JoinToken.isStart(invitation) ? try JoinToken(text: invitation).id : invitation
+        print(try node.client().call(\.revokeToken, .with { $0.invitation = key }).text)
+    }
+}
+
+struct RevokeNodeCommand: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "revoke",
+        abstract: "Revoke the certificates and tokens of a node, and end its renewals.",
+        discussion: CommandScope.cell.help(
+            "Remove a member from its cell first. The issuing cell can also revoke the nodes of other cells, even their members."
+        )
+    )
+
+    @Argument(help: "The node's name; CELL/NODE for a node of another cell.")
+    var name: String
+
+    @Flag(help: "Revoke a name that the issuing cell has forgotten in a restore.")
+    var force: Bool = false
+
+    @OptionGroup var node: AdminOptions
+
+    func validate() throws {
+        // The audit log would record it.
+        guard !JoinToken.isStart(name) else { throw ValidationError("`busbar cell revoke-token` revokes a token") }
+    }
+
+    func run() async throws {
+        print(try node.client().call(\.revokeNode, .with { ($0.node, $0.force) = (name, force ? true : nil) }).text)
     }
 }

@@ -8,9 +8,9 @@ import SansIO
 extension JoinCommand {
     /// Makes this machine an edge.
     func enroll(_ text: String, _ token: JoinToken, _ edge: EdgeInvitation, _ layout: JoinLayout) async throws {
-        guard [address, certificate, key, roots].allSatisfy({ $0 == nil }) else {
+        guard [address, certificate, key, roots].allSatisfy({ $0 == nil }), gossipPort == nil else {
             throw ValidationError(
-                "The token invites an edge, which takes no --address, --certificate, --key or --roots"
+                "The token invites an edge, which takes no --address, --certificate, --key, --roots or --gossip-port"
             )
         }
         let options = EdgeInstaller.Options(
@@ -21,17 +21,13 @@ extension JoinCommand {
         let installer = try EdgeInstaller(token, edge, layout: layout, options: options)
         let credentials: EdgeCredentials
         do {
-            credentials = try await JoinClient(token: text, installer: installer).enroll(installer)
+            credentials = try await JoinClient(token: text, trusting: installer.makeTrust(), proxy: installer.proxy)
+                .enroll(installer)
         } catch let refusal as JoinClient.Refusal {
             installer.abandon()
             throw refusal
         }
-        do {
-            try installer.install(credentials) { print($0) }
-        } catch {
-            StandardStreams.say("Correct the following, and run the command again with the same token.")
-            throw error
-        }
+        try Self.repeatably { try installer.install(credentials) { print($0) } }
         let command =
             ["systemctl"] + (installer.isReplacing ? ["restart"] : ["enable", "--now"]) + ["busbar@\(layout.instance)"]
         guard start else {

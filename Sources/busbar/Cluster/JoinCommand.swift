@@ -7,14 +7,15 @@ import SansIO
 struct JoinCommand: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "join",
-        abstract: "Make this machine a member of a cell or an edge, with a token from `cell invite` or `edge invite`.",
+        abstract:
+            "Make this machine a member, a further cell or an edge, with a token from `cell invite` or `edge invite`.",
         discussion: CommandScope.node.help(
             """
-            An edge needs only the token: the command makes its key, gets a certificate, and writes its configuration.
+            It makes the node's keys, gets its certificates, and writes its configuration. A member also gets the cell's shared \
+            keys; when it starts, the cell adds it, and it copies the store. If the command fails or is interrupted, correct \
+            the cause and run it again.
 
-            For a member, install the node's certificate first: it names the node. The command fetches the cell's settings and shared keys over \
-            mutual TLS, and writes them. When the node starts, the cell adds it, and it copies the store. If the command fails \
-            before it has written the configuration, correct the cause and run it again.
+            If the cell's certificates come from an outside CA, install the member's certificate first: it names the node.
             """
         )
     )
@@ -30,11 +31,11 @@ struct JoinCommand: AsyncParsableCommand {
 
     @Option(
         help:
-            "HOST:PORT at which the members reach this node; by default the IP address that the leader sees, with the leader's port."
+            "HOST or HOST:PORT at which other nodes reach this one; by default the address in the token or the one it calls from, with the members' port or 7401."
     )
     var address: String?
 
-    @Option(help: "The node's certificate; by default node.pem beside the configuration.")
+    @Option(help: "With an outside CA: the node's certificate; by default node.pem beside the configuration.")
     var certificate: String?
 
     @Option(help: "Its private key; by default node.key beside the configuration.")
@@ -43,11 +44,14 @@ struct JoinCommand: AsyncParsableCommand {
     @Option(help: "The cell's root certificates; by default ca.pem beside the configuration.")
     var roots: String?
 
-    @Option(help: "For an edge: HOST:PORT of its API; by default 127.0.0.1:8080.")
+    @Option(help: "For an edge or a further cell: HOST:PORT of its API; by default 127.0.0.1:8080 or 0.0.0.0:443.")
     var listen: String?
 
-    @Option(help: "For an edge: HOST:PORT of its admin API; by default 127.0.0.1:9090.")
+    @Option(help: "For an edge or a further cell: HOST:PORT of its admin API; by default 127.0.0.1:9090.")
     var adminListen: String?
+
+    @Option(help: "For a further cell: the UDP port for gossip; by default 7402.")
+    var gossipPort: UInt16?
 
     @Option(help: "For an edge: the URL of an HTTP proxy, or env to follow HTTPS_PROXY.")
     var proxy: String?
@@ -68,9 +72,10 @@ struct JoinCommand: AsyncParsableCommand {
         if [listen, adminListen].compactMap({ $0 }).contains(where: { NodeEndpoint(text: $0) == nil }) {
             throw ValidationError("--listen and --admin-listen must be like 127.0.0.1:8080")
         }
-        if let address, NodeEndpoint(text: address) == nil {
-            throw ValidationError("--address must be like 10.0.0.4:7401")
+        if let address, NodeEndpoint(text: address) == nil, !CellFounding.isHost(address.lowercased()) {
+            throw ValidationError("--address must be like 10.0.0.4:7401 or 10.0.0.4")
         }
+        guard gossipPort != 0 else { throw ValidationError("--gossip-port takes 1 to 65535") }
     }
 
     func run() async throws {
@@ -78,12 +83,28 @@ struct JoinCommand: AsyncParsableCommand {
         let invitation = try JoinToken(text: text)
         let cell = invitation.edge?.name ?? invitation.cell
         let file = config ?? ProcessInfo.processInfo.environment["BUSBAR_CONFIG"] ?? "/etc/busbar/\(cell).yaml"
+        if let node = invitation.node {
+            return try await enroll(text, invitation, node, JoinLayout(enrolledAt: file, data: data))
+        }
         let layout = JoinLayout(configuration: file, data: data, certificate: certificate, key: key, roots: roots)
         if let edge = invitation.edge { return try await enroll(text, invitation, edge, layout) }
-        guard listen == nil, adminListen == nil, proxy == nil else {
-            throw ValidationError("The token invites a member, which takes no --listen, --admin-listen or --proxy")
+        guard listen == nil, adminListen == nil, proxy == nil, gossipPort == nil else {
+            throw ValidationError(
+                "The token invites a member, which takes no --listen, --admin-listen, --gossip-port or --proxy"
+            )
         }
         let client = try JoinClient(token: text, layout: layout)
+        try await fetchFiles(client, invitation, at: peerAddress(for: invitation).map { "\($0)" }, layout)
+        try await startMember(client, of: cell, layout)
+    }
+
+    /// `--address`, with the default port if it has none.
+    func peerAddress(for token: JoinToken) -> NodeEndpoint? {
+        address.map { $0.lowercased() }.map { NodeEndpoint(text: $0) ?? NodeEndpoint(host: $0, port: token.peerPort) }
+    }
+
+    /// Redeems the token at the cell's leader, and writes the files of a member.
+    func fetchFiles(_ client: JoinClient, _ token: JoinToken, at address: String?, _ layout: JoinLayout) async throws {
         let installer = try JoinInstaller(layout)
         let bundle: JoinBundle
         do {
@@ -92,29 +113,42 @@ struct JoinCommand: AsyncParsableCommand {
             installer.abandon()
             throw refusal
         }
-        CommandScope.node.announce(member: "\(cell)/\(client.node)")
-        do {
-            let plan = try JoinPlan(bundle, node: client.node, layout: layout)
+        CommandScope.node.announce(member: "\(token.cell)/\(client.node)")
+        try Self.repeatably {
+            let plan = try JoinPlan(bundle, node: client.node, layout: layout, token: token)
             for line in try installer.install(plan) { print(line) }
-            print("Cell \(cell) adds \(client.node) at \(plan.address) when it starts.")
-        } catch {
+            print("Cell \(token.cell) adds \(client.node) at \(plan.address) when it starts.")
+        }
+    }
+
+    /// Runs a step that follows the use of the token.
+    static func repeatably(_ step: () throws -> Void) throws {
+        do { try step() } catch {
             StandardStreams.say("Correct the following, and run the command again with the same token.")
             throw error
         }
-        let command = ["systemctl", "enable", "--now", "busbar@\(layout.instance)"]
-        guard start else {
-            return print(
-                "Start it within an hour: `\(command.joined(separator: " "))`, or `busbar serve --config \(layout.configuration)`."
-            )
-        }
-        _ = StandardStreams.flush()
-        try Self.execute(command)
+    }
+
+    func startMember(_ client: JoinClient, of cell: String, _ layout: JoinLayout) async throws {
+        guard try startUnit(layout, advice: "Start it within an hour:") else { return }
         guard try await client.hasCaughtUp(within: .seconds(wait)) else {
             throw JoinFailure(
                 "\(client.node) has not caught up within \(wait) s, and keeps trying; `busbar doctor` on another member shows why"
             )
         }
         print("\(client.node) has caught up, and is a member of cell \(cell).")
+    }
+
+    /// Without `--start`, only prints the command and returns false.
+    func startUnit(_ layout: JoinLayout, advice: String) throws -> Bool {
+        let command = ["systemctl", "enable", "--now", "busbar@\(layout.instance)"]
+        guard start else {
+            print("\(advice) `\(command.joined(separator: " "))`, or `busbar serve --config \(layout.configuration)`.")
+            return false
+        }
+        _ = StandardStreams.flush()
+        try Self.execute(command)
+        return true
     }
 
     static func execute(_ command: [String]) throws {

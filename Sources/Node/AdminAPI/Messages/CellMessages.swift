@@ -70,15 +70,31 @@ package struct ChangeView: AdminView {
 }
 
 package struct InviteInput: AdminBody {
-    package static let usage: String = usage(#"{"seconds": 1 to 86400}, optionally with "node": NAME"#)
+    package static let usage: String = usage(
+        #"{"seconds": 1 to 86400}, optionally with "node", "newCell", "address" and "names""#
+    )
     package static let isClosed: Bool = true
     package var seconds: Int
-    package var node: String?
+    package var node, newCell, address: String?
+    package var names: [String]?
+}
+
+package struct RevokeTokenInput: AdminBody {
+    package static let usage: String = usage(#"{"invitation": ID or NODE}"#)
+    package static let isClosed: Bool = true
+    package var invitation: String
+}
+
+package struct RevokeNodeInput: AdminBody {
+    package static let usage: String = usage(#"{"node": NODE or CELL/NODE}, optionally with "force""#)
+    package static let isClosed: Bool = true
+    package var node: String
+    package var force: Bool?
 }
 
 package struct InviteView: AdminView {
     package var token, id: String
-    /// The name of an edge.
+    /// The name of the edge or node, if the token has one.
     package var name: String?
     package var expires: String
 

@@ -42,6 +42,13 @@ package struct AdminRoutes: Sendable {
     package let changeMembers: Route<MembersInput, ChangeView> = .init("POST /cell/members", .operator, audit: .change)
     package let handOver: Route<HandOverInput, ChangeView> = .init("POST /cell/hand-over", .operator, audit: .change)
     package let invite: Route<InviteInput, InviteView> = .init("POST /cell/invitations", .operator, audit: .change)
+    package let revokeToken: Route<RevokeTokenInput, ChangeView> =
+        .init("POST /cell/invitations/revocations", .operator, audit: .change)
+    package let revokeNode: Route<RevokeNodeInput, ChangeView> = .init(
+        "POST /cell/revocations",
+        .operator,
+        audit: .change
+    )
 
     package let drain: Route<DrainInput, DrainView> = .init("POST /drain", .operator, audit: .change)
     package let drainNode: Route<DrainInput, DrainView> = .init("POST /drain/node", .operator, audit: .change)

@@ -26,6 +26,12 @@ package final class EnrollmentListener: HTTPRequestHandler {
             }
             return nodes.desk.answer(request, reply)
         }
+        if request.method == "POST", request.target == NodeEnrollmentRequest.path {
+            guard let desk = fleet()?.invitationDesk else {
+                return reply.send(AdminResponse.text(503, fleet()?.issuerObstacle ?? "it is not the leader"))
+            }
+            return desk.answer(request, reply)
+        }
         guard request.method == "POST", [EnrollmentRequest.path, SignedRoots.path].contains(request.target) else {
             return reply.send(HTTPResponse(status: 404))
         }

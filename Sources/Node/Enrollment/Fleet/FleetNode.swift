@@ -28,6 +28,8 @@ package final class FleetNode {
     /// Called with ``nodes`` before it takes requests.
     package var onIssuer: [(NodeIssuer) -> Void] = []
     var nodeHandlers: [String: NodeHandler] = [:]
+    /// Nil unless this node leads the issuing cell.
+    var invitationDesk: InvitationDesk?
     /// The last report of each edge, by its URI.
     package private(set) var contacts: [String: EdgeContact] = [:]
     package private(set) var members: () -> [AdvertisedMember] = { [] }

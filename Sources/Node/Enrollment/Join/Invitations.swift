@@ -10,7 +10,7 @@ package struct Invitation: Codable, Equatable, Sendable {
         package var address: String
         var claimDigest: String
         /// Whether the node was added, or has used a later invitation. A node that is removed must not be added again.
-        var isClosed: Bool = false
+        package internal(set) var isClosed: Bool = false
     }
 
     package var tokenDigest: String
@@ -22,9 +22,9 @@ package struct Invitation: Codable, Equatable, Sendable {
     package var invitedBy: String?
     /// The only node that may use it; nil for any.
     package var node: String?
-    var use: Use?
-    /// True if an operator has revoked it before its use.
-    var isRevoked: Bool?
+    package internal(set) var use: Use?
+    /// True if an operator has revoked it, or a later one has replaced it.
+    package internal(set) var isRevoked: Bool?
 
     package init(
         tokenDigest: String,
@@ -58,6 +58,8 @@ package struct Invitations {
             command: "cell invite"
         )
         static let edge: Kind = Kind(prefix: "edge-invitation/", maximumCount: 10_000, command: "edge invite")
+        /// For the certificates of the nodes of all cells. ``Invitation/node`` is `CELL/NODE`.
+        static let node: Kind = Kind(prefix: "node-invitation/", maximumCount: 10_000, command: "cell invite")
     }
 
     package static let prefix: String = "invitation/"
@@ -141,6 +143,24 @@ package struct Invitations {
         let ids = all.filter { $1.node == node && $1.use == nil && now.milliseconds < $1.expires }.keys.sorted()
         for id in ids { all[id]?.isRevoked = true }
         return try changes(of: ids)
+    }
+
+    /// Revokes invitations, also used ones: their join cannot be repeated, and their node is not added.
+    package mutating func cancel(_ ids: [String]) throws -> [ConfigurationChange] {
+        for id in ids {
+            all[id]?.isRevoked = true
+            all[id]?.use?.isClosed = true
+        }
+        return try changes(of: ids.filter { all[$0] != nil })
+    }
+
+    /// The ids of the invitations that fit a condition, in order.
+    package func ids(where fits: (_ id: String, Invitation) -> Bool) -> [String] { all.filter(fits).keys.sorted() }
+
+    /// The nodes that can still join with a token, or have done so and are not added yet.
+    package func expected(now: Timestamp) -> Set<String> {
+        let open = all.values.filter { $0.isRevoked != true && $0.use == nil && now.milliseconds < $0.expires }
+        return Set(open.compactMap(\.node) + pending(now: now).map(\.use.node))
     }
 
     /// Stops waiting for a node.

@@ -66,17 +66,17 @@ package struct JoinClient {
         (node, self.text, self.token) = (own.node, text, token)
     }
 
-    /// For an edge, which has no certificate yet.
-    package init(token text: String, installer: EdgeInstaller) throws {
+    /// For a node or an edge that has no certificate yet. `roots` has those of the token.
+    package init(token text: String, trusting roots: CertificateStore, proxy: ProxySettings? = nil) throws {
         token = try JoinToken(text: text)
-        tls = try installer.makeTrust().makeContext(
+        tls = try roots.makeContext(
             role: .client,
             verification: .required,
             minimumVersion: .tls13,
             applicationProtocols: .http2
         )
-        (node, self.text) = (token.edge?.name ?? "", text)
-        proxy = installer.proxy.forConfiguredServers
+        (node, self.text) = (token.edge?.name ?? token.node?.name ?? "", text)
+        self.proxy = proxy?.forConfiguredServers
     }
 
     /// Fetches the files of a member. The claim makes it safe to repeat the request.
@@ -91,16 +91,25 @@ package struct JoinClient {
         return try await askLeader(request, path: EnrollmentRequest.path)
     }
 
+    /// Fetches the certificates of a node from the issuing cell. The request can be repeated with the same keys.
+    package func enroll(_ keys: NodeInstaller.Keys, host: String?) async throws -> NodeEnrollmentRequest.Response {
+        let (peer, api) = (try SigningRequest.make(key: keys.peer), try SigningRequest.make(key: keys.api))
+        let request = NodeEnrollmentRequest(token: text, peer: peer, api: api, host: host)
+        return try await askLeader(request, path: NodeEnrollmentRequest.path)
+    }
+
     /// Asks the members in turn until the leader responds.
     ///
     /// - Throws: ``Refusal``, or `JoinFailure` if no leader responds.
     private func askLeader<Response: Decodable>(_ request: some Encodable, path: String) async throws -> Response {
         let body = [UInt8](try JSONEncoder().encode(request))
+        let (cell, peers) =
+            path == NodeEnrollmentRequest.path ? (token.node?.issuer ?? "", token.issuers) : (token.cell, token.peers)
         let deadline = ContinuousClock.now + Self.patience
         while true {
             var reasons: [String] = []
             var isAnyReached = false
-            for peer in token.peers {
+            for peer in peers {
                 switch await exchange(body, path: path, with: peer) {
                 case .failure(let error): reasons.append("\(peer.endpoint): \(error.message)")
                 case .success(let reply) where reply.status == 200:
@@ -114,7 +123,7 @@ package struct JoinClient {
             }
             guard isAnyReached, .now < deadline else {
                 throw JoinFailure(
-                    "no member of cell \(token.cell) accepts the request: \(reasons.joined(separator: "; "))"
+                    "no member of cell \(cell) accepts the request: \(reasons.joined(separator: "; "))"
                 )
             }
             try await Task.sleep(for: .milliseconds(500))
@@ -144,7 +153,7 @@ package struct JoinClient {
         return await withCheckedContinuation { [tls, proxy] continuation in
             loop.execute {
                 // The links of edges can be slow.
-                var settings: PeerLinkSettings = path == EnrollmentRequest.path ? .init() : .cell
+                var settings: PeerLinkSettings = path.hasPrefix(JoinRequest.path) ? .cell : .init()
                 settings.http2.maximumBodyBytes = 4 * JoinBundle.maximumBytes
                 settings.http2.maximumBufferedBytes = 8 * JoinBundle.maximumBytes
                 let links = PeerLinks(eventLoop: loop, tls: tls, settings: settings, seed: 0, proxy: proxy)

@@ -1,0 +1,169 @@
+import EventModel
+import NodeSettings
+import SansIO
+import StorePorts
+import TLS
+
+/// The issuing cell's tokens for certificates, and the rules for who gets which. The caller stores the changes before it responds.
+struct NodeTokens {
+    /// What the issuing cell knows at one moment.
+    struct Issuer {
+        var identity: NodeIdentity
+        /// The ids of its members.
+        var ids: [UInt64]
+        /// Their enrollment listeners, by name.
+        var addresses: [String: String]
+        var roots: [X509Certificate]
+        /// The nodes that are not revoked, with the names in the certificates of their listeners.
+        var nodes: [(cell: String, node: String, hosts: [String])]
+        var now: Timestamp
+    }
+
+    /// A token that a node may use.
+    struct Admission {
+        var cell: String
+        var node: String
+        var isFirst: Bool
+        /// Where others reach the node.
+        var host: String
+        /// The names for the certificate of its listeners.
+        var hosts: [String]
+    }
+
+    private(set) var invitations: Invitations
+
+    private static let maximumHosts: Int = 30
+
+    /// Makes a token for a cell's leader. It replaces the earlier ones for that node, which could otherwise displace the member.
+    mutating func invite(
+        _ order: InvitationOrder.Invite,
+        from caller: String,
+        _ issuer: Issuer,
+        using random: inout some RandomNumberGenerator
+    ) throws -> (token: String, changes: [ConfigurationChange]) {
+        try check(order, from: caller, issuer)
+        var token = JoinToken(
+            cellOf: issuer.identity,
+            members: order.members,
+            roots: issuer.roots.map(\.fingerprint),
+            expires: issuer.now + .seconds(order.seconds),
+            using: &random
+        )
+        (token.kind, token.cell) = (JoinToken.nodeKind, order.cell)
+        token.node = NodeInvitation(
+            name: order.node,
+            trustDomain: issuer.identity.authority,
+            issuer: issuer.identity.cell,
+            addresses: issuer.addresses,
+            roots: issuer.roots.map(\.pem).joined(),
+            hosts: order.hosts
+        )
+        token.node?.address = order.address
+        let (text, name) = (try token.text(), "\(order.cell)/\(order.node)")
+        guard (try? JoinToken(text: text)) != nil else {
+            throw JoinFailure("peers.roots has too many certificates for a token, or a member's address is invalid")
+        }
+        // Two first nodes would found two cells of one name.
+        let replaced = invitations.ids { _, earlier in
+            earlier.isRevoked != true && earlier.expires > issuer.now.milliseconds
+                && (earlier.node == name || order.members.isEmpty && Self.cell(of: earlier) == order.cell)
+        }
+        let invitation = Invitation(
+            tokenDigest: JoinToken.digest(text),
+            expires: token.expires,
+            issuers: issuer.ids,
+            invitedBy: order.invitedBy,
+            node: name
+        )
+        return (text, try invitations.add(invitation, id: token.id, now: issuer.now) + invitations.cancel(replaced))
+    }
+
+    private func check(_ order: InvitationOrder.Invite, from caller: String, _ issuer: Issuer) throws {
+        let hosts = order.hosts + [order.address].compactMap { $0 }
+        guard [order.cell, order.node].allSatisfy(NodeInvitation.isName) else {
+            throw JoinFailure(NodeInvitation.nameRule)
+        }
+        guard InvitationOrder.lifetimes.contains(order.seconds), order.members.count <= CellReader.mostMembers else {
+            throw JoinFailure("the request is malformed")
+        }
+        guard hosts.count <= Self.maximumHosts, hosts.allSatisfy(CellFounding.isHost) else {
+            throw JoinFailure(
+                "--address and --name take up to \(Self.maximumHosts) host names or IP addresses, without ports"
+            )
+        }
+        try Self.authorize(caller, for: order.cell, issuer)
+        if order.members.isEmpty { try Self.checkIsNew(order.cell, apartFrom: nil, issuer) }
+        guard caller != issuer.identity.cell else { return }
+        // Clients trust the root, so a certificate for such a host would let one cell pose as another.
+        let own = Set(issuer.nodes.filter { $0.cell == caller }.flatMap(\.hosts))
+        for other in issuer.nodes {
+            guard let host = other.hosts.first(where: { hosts.contains($0) && !own.contains($0) }) else { continue }
+            throw JoinFailure("\(host) belongs to cell \(other.cell); on a machine of both cells, omit --address")
+        }
+    }
+
+    /// Only the issuing cell acts for others.
+    static func authorize(_ caller: String, for cell: String, _ issuer: Issuer) throws {
+        guard caller != cell, caller != issuer.identity.cell else { return }
+        throw JoinFailure(
+            "only the issuing cell can do this for another cell; run the command on \(issuer.identity.cell)"
+        )
+    }
+
+    private static func checkIsNew(_ cell: String, apartFrom node: String?, _ issuer: Issuer) throws {
+        guard cell != issuer.identity.cell else { throw JoinFailure("\(cell) is the name of the issuing cell") }
+        guard let other = issuer.nodes.first(where: { $0.cell == cell && $0.node != node }) else { return }
+        throw JoinFailure(
+            "cell \(cell) exists; run `busbar cell invite` there, or if it is lost, first `busbar cell revoke \(cell)/\(other.node)`"
+        )
+    }
+
+    private static func cell(of invitation: Invitation) -> String {
+        String(invitation.node?.prefix { $0 != "/" } ?? "")
+    }
+
+    /// Revokes the tokens with an id, or for `NODE` or `CELL/NODE`. A repetition returns them again, in case a write has failed.
+    mutating func revoke(_ key: String, from caller: String, _ issuer: Issuer) throws
+        -> (outcome: InvitationOrder.Outcome, changes: [ConfigurationChange])
+    {
+        let ids = invitations.ids { id, invitation in
+            let cell = Self.cell(of: invitation)
+            return (caller == cell || caller == issuer.identity.cell) && invitation.expires > issuer.now.milliseconds
+                && (id == key || invitation.node == key || invitation.node == "\(cell)/\(key)")
+        }
+        let used = Set(ids.compactMap { invitations[$0]?.use?.node })
+        let enrolled = issuer.nodes.map { "\($0.cell)/\($0.node)" }.filter(used.contains).sorted()
+        return (InvitationOrder.Outcome(revoked: ids, enrolled: enrolled), try invitations.cancel(ids))
+    }
+
+    /// Checks a token for the node with a key. The node chooses no name: it gets those of the token, and the address it calls from.
+    func admit(_ request: NodeEnrollmentRequest, key: String, callerHost: String, _ issuer: Issuer) throws -> Admission
+    {
+        let token = try JoinToken(text: request.token)
+        guard let invited = token.node else { throw JoinFailure("the token does not come with certificates") }
+        let join = JoinRequest(token: request.token, claim: key)
+        _ = try invitations.check(join, from: "\(token.cell)/\(invited.name)", now: issuer.now)
+        if token.members.isEmpty { try Self.checkIsNew(token.cell, apartFrom: invited.name, issuer) }
+        let host = request.host ?? invited.address ?? callerHost
+        guard host == callerHost || host == invited.address || invited.hosts.contains(host) else {
+            throw JoinFailure(
+                "--address is neither in the token nor \(callerHost), from which this machine calls; give it to `busbar cell invite --address`"
+            )
+        }
+        return Admission(
+            cell: token.cell,
+            node: invited.name,
+            isFirst: token.members.isEmpty,
+            host: host,
+            hosts: [host] + Set(invited.hosts + [invited.address ?? host]).subtracting([host]).sorted()
+        )
+    }
+
+    /// Spends an admitted token. From now on, only the same key can use it.
+    mutating func spend(_ token: String, key: String, _ admission: Admission, now: Timestamp) throws
+        -> [ConfigurationChange]
+    {
+        let name = "\(admission.cell)/\(admission.node)"
+        return try invitations.redeem(JoinRequest(token: token, claim: key), from: name, at: admission.host, now: now)
+    }
+}

@@ -1,0 +1,207 @@
+import EventModel
+import Foundation
+import Replication
+import SansIO
+import StorePorts
+import TestSupport
+import Testing
+
+@testable import CellMember
+@testable import Enrollment
+@testable import NodeSettings
+@testable import busbar
+
+@Suite struct NodeTokenTests {
+    private var tokens = NodeTokens(invitations: Invitations([], members: [], kind: .node))
+    private var random = SeededGenerator(seed: 62)
+    private var issuer: NodeTokens.Issuer
+    private var stored: [String: [UInt8]] = [:]
+
+    init() throws {
+        issuer = NodeTokens.Issuer(
+            identity: try #require(NodeIdentity(authority: "busbar.internal", cell: "hub", node: "hub-1")),
+            ids: [1],
+            addresses: ["hub-1": "10.0.0.1:7410"],
+            roots: [],
+            nodes: [("hub", "hub-1", ["10.0.0.1", "hub.example.com"]), ("east", "east-1", ["east.example.com"])],
+            now: Timestamp(milliseconds: 1_000_000)
+        )
+    }
+
+    private mutating func invite(
+        _ cell: String,
+        _ node: String,
+        from caller: String = "hub",
+        isFirst: Bool = false,
+        address: String? = nil,
+        hosts: [String] = []
+    ) throws -> String {
+        let members = isFirst ? [:] : ["\(cell)-1": "10.0.0.1:7500"]
+        let order = InvitationOrder.Invite(
+            cell: cell,
+            node: node,
+            members: members,
+            address: address,
+            hosts: hosts,
+            seconds: 60,
+            invitedBy: nil
+        )
+        let (token, changes) = try tokens.invite(order, from: caller, issuer, using: &random)
+        failOver(after: changes)
+        return token
+    }
+
+    /// Each step has another leader, which knows only what was stored.
+    private mutating func failOver(after changes: [ConfigurationChange]) {
+        for change in changes { stored[change.key] = change.value }
+        let entries = stored.map { ConfigurationEntry(key: $0, value: $1, revision: 1) }
+        tokens = NodeTokens(invitations: Invitations(entries, members: issuer.ids, kind: .node))
+    }
+
+    /// The names that the node gets, or the refusal.
+    private mutating func use(_ token: String, key: String = "k", host: String? = nil) -> String {
+        outcome {
+            let request = NodeEnrollmentRequest(token: token, peer: "", api: "", host: host)
+            let admitted = try $0.tokens.admit(request, key: key, callerHost: "10.0.0.9", $0.issuer)
+            $0.failOver(after: try $0.tokens.spend(token, key: key, admitted, now: $0.issuer.now))
+            return "\(admitted.cell)/\(admitted.node) \(admitted.hosts.joined(separator: " "))"
+        }
+    }
+
+    private mutating func revoke(_ key: String, from caller: String) throws -> InvitationOrder.Outcome {
+        let (outcome, changes) = try tokens.revoke(key, from: caller, issuer)
+        failOver(after: changes)
+        return outcome
+    }
+
+    private mutating func outcome(_ body: (inout Self) throws -> String) -> String {
+        do { return try body(&self) } catch { return "\(error)" }
+    }
+
+    private func expect(_ text: String, has part: String, at place: SourceLocation = #_sourceLocation) {
+        #expect(text.contains(part), sourceLocation: place)
+    }
+
+    @Test mutating func aTokenServesOneKeyUntilItExpires() throws {
+        let token = try invite("hub", "hub-2", hosts: ["hub.example.com"])
+        let results = [use(token), use(token.replacing("y", with: "y\r\n")), use(token, key: "other")]
+        #expect(results.prefix(2).allSatisfy { $0 == "hub/hub-2 10.0.0.9 hub.example.com" })
+        expect(results[2], has: "already used by hub/hub-2")
+        issuer.now = issuer.now + .seconds(60)
+        expect(use(token), has: "has expired")
+    }
+
+    @Test mutating func theNodeChoosesNoName() throws {
+        let text = try invite("east", "east-2", from: "east", address: "two.example.com")
+        expect(use(text, host: "hub.example.com"), has: "neither in the token")
+        for change in [
+            { (token: inout JoinToken) in token.cell = "hub" }, { $0.node?.name = "east-1" },
+            { $0.node?.hosts = ["hub.example.com"] },
+            { $0.node?.address = "hub.example.com" }, { $0.members = [:] },
+        ] {
+            var token = try JoinToken(text: text)
+            change(&token)
+            expect(use(try token.text()), has: "was altered")
+        }
+        expect(use(text), has: "east/east-2 two.example.com")
+    }
+
+    @Test mutating func aCellActsOnlyForItself() throws {
+        expect(outcome { try $0.invite("hub", "hub-2", from: "east") }, has: "only the issuing cell")
+        expect(outcome { try $0.invite("north", "north-1", from: "east", isFirst: true) }, has: "only the issuing cell")
+        expect(
+            outcome { try $0.invite("east", "east-2", from: "east", hosts: ["hub.example.com"]) },
+            has: "belongs to cell hub"
+        )
+        expect(
+            outcome { try $0.invite("east", "east-2", from: "east", address: "10.0.0.1") },
+            has: "belongs to cell hub"
+        )
+        expect(outcome { try $0.invite("east", "east-2", from: "east", hosts: ["*.example.com"]) }, has: "host names")
+        expect(outcome { try $0.invite("east", "../x", from: "east") }, has: "a name has")
+        let token = try invite("hub", "hub-2")
+        for key in [try JoinToken(text: token).id, "hub-2", "hub/hub-2"] {
+            let revoked = try revoke(key, from: "east").revoked
+            #expect(revoked.isEmpty)
+        }
+        expect(use(token), has: "hub/hub-2 ")
+    }
+
+    @Test(arguments: ["ID", "east-1", "east/east-1"]) mutating func aRevocationAlsoEndsAnUnfinishedJoin(key: String)
+        throws
+    {
+        let token = try invite("east", "east-1", from: "east")
+        let id = try JoinToken(text: token).id
+        expect(use(token), has: "east/east-1 ")
+        for caller in ["east", "hub"] {
+            let outcome = try revoke(key == "ID" ? id : key, from: caller)
+            #expect(outcome.revoked == [id] && outcome.enrolled == ["east/east-1"])
+        }
+        expect(use(token), has: "was revoked")
+    }
+
+    @Test mutating func aLaterTokenReplacesAnEarlierOneAndARestoreEndsAll() throws {
+        let (spare, other, latest) = (
+            try invite("hub", "hub-2"), try invite("hub", "hub-3"), try invite("hub", "hub-2")
+        )
+        expect(use(spare), has: "was revoked")
+        expect(use(latest), has: "hub/hub-2 ")
+        issuer.ids = [2]
+        failOver(after: [])
+        expect(use(other), has: "restored")
+    }
+
+    @Test mutating func aCellHasOneFirstNode() throws {
+        expect(outcome { try $0.invite("east", "east-9", isFirst: true) }, has: "cell east exists")
+        expect(outcome { try $0.invite("hub", "hub-9", isFirst: true) }, has: "name of the issuing cell")
+        let (earlier, later) = (try invite("north", "a", isFirst: true), try invite("north", "b", isFirst: true))
+        expect(use(earlier), has: "was revoked")
+        expect(use(later), has: "north/b ")
+        issuer.nodes.append(("north", "b", []))
+        expect(use(later), has: "north/b ")
+        issuer.nodes.append(("north", "c", []))
+        expect(use(later), has: "cell north exists")
+    }
+
+    @Test mutating func aTokenInPiecesIsOneArgumentAndNoErrorShowsIt() throws {
+        let token = try invite("hub", "hub-2")
+        let pieces = stride(from: 0, to: token.count, by: 61).map { String(token.dropFirst($0).prefix(61)) }
+        #expect(
+            TokenArguments(["join"] + pieces + ["extra", "--start"]).arguments == ["join", token, "extra", "--start"]
+        )
+        let broken = TokenArguments(["jion", pieces[0], "-" + pieces[2], "--start"])
+        #expect(broken.arguments.count == 3)
+        #expect(broken.hiding("unexpected '\(broken.arguments[1])'") == "unexpected 'TOKEN'")
+        #expect(TokenArguments(["--token=" + token]).hiding("unknown --token=\(token)") == "unknown --token=TOKEN")
+        #expect(TokenArguments(["busbar1.yaml", "a"]).arguments == ["busbar1.yaml", "a"])
+    }
+
+    @Test mutating func anInterruptedJoinKeepsItsKeysAndAnotherTokenGetsNewOnes() throws {
+        let folder = try TemporaryFolders.make("busbar-node-keys").path
+        let layout = JoinLayout(enrolledAt: folder + "/etc/hub.yaml", data: folder + "/data")
+        let (one, two) = (try JoinToken(text: invite("hub", "hub-2")), try JoinToken(text: invite("hub", "hub-2")))
+        let keys = try NodeInstaller(one, layout: layout).keys
+        try NodeInstaller(one, layout: layout).abandon()
+        #expect(try NodeInstaller(one, layout: layout).keys == keys && keys.peer != keys.api)
+        #expect(try NodeInstaller(two, layout: layout).keys.peer != keys.peer)
+        try DurableFile.write(NodeInstaller.heading(for: two), to: layout.configuration)
+        #expect([one, two].map { NodeInstaller.isComplete($0, layout: layout) } == [false, true])
+        NodeInstaller.cleanUp(layout)
+        #expect(try FileManager.default.contentsOfDirectory(atPath: layout.folder) == ["hub.yaml"])
+    }
+
+    @Test func recordedMembersStandInForTheFileUntilItIsEdited() throws {
+        let data = try TemporaryFolders.make("busbar-members").path
+        let all = (1...3).map {
+            CellSettings.Member(name: "hub-\($0)", endpoint: NodeEndpoint(host: "10.0.0.\($0)", port: 7401))
+        }
+        let (alone, edited) = (CellSettings(members: [all[0]]), CellSettings(members: [all[0], all[2]]))
+        try KnownMembers(all, configured: alone).save(in: data)
+        #expect(try KnownMembers.applied(to: alone, in: data).members == all)
+        #expect(try KnownMembers.applied(to: edited, in: data) == edited)
+        try DurableFile.write("{", to: data + "/members.json")
+        #expect(throws: (any Error).self) { try KnownMembers.applied(to: alone, in: data) }
+        try KnownMembers.remove(in: data)
+        #expect(try KnownMembers.applied(to: alone, in: data) == alone)
+    }
+}
