@@ -16,6 +16,10 @@ extension LightNodeTests {
             expectSuccess(try await runWithCluster("cell_operations.py", members, within: 280))
         }
 
+        @Test(.needsMounts, .needsNetworkNamespaces) func tokensAloneGrowACellAndAddAnother() async throws {
+            expectSuccess(try await runWithOwnNodes("joining.py", within: 400))
+        }
+
         @Test func theDoctorChecksOtherCellsAndEdges() async throws {
             let nodes = ["west", "east", "shop", "edge"].map { "\($0)/\($0)-1=*" }
             expectSuccess(try await runWithCluster("doctor.py", nodes))

@@ -154,6 +154,12 @@ join(unused, node=standby.name, status=1, says=f"busbar cell remove {standby.nam
 join(unused, node=leader.name, status=1, says=f"busbar cell remove {leader.name}")
 join(unused, address=other.peer_address, status=1, says="is a member")
 join(busbar(other, "cell", "invite", "west-5"), status=1, says="is for west-5")
+busbar(standby, "cell", "revoke-token", "west-5")
+revoked = busbar(other, "cell", "invite")
+busbar(standby, "cell", "revoke-token", revoked)
+join(revoked, status=1, says="was revoked")
+busbar(other, "cell", "invite", "--new-cell", "east", status=1, says="outside CA")
+busbar(other, "cell", "revoke", "west-5", status=1, says="outside CA")
 equal(os.listdir(WORK / "new"), [], "files after refusals")
 
 part("a join that fails on its machine can be repeated there, and nowhere else")
