@@ -160,6 +160,27 @@ private let (a, b) = ("111122223333", "444455556666")
         #expect(try scene["west-2"].problem?.contains("graceDays") == true)
     }
 
+    @Test func aMemberOfTheIssuingCellReturnsWithTheOldCertificateOfAKit() throws {
+        let scene = try IssuerScene()
+        scene.grants["hub"] = [a, b]
+        scene.wait(11)
+        let hub = try scene["hub-1"]
+        let kept = scene.certifier.chain(hub.peer.pem)
+        scene.grants["hub"] = [b]
+        scene.wait(130)
+        scene.stop("hub-1")
+        scene.stopIssuer()
+        scene.skip(.seconds(86_400))
+        try DurableFile.write(kept, to: #require(hub.files.peers.files.certificateChainFile))
+        _ = hub.files.peers.reload()
+        scene.adopted = [:]
+        scene.start("hub-1")
+        #expect(try scene.refusal(of: hub.peer) == nil && hub.peer.identity.dnsNames.isEmpty)
+        try scene.lead()
+        scene.wait(2)
+        #expect(hub.peer.identity.dnsNames == IssuerScene.names([b]) && hub.problem == nil && scene.adopted.isEmpty)
+    }
+
     @Test func aNodeFollowsTheMembersOfTheIssuingCellAndNoOthers() throws {
         let scene = try IssuerScene()
         scene.grants["west"] = [a]

@@ -88,7 +88,10 @@ package final class FleetNode {
 
     /// Puts the stored revocations in force. The node must not accept peers before.
     package func loadRevocations() -> EventLoopFuture<Void> {
-        read(RevocationRelay.prefix).assumeIsolated().flatMapThrowing { [relay] in try relay.load($0) }.nonisolated()
+        read(RevocationRelay.prefix).assumeIsolated().flatMapThrowing { [self] in
+            try relay.load($0)
+            reissueOwnCertificate()
+        }.nonisolated()
     }
 
     /// Begins the regular work. A large registry takes long to decode, so a failover does not wait for it.

@@ -1,4 +1,5 @@
 import EventModel
+import Logging
 import NodeCluster
 import NodeSettings
 import NodeSupport
@@ -17,6 +18,27 @@ extension FleetNode {
         cluster.configuration.enrollment?.nodes == nil
             ? "the configuration of \(cluster.identity.node) has no `enrollment.nodes` (docs/operations/certificates.md)"
             : "\(cluster.identity.node) has not loaded its enrolled nodes; if this lasts, see its log"
+    }
+
+    /// After a restore, the store may revoke the certificate with which this member has started. It could not lead with that, and
+    /// only the leader renews it.
+    func reissueOwnCertificate() {
+        guard let settings = cluster.configuration.enrollment, settings.nodes != nil,
+            cluster.configuration.peers.registrar != nil
+        else { return }
+        let files = NodeFiles(
+            cell: cluster.identity.cell,
+            node: cluster.identity.node,
+            trustDomain: cluster.configuration.trustDomain,
+            peers: cluster.certificates,
+            listeners: [],
+            authority: settings
+        )
+        do {
+            for event in try files.reissue(now: .system)?.peers ?? [] { event.write(to: cluster.log) }
+        } catch {
+            cluster.log.warning("the member cannot reissue its own certificate", metadata: ["reason": "\(error)"])
+        }
     }
 
     /// Serves a path on the issuing cell to this node, and to enrolled nodes that are not revoked. The handler decides what a

@@ -1,6 +1,7 @@
 import NodeSettings
 import NodeSupport
 import SansIO
+import Synchronization
 import TLS
 
 /// The certificate files of a node with `peers.enrolledBy`. It reads and writes them, so it must not run on an event loop.
@@ -21,6 +22,9 @@ struct NodeFiles: Sendable {
         /// Whether a new certificate is in use.
         var isRenewed: Bool = false
     }
+
+    /// A member that becomes the leader may reissue its certificate while its renewal writes the same files.
+    private static let writing: Mutex<Void> = Mutex(())
 
     private var stores: [CertificateStore] { [peers] + listeners.prefix(1) }
 
@@ -70,7 +74,9 @@ struct NodeFiles: Sendable {
         let before = stores.map(\.ownChain.first?.fingerprint)
         let api = try? listeners.first?.files.certificateChainFile.map { try TextFile.read($0) }
         if (try? present()) != credentials.peers || credentials.api ?? api != api {
-            try credentials.install(in: peers.files, api: listeners.first?.files, now: now)
+            try Self.writing.withLock { _ in
+                try credentials.install(in: peers.files, api: listeners.first?.files, now: now)
+            }
         }
         var reload = Reload(peers: peers.reload(), listeners: listeners.flatMap { $0.reload() })
         reload.isRenewed = stores.map(\.ownChain.first?.fingerprint) != before
@@ -84,27 +90,31 @@ struct NodeFiles: Sendable {
         }
     }
 
-    /// Lets a member of the issuing cell reissue its own certificates, with the same names, if they are about to expire or not valid.
-    /// Its cell needs them to elect the leader that renews them. Nil if there is nothing to do.
+    /// Lets a member of the issuing cell reissue its own certificates if they are about to expire or not valid. Its cell needs them to
+    /// elect the leader that renews them. Nil if there is nothing to do.
     func reissue(now: Timestamp) throws -> Reload? {
-        guard let authority else { return nil }
-        func failing(_ store: CertificateStore?) -> X509Certificate? {
-            store?.ownChain.first.flatMap {
-                let margin = min(authority.lifetime, $0.notAfter - $0.notBefore) / 5
-                return $0.notAfter <= now + margin || $0.notBefore > now + .seconds(60) ? $0 : nil
-            }
+        guard let authority, let peer = peers.ownChain.first else { return nil }
+        func isFailing(_ leaf: X509Certificate) -> Bool {
+            leaf.notAfter <= now + min(authority.lifetime, leaf.notAfter - leaf.notBefore) / 5
+                || leaf.notBefore > now + .seconds(60)
         }
-        let (peer, api) = (failing(peers), failing(listeners.first))
-        guard peer != nil || api != nil else { return nil }
+        let api = listeners.first?.ownChain.first.flatMap { isFailing($0) ? $0 : nil }
+        guard isFailing(peer) || api != nil || isRevoked(now: now) else { return nil }
         let certifier = try NodeCertifier(authority, roots: peers.authorities, trustDomain: trustDomain)
+        let identity = try certifier.identity(cell: cell, node: node)
+        let revocations = NodeRevocations(peers.revocationLists, of: certifier)
+        guard !revocations.bars(NodeRecord.Certificate(peer, authority: ""), of: identity) else { return nil }
+        // The certificate of a recovery kit may cover accounts that have left since. The leader adds the present ones.
+        let cutoff = revocations.cutoff(of: identity).flatMap { peer.notBefore <= $0 ? $0 : nil }
         var credentials = NodeCredentialSet(peers: try present(), api: nil)
-        if let peer, peer.isSigned(by: certifier.issuer.certificate) {
-            // With the former start, a revocation that this member has missed applies to the new certificate too.
+        if isFailing(peer) || cutoff != nil, peer.isSigned(by: certifier.issuer.certificate) {
+            // With the earliest possible start, a revocation that this member has missed applies to the new certificate too.
             let leaf = try certifier.peer(
-                certifier.identity(cell: cell, node: node),
+                identity,
                 SigningRequest(key: Self.key(of: peers)),
-                names: peer.identity.dnsNames,
-                start: peer.notBefore <= now ? peer.notBefore : certifier.start(at: now),
+                names: cutoff == nil ? peer.identity.dnsNames : [],
+                start: cutoff.map { $0 + .seconds(1) }
+                    ?? (peer.notBefore <= now ? peer.notBefore : certifier.start(at: now)),
                 now: now
             )
             credentials.peers.chain = certifier.chain(leaf.pem)
@@ -114,5 +124,14 @@ struct NodeFiles: Sendable {
             credentials.api = certifier.chain(leaf.pem)
         }
         return try credentials.api == nil && credentials.peers == present() ? nil : install(credentials, now: now)
+    }
+
+    private func isRevoked(now: Timestamp) -> Bool {
+        do throws(TLSError) {
+            _ = try ChainVerifier(peers).verify(peers.ownChain, usage: .client, now: now)
+            return false
+        } catch {
+            return error.code == .certificateRevoked
+        }
     }
 }

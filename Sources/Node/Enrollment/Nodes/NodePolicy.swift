@@ -91,7 +91,7 @@ struct NodePolicy {
         if let shown, (shown.start, shown.end) > (record.peer.start, record.peer.end), shown.start <= now.milliseconds {
             record.peer = shown
         }
-        guard now <= Timestamp(milliseconds: record.peer.end) + grace else {
+        guard now <= Timestamp(milliseconds: max(record.peer.end, shown?.end ?? 0)) + grace else {
             let end = CivilTime(Timestamp(milliseconds: record.peer.end)).iso8601
             throw JoinFailure("the certificate expired at \(end), longer ago than enrollment.graceDays; join again")
         }

@@ -66,10 +66,16 @@ package struct NodeRecord: JSONRecord, Equatable, Sendable {
 
 /// What the lists of the node CA say. Usually there is one, but see ``RevocationSet``.
 struct NodeRevocations {
-    private let lists: [EdgeRevocations]
+    private let lists: [(keys: Set<String>, names: NameRevocation.Index)]
 
     init(_ set: RevocationSet, of certifier: NodeCertifier) {
-        lists = set.lists.filter { $0.issuerKey == certifier.key }
+        lists = set.lists.filter { $0.issuerKey == certifier.key }.map { ($0.keys, $0.names) }
+    }
+
+    init(_ all: [RevocationList], of certifier: NodeCertifier) {
+        lists = all.filter { $0.isSigned(by: certifier.issuer.certificate) }.map(\.serials).map { serials in
+            (Set(serials.compactMap { EdgeSerial($0)?.key }), NameRevocation.Index(serials: serials))
+        }
     }
 
     /// The entries that revoke a node. The second name matches no certificate: it tells this apart from the end of a coverage.
