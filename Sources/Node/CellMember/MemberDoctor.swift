@@ -124,7 +124,7 @@ final class MemberDoctor {
                     users: gate.accessInForce.users ?? [],
                     roots: setup.certificates.authorities,
                     settings: written?.settings,
-                    edgeAuthority: written?.cluster?.enrollment?.certificate
+                    enrollment: written?.cluster?.enrollment
                 )
             )
         } then: { [self] report in

@@ -132,6 +132,16 @@ for host in (hub[0], west):
 put(shop("events", west), entry(last := next(numbers)))
 expect({last})
 
+part("all nodes follow to a new node CA")
+page = (installed_hosts.ROOT / "docs/operations/certificates.md").read_text().split("### Replace the node CA")[1]
+subprocess.run(["bash", "-ec", page.split("```")[1].removeprefix("sh")], cwd=hub[0].home, check=True)
+for host, name in itertools.product(hub, ("hub.node-ca.key", "hub.node-ca.pem")):
+    (host.etc / "busbar" / name).write_text((hub[0].home / name).read_text())
+authority = (hub[0].home / "hub.node-ca.pem").read_text()
+until("all have renewed", lambda: all(authority in data(host, name).read_text() for host in hosts for name in ("node.pem", "api.pem")), 40)
+put(shop("events", west), entry(last := next(numbers)))
+expect({last})
+
 part("a revoked node is told so, and renews no more")
 hub[1].run("busbar cell revoke west/west-1")
 await_findings(west, "west is refused", lambda found: any("west-1 is revoked" in finding["problem"] for finding in found))

@@ -74,7 +74,12 @@ package struct MemberFacts: Codable, Equatable, Sendable {
 
 extension MemberFacts {
     /// Reads the token files.
-    package init(users: [AdminUser], roots: [X509Certificate], settings: FileSettings?, edgeAuthority: String? = nil) {
+    package init(
+        users: [AdminUser],
+        roots: [X509Certificate],
+        settings: FileSettings?,
+        enrollment: NodeConfiguration.Enrollment? = nil
+    ) {
         func digest(_ texts: [String]) -> String {
             Hexadecimal.text(OpenSSLDigest.sha256(Array(texts.sorted().joined(separator: "\n").utf8)))
         }
@@ -89,7 +94,9 @@ extension MemberFacts {
         for section in Self.optionalSections where values.keys.contains(where: { $0.isWithin(section) }) {
             digests[section] = "present"
         }
-        digests["enrollment.certificate"] = edgeAuthority.flatMap { try? TextFile.read($0) }.map(JoinToken.digest)
+        for (key, file) in [("certificate", enrollment?.certificate), ("nodes", enrollment?.nodes?.certificate)] {
+            digests["enrollment.\(key)"] = file.flatMap { try? TextFile.read($0) }.map(JoinToken.digest)
+        }
         self.settings = digests
     }
 }
