@@ -127,6 +127,30 @@ def manifests():
         equal(lasting(namespace), before)
 
 
+def other_values():
+    part("the API server admits the optional values, and a larger volume as in the manual")
+    enter("options")
+    anybody, text = [{"namespaceSelector": {}}], {"example.com/team": "shop"}
+    values = {
+        "name": "other", "members": 5, "cells": ["gate", "n"], "antiAffinity": "preferred", "env": [{"name": "TZ", "value": "UTC"}],
+        "image": {"repository": "registry.example.com:5000/busbar", "digest": "sha256:" + "0" * 64, "pullSecrets": [{"name": "pull"}]},
+        "secrets": {"keys": "keys", "api": "api", "extra": ["more"]}, "storage": {"className": "fast"}, "peerServices": {"enabled": True},
+        "service": {"type": "NodePort", "annotations": text, "extraPorts": [{"name": "webhooks", "port": 8444}]},
+        "serviceAccount": {"name": "own", "annotations": text, "mountToken": False}, "nodeSelector": text, "podLabels": text,
+        "podAnnotations": text, "tolerations": [{"operator": "Exists"}], "networkPolicy": {"apiFrom": anybody, "peersFrom": anybody},
+        "topologySpreadConstraints": [{"maxSkew": 1, "topologyKey": "zone", "whenUnsatisfiable": "ScheduleAnyway", "labelSelector": {}}],
+    }
+    install("cluster", values)
+    until("the pods are admitted", lambda: len(control.get("options", "pods")["items"]) == 5, 60)
+    pod = control.get("options", "pods/other-4")
+    equal([pod["spec"][key] for key in ("nodeSelector", "serviceAccountName", "imagePullSecrets")], [text, "own", [{"name": "pull"}]])
+    equal([volume["name"] for volume in pod["spec"]["volumes"]], ["data", "files"])
+    shell("kubectl delete statefulset other --cascade=orphan")
+    install("cluster", values | {"storage": {"className": "fast", "size": "50Gi"}})
+    until("the pod is adopted", lambda: control.get("options", "pods/other-4")["metadata"].get("ownerReferences"), 60)
+    equal(control.get("options", "pods/other-4")["metadata"]["uid"], pod["metadata"]["uid"])
+
+
 def cell_and_edge():
     part("a running cell of the last release is adopted and upgraded, and keeps its data")
     enter("events", block("kubernetes", "for node in"), block("kubernetes", "--from-file=busbar-0.pem"), "cp api.pem cell.pem")
@@ -243,6 +267,7 @@ def lone_node():
 
 
 manifests()
+other_values()
 cell_and_edge()
 several_cells()
 lone_node()
