@@ -3,6 +3,7 @@ import MemoryPorts
 import Testing
 
 @testable import Router
+@testable import RuleCatalog
 
 /// The tag that makes a rule ordered.
 @Suite struct OrderTagTests {
@@ -36,6 +37,16 @@ import Testing
         )
         #expect(scene.error("events:TagResource", "\(rule),\(tags("source"))").isEmpty == (source != "s"))
         #expect(scene.error("events:UntagResource", "\(rule),'TagKeys':['busbar:order-by']").isEmpty == (source != "s"))
+    }
+
+    @Test func aTagThatAnEarlierReleaseStoredIsFound() throws {
+        putRule(tags("source"))
+        var state = scene.router.catalog.state
+        #expect(state.rulesWithIdleOrder.isEmpty)
+        var (key, revision) = try #require(state.revisions.first { $0.value.rule == "o" })
+        revision.target.orderBy = nil
+        state.apply(.revision(key: key, revision))
+        #expect(state.rulesWithIdleOrder == [scene.arn("events", "rule/o")])
     }
 
     @Test func aBusCannotHaveTheTag() {

@@ -1,5 +1,6 @@
 import Delivery
 import EventModel
+import RuleCatalog
 
 /// A rule's target at which the order of events ends.
 package struct OrderBreak: Hashable {
@@ -72,5 +73,18 @@ extension TargetDispatcher {
             else { return nil }
             return OrderBreak(rule: revision.ruleARN, target: arn, sender: sender)
         }.sorted { ($0.rule, $0.target) < ($1.rule, $1.target) }
+    }
+}
+
+extension CatalogState {
+    /// The rules whose targets do not follow their order tag, because an earlier release has stored it.
+    package var rulesWithIdleOrder: [String] {
+        let idle = revisions.filter { key, revision in
+            guard !index.retired.contains(key), let rule = try? existingRule(revision.rule, on: revision.bus) else {
+                return false
+            }
+            return rule.orderBy != nil && revision.target.orderBy == nil && rule.targets.contains { $0.key == key }
+        }
+        return Set(idle.values.map(\.ruleARN)).sorted()
     }
 }

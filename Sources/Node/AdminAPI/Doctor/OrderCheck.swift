@@ -5,15 +5,22 @@ package enum OrderCheck {
     private static let maximumFindings: Int = 100
 
     package static func findings(_ router: EventRouter) -> [Finding] {
-        router.targets.orderBreaks.prefix(maximumFindings).map { one in
-            guard let sender = one.sender else {
-                let problem = "it is ordered, but its target \(one.target) is a standard queue, which keeps no order"
-                return Finding(.warning, "order", one.rule, problem, remedy: "Give the rule a FIFO queue.")
-            }
-            let problem = "it gets events from the ordered rule \(sender), but sends them to \(one.target) in no order"
-            let remedy =
-                "Tag the rule with \(Rule.orderTag) and the same field, or with the value \(Rule.unordered) if it needs no order."
-            return Finding(.warning, "order", one.rule, problem, remedy: remedy)
+        let idle = router.catalog.state.rulesWithIdleOrder.prefix(maximumFindings).map { rule in
+            let problem = "it is not ordered, because its tag \(Rule.orderTag) was set before the upgrade"
+            return Finding(.warning, "order", rule, problem, remedy: "Set the tag again: aws events tag-resource.")
         }
+        return idle
+            + router.targets.orderBreaks.prefix(maximumFindings).map { one in
+                guard let sender = one.sender else {
+                    let problem =
+                        "it is ordered, but its target \(one.target) is a standard queue, which keeps no order"
+                    return Finding(.warning, "order", one.rule, problem, remedy: "Give the rule a FIFO queue.")
+                }
+                let problem =
+                    "it gets events from the ordered rule \(sender), but sends them to \(one.target) in no order"
+                let remedy =
+                    "Tag the rule with \(Rule.orderTag) and the same field, or with the value \(Rule.unordered) if it needs no order."
+                return Finding(.warning, "order", one.rule, problem, remedy: remedy)
+            }
     }
 }
