@@ -5,7 +5,7 @@ import StorePorts
 package enum PlaintextRows {
     private static let prefixes: [String] = [
         "cell-state/", "drain/", "edge-crl/", "edge-invitation/", "edge/", "encryption/root", "identity/",
-        "invitation/", "leader/",
+        "enrolled-node/", "grant/", "invitation/", "leader/", "node-invitation/",
         PurgeRequest.key,
     ]
 
