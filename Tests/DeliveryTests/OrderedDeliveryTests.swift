@@ -104,8 +104,8 @@ import Testing
         scene.expectEverythingInOrder()
     }
 
-    @Test(arguments: [50, 1_000]) func keysThatOpenTheBreakerDelayOthersBySeconds(count: Int) {
-        let scene = Scene(takesChains: false)
+    @Test(arguments: [50, 1_000], [1, 256]) func keysThatOpenTheBreakerDelayOthersBySeconds(count: Int, slots: Int) {
+        let scene = Scene(takesChains: false) { $0.inFlightPerTarget = slots }
         scene.failure = { key, _ in key == "good" ? nil : Scene.down }
         for key in 0..<count {
             scene.put("bad\(key)")
@@ -113,7 +113,7 @@ import Testing
         }
         for round in 1...20 {
             scene.put("good")
-            scene.run(.seconds(3))
+            scene.run(.seconds(4))
             #expect(scene.taken["good"]?.count == round)
             scene.run(.seconds(30))
         }

@@ -49,6 +49,8 @@ final class KeyLanes {
     private var storedCount: Int = 0
     /// The lanes whose deliveries may be read, by whether their last attempt has failed.
     private var readable: (waiting: Deque<Lane>, failed: Deque<Lane>) = ([], [])
+    /// The end of the waiting lanes at which a probe begins. It changes with each failure, because a probe may have one key.
+    private var probesNewest: Bool = false
     private var resting: DueHeap = DueHeap()
     /// The slots that may have deliveries but no lane: so many from this offset on, wrapping around.
     private var unscanned: (start: Int64, count: Int64) = (0, 0)
@@ -136,6 +138,7 @@ final class KeyLanes {
     /// Keeps a lane that is held from being read before a time.
     func rest(_ lane: Lane, until time: Timestamp) {
         (lane.isResting, lane.hasFailed) = (true, true)
+        probesNewest.toggle()
         resting.set(time, for: UInt64(lane.slot.milliseconds))
     }
 
@@ -168,7 +171,7 @@ final class KeyLanes {
     func takeReadable(_ limit: Int, isProbe: Bool) -> [Lane] {
         var taken: [Lane] = []
         func untried() -> Lane? {
-            taken.count.isMultiple(of: 2) ? readable.waiting.popFirst() : readable.waiting.popLast()
+            taken.count.isMultiple(of: 2) == probesNewest ? readable.waiting.popLast() : readable.waiting.popFirst()
         }
         while taken.count < limit,
             let lane = (isProbe ? untried() : nil) ?? readable.failed.popFirst() ?? readable.waiting.popFirst()
