@@ -127,6 +127,33 @@ import Testing
         expect(use(token), has: "hub/hub-2 ")
     }
 
+    @Test(arguments: [
+        ("API.example.com", "api.example.com"), ("2001:db8::1", "2001:0DB8:0:0::01"), ("10.0.0.7", "::ffff:a00:7"),
+    ])
+    mutating func noSpellingGivesACellTheHostOfAnother(held: String, wanted: String) throws {
+        issuer.nodes.append(("north", "north-1", [held]))
+        expect(outcome { try $0.invite("east", "east-2", from: "east", hosts: [wanted]) }, has: "belongs to cell north")
+        issuer.nodes.append(("east", "east-3", [held]))
+        expect(use(try invite("east", "east-2", from: "east", hosts: [wanted])), has: "east/east-2 ")
+    }
+
+    @Test mutating func openTokensAndTheCallersAddressCountAsHostsToo() throws {
+        let early = try invite("east", "east-2", from: "east", hosts: ["new.example.com"])
+        _ = try invite("hub", "hub-2", hosts: ["new.example.com"])
+        expect(
+            outcome { try $0.invite("east", "east-3", from: "east", address: "new.example.com") },
+            has: "belongs to cell hub"
+        )
+        expect(use(early), has: "belongs to cell hub")
+        issuer.nodes.append(("hub", "hub-3", ["10.0.0.9"]))
+        expect(use(try invite("east", "east-3", from: "east")), has: "10.0.0.9 belongs to cell hub")
+        expect(
+            use(try invite("east", "east-3", from: "east", address: "own.example.com")),
+            has: "east-3 own.example.com"
+        )
+        expect(use(try invite("north", "north-1", isFirst: true)), has: "north-1 10.0.0.9")
+    }
+
     @Test(arguments: ["ID", "east-1", "east/east-1"]) mutating func aRevocationAlsoEndsAnUnfinishedJoin(key: String)
         throws
     {

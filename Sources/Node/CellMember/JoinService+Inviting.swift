@@ -52,12 +52,12 @@ extension JoinService {
             throw JoinFailure(InvitationOrder.needsGossip)
         }
         let name = input.node ?? input.newCell.map { "\($0)-1" } ?? freeName
-        let names = (input.names ?? []).map { $0.lowercased() } + (input.newCell == nil ? try sharedHosts() : [])
+        let names = (input.names ?? []).map(\.canonicalHost) + (input.newCell == nil ? try sharedHosts() : [])
         let order = InvitationOrder.Invite(
             cell: input.newCell ?? cell,
             node: name,
             members: input.newCell == nil ? addresses : [:],
-            address: input.address?.lowercased(),
+            address: input.address?.canonicalHost,
             hosts: Set(names).sorted(),
             seconds: input.seconds,
             invitedBy: reply.user
@@ -83,7 +83,9 @@ extension JoinService {
         let own =
             members.map(\.endpoint.host)
             + [cluster?.peers.advertiseHost, cluster?.gossip?.advertiseHost].compactMap { $0 }
-        return (leaf.identity.dnsNames + leaf.ipAddresses).filter { !own.contains($0) }
+        return (leaf.identity.dnsNames + leaf.ipAddresses).map(\.canonicalHost).filter {
+            !own.map(\.canonicalHost).contains($0)
+        }
     }
 
     /// Stores the invitation with which a node becomes a member of this cell, and responds with its token.

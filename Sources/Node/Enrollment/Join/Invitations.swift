@@ -25,6 +25,8 @@ package struct Invitation: Codable, Equatable, Sendable {
     package internal(set) var use: Use?
     /// True if an operator has revoked it, or a later one has replaced it.
     package internal(set) var isRevoked: Bool?
+    /// The names that the token has for the certificate of the node's listeners.
+    var hosts: [String]?
 
     package init(
         tokenDigest: String,

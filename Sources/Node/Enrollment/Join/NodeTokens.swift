@@ -68,13 +68,14 @@ struct NodeTokens {
             earlier.isRevoked != true && earlier.expires > issuer.now.milliseconds
                 && (earlier.node == name || order.members.isEmpty && Self.cell(of: earlier) == order.cell)
         }
-        let invitation = Invitation(
+        var invitation = Invitation(
             tokenDigest: JoinToken.digest(text),
             expires: token.expires,
             issuers: issuer.ids,
             invitedBy: order.invitedBy,
             node: name
         )
+        invitation.hosts = order.hosts + [order.address].compactMap { $0 }
         return (text, try invitations.add(invitation, id: token.id, now: issuer.now) + invitations.cancel(replaced))
     }
 
@@ -93,12 +94,23 @@ struct NodeTokens {
         }
         try Self.authorize(caller, for: order.cell, issuer)
         if order.members.isEmpty { try Self.checkIsNew(order.cell, apartFrom: nil, issuer) }
-        guard caller != issuer.identity.cell else { return }
-        // Clients trust the root, so a certificate for such a host would let one cell pose as another.
-        let own = Set(issuer.nodes.filter { $0.cell == caller }.flatMap(\.hosts))
-        for other in issuer.nodes {
-            guard let host = other.hosts.first(where: { hosts.contains($0) && !own.contains($0) }) else { continue }
-            throw JoinFailure("\(host) belongs to cell \(other.cell); on a machine of both cells, omit --address")
+        if caller != issuer.identity.cell { try checkOwner(of: hosts, is: caller, issuer) }
+    }
+
+    /// Refuses hosts that only other cells have or are about to get. Clients trust the root, so a certificate for one would let a
+    /// cell pose as another.
+    private func checkOwner(of hosts: [String], is cell: String, _ issuer: Issuer) throws {
+        let open = invitations.ids { $1.isRevoked != true && $1.expires > issuer.now.milliseconds }.compactMap {
+            invitations[$0]
+        }
+        let own = issuer.nodes.filter { $0.cell == cell }.flatMap(\.hosts)
+        let wanted = Set(hosts.map(\.canonicalHost)).subtracting(own.map(\.canonicalHost))
+        let holders = issuer.nodes.map { ($0.cell, $0.hosts) } + open.map { (Self.cell(of: $0), $0.hosts ?? []) }
+        for (other, held) in holders where other != cell {
+            guard let host = held.map(\.canonicalHost).first(where: wanted.contains) else { continue }
+            throw JoinFailure(
+                "\(host) belongs to cell \(other); give the node a host name of its own with `busbar cell invite --address`"
+            )
         }
     }
 
@@ -144,18 +156,24 @@ struct NodeTokens {
         let join = JoinRequest(token: request.token, claim: key)
         _ = try invitations.check(join, from: "\(token.cell)/\(invited.name)", now: issuer.now)
         if token.members.isEmpty { try Self.checkIsNew(token.cell, apartFrom: invited.name, issuer) }
-        let host = request.host ?? invited.address ?? callerHost
-        guard host == callerHost || host == invited.address || invited.hosts.contains(host) else {
+        let named = Set((invited.hosts + [invited.address].compactMap { $0 }).map(\.canonicalHost))
+        let host = (request.host ?? invited.address ?? callerHost).canonicalHost
+        guard host == callerHost.canonicalHost || named.contains(host) else {
             throw JoinFailure(
                 "--address is neither in the token nor \(callerHost), from which this machine calls; give it to `busbar cell invite --address`"
             )
+        }
+        let hosts = [host] + named.subtracting([host]).sorted()
+        // The issuing cell's operators have made the other tokens.
+        if !token.members.isEmpty, token.cell != issuer.identity.cell {
+            try checkOwner(of: hosts, is: token.cell, issuer)
         }
         return Admission(
             cell: token.cell,
             node: invited.name,
             isFirst: token.members.isEmpty,
             host: host,
-            hosts: [host] + Set(invited.hosts + [invited.address ?? host]).subtracting([host]).sorted()
+            hosts: hosts
         )
     }
 
