@@ -14,6 +14,10 @@ extension ClientTests {
             expectSuccess(try await runWithOwnNodes("installation.py", within: 600))
         }
 
+        @Test(.needsMounts, .needsNetworkNamespaces) func cellsSpeakOnlyForTheAccountsThatTheyHost() async throws {
+            expectSuccess(try await runWithOwnNodes("grants.py", within: 600))
+        }
+
         /// Builds a small package, which takes half a minute.
         @Test(.long) func anotherPackageUsesTheEventPatterns() async throws {
             expectSuccess(try await runWithOwnNodes("event_pattern.py", within: 600))
