@@ -13,7 +13,7 @@ package final class GrantService {
     /// Nil until it is loaded.
     package private(set) var table: GrantTable?
 
-    private unowned let fleet: FleetNode
+    private let fleet: FleetNode
     private let store: any StorePort
     /// What was presented while the table was being loaded.
     private var adoptions: [(cell: String, scope: AccountScope)] = []
