@@ -138,6 +138,22 @@ private let (a, b) = ("111122223333", "444455556666")
         #expect(try scene.machines.values.allSatisfy { try scene.refusal(of: $0.peer) == nil && $0.problem == nil })
     }
 
+    @Test func endsOfCoverageDoNotFillTheList() throws {
+        let scene = try IssuerScene()
+        let (uri, now) = ("spiffe://example.com/cell/west/node/west-1", scene.shard.now)
+        let entries = (-5_001...0).compactMap {
+            EdgeSerial(NameRevocation(uri: uri, cutoff: now + .seconds($0)).serial)
+        }
+        var (set, restored) = (RevocationSet(), RevocationSet())
+        try set.sign(adding: Array(entries.dropLast()), by: scene.certifier.issuer, now: now)
+        var other = set
+        try set.sign(adding: Array(entries.suffix(1)), by: scene.certifier.issuer, now: now)
+        other.insert(set.lists[0])
+        #expect(other.lists.map(\.serials.count) == [1] && other.lists[0].names.cutoff(for: uri) == now)
+        for entry in entries.prefix(3) { try restored.sign(adding: [entry], by: scene.certifier.issuer, now: now) }
+        #expect(!restored.lists[0].replaces(set.lists[0]))
+    }
+
     @Test func expiredNodesReturnWithinTheGracePeriod() throws {
         let scene = try IssuerScene()
         scene.grants["hub"] = [a]

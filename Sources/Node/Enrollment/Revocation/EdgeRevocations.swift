@@ -43,9 +43,10 @@ package struct EdgeRevocations: Sendable {
 
     /// Whether this is a later list of the same CA that takes no revocation back.
     func replaces(_ other: EdgeRevocations) -> Bool {
+        guard issuerKey == other.issuerKey, other.precedes(self) else { return false }
         let time = list.thisUpdate
-        return issuerKey == other.issuerKey && other.precedes(self)
-            && other.serials.allSatisfy { serials.contains($0) || $0.isObsolete(at: time) }
+        let missing = other.serials.filter { !serials.contains($0) && !$0.isObsolete(at: time) }
+        return missing.isEmpty || missing.isSubset(of: EdgeSerial.superseded(in: serials.union(missing)))
     }
 }
 
@@ -61,6 +62,8 @@ package struct RevocationSet: Sendable {
 
     private static let maximumVersions: Int = 4
     private static let maximumLists: Int = 256
+    /// Otherwise a cell that keeps giving up accounts would fill the list. Earlier releases take no list that drops such entries.
+    private static let mostSuperseded: Int = 5_000
     private static let validity: Duration = .seconds(30 * 86_400)
     private static let refresh: Duration = .seconds(7 * 86_400)
     /// A node whose clock is behind must not see a list from the future, with which it would refuse every edge.
@@ -116,7 +119,9 @@ package struct RevocationSet: Sendable {
             return
         }
         let start = own.map(\.list.thisUpdate).filter { $0 <= now }.reduce(now + Self.backdating, max)
-        let serials = own.reduce(Set(added)) { $0.union($1.serials) }.filter { !$0.isObsolete(at: start) }
+        var serials = own.reduce(Set(added)) { $0.union($1.serials) }.filter { !$0.isObsolete(at: start) }
+        let superseded = EdgeSerial.superseded(in: serials)
+        if superseded.count > Self.mostSuperseded { serials.subtract(superseded) }
         let number = (own.map(\.list.number).max() ?? 0) + 1
         let list = try issuer.revoke(serials.map(\.bytes), number: number, validity: start...(now + Self.validity))
         lists = lists.filter { $0.issuerKey != key } + [try EdgeRevocations(issuer.certificate.pem + list)]

@@ -1,5 +1,6 @@
 import NodeSettings
 import SansIO
+import TLS
 
 /// The serial number of an edge's certificate: a digest of its key, and a time by which it has expired.
 ///
@@ -40,6 +41,13 @@ package struct EdgeSerial: Codable, Hashable, Sendable {
     var bytes: [UInt8] {
         let time = (0..<Self.timeBytes).reversed().map { UInt8(truncatingIfNeeded: end >> (8 * $0)) }
         return [Self.mark] + (Hexadecimal.bytes(key) ?? []) + time
+    }
+
+    /// The ``NameRevocation``s for whose name there is a later one.
+    static func superseded(in serials: Set<EdgeSerial>) -> Set<EdgeSerial> {
+        let names = serials.filter { NameRevocation(serial: $0.bytes) != nil }
+        let latest = Dictionary(names.map { ($0.key, $0.end) }, uniquingKeysWith: max)
+        return names.filter { $0.end != latest[$0.key] }
     }
 
     /// Whether the certificate is too old even for a renewal, so that lists may omit it.
