@@ -100,7 +100,7 @@ package final class FleetNode {
         schedule(after: .seconds(1))
         guard let settings = cluster.configuration.enrollment else { return side.eventLoop.makeSucceededVoidFuture() }
         let ids = members().map(\.id)
-        if settings.nodes != nil { startIssuer(settings, audit: audit) }
+        let issuer = startIssuer(settings, audit: audit)
         return read(EdgeRegistry.prefix).and(read(Invitations.Kind.edge.prefix)).assumeIsolated().map {
             [self] edges, tokens in
             side.run {
@@ -123,10 +123,14 @@ package final class FleetNode {
                     cluster.log.error("the enrolled edges cannot be read", metadata: ["error": "\(error)"])
                 }
             }
-        }.nonisolated()
+        }.flatMap { issuer }.nonisolated()
     }
 
-    private func startIssuer(_ settings: NodeConfiguration.Enrollment, audit: AuditTrail?) {
+    /// Completes when the node CA is ready, so that a command right after the start finds it. A failover waits at most a second.
+    private func startIssuer(_ settings: NodeConfiguration.Enrollment, audit: AuditTrail?) -> EventLoopFuture<Void> {
+        guard settings.nodes != nil else { return side.eventLoop.makeSucceededVoidFuture() }
+        let ready = side.eventLoop.makePromise(of: Void.self)
+        side.eventLoop.scheduleTask(in: .seconds(1)) { ready.succeed(()) }
         read(NodeIssuer.prefix).assumeIsolated().whenComplete { [self] entries in
             do {
                 let issuer = try NodeIssuer(
@@ -141,11 +145,12 @@ package final class FleetNode {
                 (issuer.members, issuer.audit) = (members, audit)
                 for prepare in onIssuer { prepare(issuer) }
                 nodes = issuer
-                issuer.refresh()
+                issuer.refresh { _ in ready.succeed(()) }
             } catch {
                 cluster.log.error("the enrolled nodes cannot be read", metadata: ["error": "\(error)"])
             }
         }
+        return ready.futureResult
     }
 
     package func stop() {
