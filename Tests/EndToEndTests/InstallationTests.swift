@@ -18,6 +18,12 @@ extension ClientTests {
             expectSuccess(try await runWithOwnNodes("grants.py", within: 600))
         }
 
+        @Test(.long, .needsMounts, .needsNetworkNamespaces) func everyCertificateOfAnInstallationRenewsUnderLoad()
+            async throws
+        {
+            expectSuccess(try await runWithOwnNodes("installation.py", ["24"], within: 600))
+        }
+
         /// Builds a small package, which takes half a minute.
         @Test(.long) func anotherPackageUsesTheEventPatterns() async throws {
             expectSuccess(try await runWithOwnNodes("event_pattern.py", within: 600))

@@ -175,7 +175,10 @@ struct InitCommand: AsyncParsableCommand {
         }
         let client = try AdminOptions.parse(["--config", node.layout.configuration]).client(nil)
         let deadline = ContinuousClock.now + Self.startLimit
-        while try client.ifAvailable(\.cell)?.role != .active {
+        // The leader loads its CAs a moment after its election, and the next command needs them.
+        while try client.ifAvailable(\.cell)?.role != .active
+            || client.ifAvailable(\.doctor)?.findings.contains(where: { $0.check == "enrollment" }) != false
+        {
             guard .now < deadline else {
                 throw RecoveryKit.Failure("\(node.node) does not serve yet; `busbar doctor` shows why")
             }

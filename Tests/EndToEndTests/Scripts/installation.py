@@ -1,4 +1,7 @@
-"""Follows the installation page on four hosts, kills the leader, and then restores the lost cell as the page on backups says."""
+"""Follows the installation page on four hosts, kills the leader, and then restores the lost cell as the page on backups says.
+
+With an argument, certificates last that many seconds: each is renewed twice under load, and those of the kit have expired at the restore.
+"""
 
 import atexit
 import configparser
@@ -22,6 +25,7 @@ from installed_hosts import ROOT, USER, WORK, Host
 
 NAME = "busbar.example.com"
 URL = f"https://{NAME}"
+LIFETIME = int(sys.argv[1]) if sys.argv[1:] else None
 HANDLER = 'def handler(event, context):\n    open(f"invoked-{event[\'detail\'][\'number\']}", "w").close()\n'
 
 
@@ -62,9 +66,10 @@ hosts = {title: Host(namespaces.Place(n + 1)) for n, title in enumerate(titles)}
 part("at most ten commands, and no edited file")
 steps, token, printed = commands("installation.md", "Install a cell"), "", {}
 check(len(steps) <= 10 and all(line.startswith("sudo busbar ") for _, line in steps), steps)
+options = f"--certificate-seconds {LIFETIME}" if LIFETIME else ""
 for where, line in steps:
     part(f"{where}: {line}")
-    printed[line.split()[2]] = output = hosts[where].run(line.replace("TOKEN", token))
+    printed[line.split()[2]] = output = hosts[where].run(line.replace("TOKEN", token).replace(" init ", f" init {options} "))
     if " invite" in line:
         token = output.strip()
 check(all(text in printed["init"] for text in ("hub.kit", "busbar cell invite", "busbar tenant add")), printed["init"])
@@ -106,6 +111,23 @@ for name in [NAME] + [host.place.host for host in members]:
     with urllib.request.urlopen(f"https://{name}/console/", context=ssl.create_default_context(cafile=authority), timeout=30) as page:
         check("<html" in page.read().decode(), name)
 
+if LIFETIME:
+    part("every certificate is renewed twice, and no call fails")
+    files = [host.root / "lib/busbar/hub" / name for host in members for name in ("node.pem", "api.pem")]
+    seen = {file: set() for file in [*files, edge.root / "lib/busbar/shop-7/node.pem"]}
+    # Each call has a new connection, and so verifies the present certificate.
+    once = Config(retries={"total_max_attempts": 1})
+    callers = [session.client("events", endpoint_url=f"https://{host.place.host}", verify=authority, config=once) for host in members]
+    end = time.monotonic() + 1.2 * LIFETIME
+    while time.monotonic() < end:
+        for caller in callers:
+            put(caller, entry(0))
+            caller.close()
+        for file, versions in seen.items():
+            versions.add(file.read_text())
+    equal([str(file) for file, versions in seen.items() if len(versions) < 3], [], "not renewed twice")
+    expect_invocation(3)
+
 part("the leader is killed")
 victim = leader()
 victim.kill()
@@ -115,7 +137,7 @@ for host in [*members, edge]:
     eventually(f"doctor is clean on {host.place.host}", lambda host=host: findings(host))
 
 part("a rotation makes the kit stale, until a new one is written")
-members[0].run("sudo busbar cluster keys rotate")
+members[0].run("sudo busbar cluster keys rotate --admin http://127.0.0.1:9090")
 equal([(found["check"], found["subject"], "gossip.keys" in found["problem"]) for found in findings(members[1])], [("kit", "hub-1", True)])
 members[0].run(f"sudo busbar kit write second.kit --from {kit}")
 equal(findings(members[1]), [])
