@@ -45,7 +45,9 @@ def eventually(what, attempt, seconds=60):
 
 
 def findings(host):
-    return json.loads(host.attempt("sudo busbar doctor --json")[1])["findings"]
+    found = json.loads(host.attempt("sudo busbar doctor --json")[1])["findings"]
+    # A node sees only the end of another cell's certificate, and warns days before it.
+    return [one for one in found if not (LIFETIME and one["problem"].startswith("its certificate is valid until"))]
 
 
 def leader():
