@@ -38,7 +38,7 @@ struct TenantAccess: Equatable {
     static func endpoint(of configuration: NodeConfiguration) -> String? {
         guard let listener = configuration.listeners.first, listener.port != 0 else { return nil }
         let isOpen = ["0.0.0.0", "::"].contains(listener.host)
-        let host = listener.tls.flatMap { hostName(in: $0) } ?? (isOpen ? machine : listener.host)
+        let host = listener.tls.flatMap { hostName(in: $0, or: listener.host) } ?? (isOpen ? machine : listener.host)
         let (scheme, usual) = listener.tls == nil ? ("http", 80) : ("https", 443)
         let place = host.contains(":") ? "[\(host)]" : host
         return "\(scheme)://\(place)" + (listener.port == usual ? "" : ":\(listener.port)")
@@ -50,13 +50,15 @@ struct TenantAccess: Equatable {
         return name?.trimmingCharacters(in: .whitespacesAndNewlines) ?? "localhost"
     }
 
-    /// The first host name in a certificate; nil if there is none, or only one with a wildcard.
-    private static func hostName(in tls: TLSConfiguration) -> String? {
+    /// The first host name in a certificate that is no wildcard, or else one of its addresses, preferably `host`.
+    private static func hostName(in tls: TLSConfiguration, or host: String) -> String? {
         let files = CertificateFiles(
             certificateChainFile: tls.certificateChainFile,
             privateKeyFile: tls.privateKeyFile
         )
         let store = try? CertificateStore(files: files, policy: tls.policy)
-        return store?.ownChain.first?.identity.dnsNames.first { !$0.hasPrefix("*") }
+        guard let leaf = store?.ownChain.first else { return nil }
+        let addresses = leaf.ipAddresses
+        return leaf.identity.dnsNames.first { !$0.hasPrefix("*") } ?? addresses.first { $0 == host } ?? addresses.first
     }
 }
