@@ -1,8 +1,10 @@
 import EventModel
+import Foundation
 import Membership
 import MemoryPorts
 import NodeSettings
 import TLS
+import TestSupport
 import Testing
 import Transport
 
@@ -33,6 +35,37 @@ import Transport
         #expect(facts.scope.isEverything)
         #expect(facts.standing == .trusted)
         #expect(facts.notBefore < facts.notAfter)
+    }
+
+    @Test func renewalsThatGossipSkipsDisplaceNoKeyInUseAndAreForgotten() throws {
+        let folder = try TemporaryFolders.make("busbar-renewals").path
+        let make = TestNodeFiles.root.appendingPathComponent("certs/make-cluster-certs").path
+        func issue() throws { try #require(try Subprocess.run([make, folder, "dev/dev-1=111122223333"]).status == 0) }
+        try issue()
+        let store = try CertificateStore(
+            files: CertificateFiles(
+                certificateChainFile: "\(folder)/dev-1.pem",
+                privateKeyFile: "\(folder)/dev-1.key",
+                authorityFiles: ["\(folder)/ca.pem"]
+            )
+        )
+        let credentials = try NodeCredentials(
+            store: store,
+            sealer: nil,
+            trustDomain: "busbar.local",
+            clock: VirtualShard()
+        )
+        var certificates = [credentials.ownCertificate]
+        for round in 0..<5 {
+            if round < 2 { #expect(credentials.sign([1], as: credentials.ownCertificate) != nil) }
+            try FileManager.default.removeItem(atPath: "\(folder)/dev-1.pem")
+            try issue()
+            _ = store.reload()
+            try credentials.reloaded()
+            certificates.append(credentials.ownCertificate)
+        }
+        #expect(certificates.map { credentials.certificate($0) != nil } == [true, true, false, false, true, true])
+        #expect(certificates.prefix(2).allSatisfy { credentials.sign([1], as: $0) != nil })
     }
 
     @Test func aCertificateOfAnotherTrustDomainIsRefused() {

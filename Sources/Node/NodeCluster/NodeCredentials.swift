@@ -25,6 +25,7 @@ package final class NodeCredentials: MembershipCrypto {
     private struct Own {
         var fingerprint: CertificateFingerprint
         var signer: NodeSigner
+        var hasSigned: Bool = false
     }
 
     let trustDomain: String
@@ -69,8 +70,12 @@ package final class NodeCredentials: MembershipCrypto {
         let signer = try NodeSigner(store)
         let fingerprint = Self.fingerprint(signer.chain)
         guard fingerprint != own.fingerprint, keep(signer.chain) != nil else { return }
-        former = former.suffix(Self.formerKeys - 1) + [own]
+        former = former.filter { $0.fingerprint != fingerprint } + [own]
         own = Own(fingerprint: fingerprint, signer: signer)
+        guard former.count > Self.formerKeys else { return }
+        // Each new tenant brings a certificate. Those that gossip has skipped must not displace those that it still signs with.
+        let dropped = former.remove(at: former.dropLast().firstIndex { !$0.hasSigned } ?? 0)
+        known[dropped.fingerprint] = nil
     }
 
     /// Starts to use certificates that were read again.
@@ -108,8 +113,13 @@ package final class NodeCredentials: MembershipCrypto {
     }
 
     package func sign(_ message: ArraySlice<UInt8>, as certificate: CertificateFingerprint) -> [UInt8]? {
-        guard let holder = ([own] + former).first(where: { $0.fingerprint == certificate }) else { return nil }
-        return try? holder.signer.sign(message)
+        if certificate == own.fingerprint {
+            own.hasSigned = true
+            return try? own.signer.sign(message)
+        }
+        guard let index = former.firstIndex(where: { $0.fingerprint == certificate }) else { return nil }
+        former[index].hasSigned = true
+        return try? former[index].signer.sign(message)
     }
 
     package func verify(

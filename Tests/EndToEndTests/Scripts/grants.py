@@ -40,6 +40,7 @@ def refused(host, command, reason):
 def add(host, account, options=""):
     """Adds a tenant, and returns a function that makes its clients."""
     text = host.run(f"busbar tenant add {account} {options}")
+    check(f"https://{host.place.host}" in text, text)
     key = dict(re.findall(r"(aws_access_key_id|aws_secret_access_key) *= *(\S+)", text))
     session = boto3.Session(**key, region_name=REGION)
     return lambda service, at: session.client(service, endpoint_url=f"https://{at.place.host}", verify=str(data(hub, "roots.pem")))
@@ -56,6 +57,7 @@ def connect(sender, source, account, receiver, destination):
 
     def expect(number, at):
         put(sender("events", at), entry(number))
+        # A crash may repeat an earlier one.
         until(f"event {number} arrives", lambda: json.loads(harness.receive(sqs, url, 20)["Body"])["detail"]["number"] == number)
 
     return expect
@@ -122,8 +124,9 @@ expect_at_west = connect(shop, east, C, add(west, C), west)
 equal(sum(tenant["isHosted"] for tenant in json.loads(west.run("busbar tenant list --json"))["tenants"]), 2001)
 expect_at_west(3, east)
 
-part("the certificate from before the move is revoked")
-until("east refuses it", lambda: is_revoked(former, west.etc / "busbar/west.node.key", east), 120)
+if harness.LONG:
+    part("the certificate from before the move is revoked, after an overlap of 90 seconds")
+    until("east refuses it", lambda: is_revoked(former, west.etc / "busbar/west.node.key", east), 150)
 
 part("events flow while the issuing cell is down, also after a restart")
 hub.kill()
