@@ -39,6 +39,14 @@ import Testing
         return try BalancePlan.checked(before: before, after: after, limits: .init(), check: check)
     }
 
+    @Test func cellsOfOneIssuerNeedNoCoverageInAdvance() throws {
+        var after = loads([[500, 500], []])
+        (after[0].issuer, after[1].certificates) = ("d/hub", [[]])
+        #expect(try plan(after).moves.isEmpty)
+        after[1].issuer = "d/hub"
+        #expect(try plan(after).moves.count == 1)
+    }
+
     @Test func equalAccountsAreSpread() throws {
         #expect(try plan(loads([[500, 500, 500], [], []])).cells.map(\.rateAfter) == [500, 500, 500])
     }
