@@ -19,6 +19,8 @@ from harness import REGION, A, B, check, entry, equal, part, put, until
 from installed_hosts import Host
 
 SECONDS = 30 * harness.SLOWDOWN
+# The long run outlasts the first certificates, with which the members have connected.
+RENEWALS = harness.rounds(2, long=11)
 
 installed_hosts.prepare("")
 hosts = [Host(namespaces.Place(number)) for number in (1, 2, 3, 4)]
@@ -72,7 +74,9 @@ def expect(sent):
 
 
 def findings(host):
-    return json.loads(host.attempt("busbar doctor --json")[1])["findings"]
+    """Omits that this script edits the configuration, and that the certificates of other cells end within days."""
+    found = json.loads(host.attempt("busbar doctor --json")[1])["findings"]
+    return [f for f in found if f["check"] != "kit" and not f["problem"].startswith("its certificate is valid until")]
 
 
 def await_findings(host, what, condition):
@@ -89,7 +93,7 @@ ROOTS = str(hub[0].etc / "busbar/hub.ca.pem")
 for host, option in ((hub[1], ""), (hub[2], ""), (west, "--new-cell west")):
     host.run(f"busbar join {hub[0].run(f'busbar cell invite {option}').strip()} --start")
 home, shop = add_tenant(hub[0], A), add_tenant(west, B)
-queue = harness.make_queue(home("sqs", hub[0]), A, "inbox")
+queue = harness.make_queue(home("sqs", hub[0]), A, "inbox", harness.rule_arn(A, "in"))
 cluster.route(home("events", hub[0]), A, "default", "in", harness.queue_arn(A, "inbox"))
 home("events", hub[0]).put_permission(StatementId="shop", Action="events:PutEvents", Principal=B)
 cluster.route(shop("events", west), B, "default", "out", harness.bus_arn(A, "default"))
@@ -99,14 +103,14 @@ seen, stop = [set() for _ in range(2 * len(hosts))], threading.Event()
 with concurrent.futures.ThreadPoolExecutor() as pool:
     senders = [pool.submit(send, (shop if host is west else home)("events", host), stop) for host in hosts]
     try:
-        for _ in range(4 * SECONDS):
+        for _ in range(2 * RENEWALS * SECONDS):
             for versions, certificate in zip(seen, itertools.chain(*map(shown, hosts)), strict=True):
                 versions.add(certificate)
-            if min(map(len, seen)) > 2 or stop.wait(0.5):
+            if min(map(len, seen)) > RENEWALS or stop.wait(0.5):
                 break
     finally:
         stop.set()
-check(min(map(len, seen)) > 2, "a certificate was not renewed twice", list(map(len, seen)))
+check(min(map(len, seen)) > RENEWALS, "a certificate was not renewed", list(map(len, seen)))
 expect(set().union(*(sender.result() for sender in senders)))
 equal([host.log.read_text().count("the member serves as the leader") for host in hosts], [1, 0, 0, 1])
 for host in (hub[1], west):
