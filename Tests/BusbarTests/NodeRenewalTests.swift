@@ -1,7 +1,9 @@
 import EventModel
+import Foundation
 import MemoryPorts
 import SansIO
 import TLS
+import TestSupport
 import Testing
 
 @testable import Enrollment
@@ -195,6 +197,71 @@ private let (a, b) = ("111122223333", "444455556666")
         try scene.lead()
         scene.wait(2)
         #expect(hub.peer.identity.dnsNames == IssuerScene.names([b]) && hub.problem == nil && scene.adopted.isEmpty)
+    }
+
+    @Test func aNodeThatWasOffFollowsAChangeOfTheRoot() throws {
+        let scene = try IssuerScene()
+        try scene.join("west", "west-1")
+        scene.stop("west-1")
+        let (hub, west) = (try scene["hub-1"].files.peers, try scene["west-1"].files.peers)
+        let (files, key) = (try #require(scene.settings.nodes), try SigningRequest.makeKey())
+        let validity = scene.certifier.issuer.certificate.notBefore...scene.certifier.issuer.certificate.notAfter
+        let root = try CertificateIssuer.makeRoot(key: key, commonName: "next", serial: [3], validity: validity)
+        let authority = try CertificateIssuer(certificate: root.pem, key: key).issueAuthority(
+            to: SigningRequest(key: TextFile.read(files.key)),
+            commonName: "nodes",
+            permitted: CertificateIdentity(uris: [IssuerScene.domain], dnsNames: []),
+            serial: [4],
+            validity: validity
+        )
+        let roots = hub.files.authorityFiles[0]
+        for (text, path) in [
+            (scene.certifier.roots[0].pem + root.pem, roots), (authority.pem, files.certificate), (root.pem, roots),
+        ] {
+            try DurableFile.write(text, to: path)
+            _ = hub.reload()
+            scene.wait(10)
+        }
+        scene.failsHandshake = { $0.cell == "west" && !west.authorities.map(\.pem).contains(root.pem) }
+        scene.start("west-1")
+        scene.wait(2)
+        for store in [hub, west] {
+            #expect(store.authorities.map(\.pem) == [root.pem] && store.ownChain[1].pem == authority.pem)
+            #expect(store.ownProblem == nil && store.status.renewal?.problem == nil)
+        }
+    }
+
+    @Test(arguments: [
+        (
+            "cell: \"busbar.internal/hub\"", "cell: busbar.internal/west",
+            "names another cell, but this one has enrollment.nodes"
+        ),
+        ("  nodes:", "  # nodes:", "names this cell, which needs enrollment.nodes"),
+        ("  revocationLists:", "  # revocationLists:", "needs a file each"),
+        ("node-ca.", "edge-ca.", "must permit the URI host busbar.internal"),
+    ])
+    func aMistakeInTheConfigurationIsNamed(old: String, new: String, problem: String) throws {
+        let folder = try TemporaryFolders.make("busbar-node-keys").path
+        var node = CellFounding(
+            configuration: folder + "/etc/hub.yaml",
+            data: folder + "/data",
+            cell: "hub",
+            node: "hub-1",
+            trustDomain: "busbar.internal",
+            address: NodeEndpoint(host: "127.0.0.1", port: 7401),
+            ipAddress: "127.0.0.1",
+            issuer: ("hub", ["127.0.0.1:7410"])
+        )
+        node.enrollment = (7410, nil)
+        _ = try FirstKit.make(for: node, hosts: ["127.0.0.1"], now: .system).install()
+        let file = node.layout.configuration
+        let reading = try ConfigurationFile.read(
+            node.configuration.replacing(old, with: new),
+            file: file,
+            environment: [:]
+        )
+        let found = reading.problems.map(\.description) + reading.configuration.obstacles
+        #expect(found.count == 1 && found.joined().contains(problem), "\(found)")
     }
 
     @Test func aNodeFollowsTheMembersOfTheIssuingCellAndNoOthers() throws {

@@ -54,6 +54,8 @@ final class IssuerScene: PeerLinkPort {
     /// The only enrollment listener that responds, and the node behind it.
     var listener = (host: "first", uri: "spiffe://example.com/cell/hub/node/hub-1")
     var members = ["first"]
+    /// Whether the TLS handshake of a request fails.
+    var failsHandshake: (RenewalRequest) -> Bool = { _ in false }
     private let folder: String
     private let wall = Wall()
 
@@ -256,6 +258,9 @@ final class IssuerScene: PeerLinkPort {
         shard.post { [self] in
             guard let issuer, peer.endpoint.host == listener.host else {
                 return completion(.failure(PeerLinkError(.unreachable, "connection refused")))
+            }
+            if RenewalRequest(json: body).map(failsHandshake) == true {
+                return completion(.failure(PeerLinkError(.handshake, "unknown authority")))
             }
             let (reply, identity) = (Reply(), CertificateIdentity(uris: [listener.uri], dnsNames: []))
             reply.completion = { [shard] response in
