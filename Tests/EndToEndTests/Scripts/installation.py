@@ -152,13 +152,16 @@ source.run("sudo busbar backup /var/lib/busbar-backups/hub/last")
 worker.kill()
 for host in members:
     host.kill()
-lost, members = source.root, [Host(host.place) for host in members[:2]]
+lost, members = source.root, [Host(host.place) for host in members]
 shutil.copy(kit, members[0].home)
 members[0].run(f"cp -a {lost}/lib/busbar-backups/hub/last /var/lib/backup")
 for _, line in commands("backup.md", "Restore a backup"):
     members[0].run(line.replace("/path/to/backup", "/var/lib/backup"))
 eventually("the restored node leads", lambda: not re.search(r"^hub-1 +active", members[0].attempt("sudo busbar cell status")[1], re.MULTILINE))
 equal(harness.receive(sqs, queue)["Body"], "before the loss")
-members[1].run(f"sudo busbar join {members[0].run('sudo busbar cell invite').strip()} --start")
-eventually("doctor finds no error", lambda: [found for found in findings(members[0]) if found["severity"] == "error"])
+members[0].run("sudo busbar cell revoke hub-2\nsudo busbar cell revoke hub-3")
+for host in members[1:]:
+    host.run(f"sudo busbar join {members[0].run('sudo busbar cell invite').strip()} --start")
+# The first kit is from before the rotation.
+eventually("doctor is clean", lambda: [found for found in findings(members[0]) if found["check"] != "kit"])
 eventually("the edge is back", lambda: not re.search(r"^shop-7 .*connected", members[0].run("sudo busbar edge list"), re.MULTILINE), 120)
