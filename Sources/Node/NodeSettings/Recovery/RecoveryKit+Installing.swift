@@ -12,7 +12,7 @@ extension RecoveryKit {
 
     /// Writes the missing files, and returns a line about each. The configuration comes last, and a repetition completes the work.
     ///
-    /// - Parameter replacing: whether a file that differs is renamed. Otherwise nothing is written.
+    /// With `replacing`, a file that differs is renamed. Otherwise nothing is written then.
     package func install(replacing: Bool = false) throws -> [String] {
         let all = files + [configuration]
         // The node rewrites what is in its data directory, so those files are newer than the kit's.

@@ -12,7 +12,7 @@ package final class UnfinishedInit {
 
     /// Writes a new kit, unless an interrupted run has left one. It changes nothing if one of the files exists.
     ///
-    /// - Parameter check: runs before a new kit is written.
+    /// `check` runs before a new kit is written.
     package init(_ fresh: RecoveryKit, kitFile wanted: String, check: () throws -> Void) throws {
         let layout = fresh.layout
         marker = layout.configuration + ".initializing"
