@@ -29,8 +29,7 @@ enum Supervisor {
         while stopSignal == 0 {
             let (status, outcome) = runNode()
             if stopSignal != 0 { exit(status) }
-            let line = "busbar: the node \(outcome); restarting it in \(delaySeconds) s\n"
-            try? FileHandle.standardError.write(contentsOf: Data(line.utf8))
+            StandardStreams.say("busbar: the node \(outcome); restarting it in \(delaySeconds) s")
             sleep(delaySeconds)
         }
         exit(0)

@@ -237,7 +237,7 @@ package struct GrantTable: Sendable {
         let scope = scope(of: cell)
         guard !scope.fitsCertificate(trustDomain: trustDomain) else { return }
         throw JoinFailure(
-            "a certificate of cell \(cell) has no room for \(scope.accounts.count) accounts and "
+            "a certificate of cell \(cell) has no capacity for \(scope.accounts.count) accounts and "
                 + "\(scope.organizations.paths.count) organizations; use another cell"
         )
     }

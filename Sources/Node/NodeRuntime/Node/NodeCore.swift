@@ -88,7 +88,6 @@ package final class NodeCore {
             work in
             eventLoop.execute { loopClock.value.take(work) }
         }
-        store.shardTurns = clock.turns
         audit = NodeAudit(configuration, eventLoop: eventLoop, clock: cellClock, log: log)
         let side = SideWork(eventLoop: eventLoop)
         let reloads = ReloadEndpoint(side: side)
@@ -140,6 +139,7 @@ package final class NodeCore {
     }
 
     private func configure() {
+        store.shardTurns = clock.turns
         store.refuseRow = { [weak encryption = router.encryption] in encryption?.refusal(ofDirect: $0) }
         router.ledger.capacity.connections = configuration.apiLimits.maximumConnections
         parts.outbound.services = ServiceDirectory(configuration.services)
