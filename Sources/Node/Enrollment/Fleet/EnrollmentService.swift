@@ -13,9 +13,7 @@ import TLS
 
 /// The leader's part of enrollment: it redeems tokens, renews certificates and revokes them. Belongs to the shard.
 package final class EnrollmentService {
-    package enum Outcome: String, CaseIterable {
-        case enrolled, renewed, refused
-    }
+    package typealias Outcome = NodeIssuer.Outcome
 
     package let settings: NodeConfiguration.Enrollment
     package let cluster: ClusterNode

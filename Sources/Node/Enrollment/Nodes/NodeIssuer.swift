@@ -11,7 +11,9 @@ import TLS
 /// The node CA on the leader of the issuing cell: it enrolls and revokes nodes, and ends coverage. ``RenewalDesk`` takes their
 /// requests for renewals. As with ``Invitations``, a change applies here before it is stored. Belongs to the shard.
 package final class NodeIssuer {
-    package typealias Outcome = EnrollmentService.Outcome
+    package enum Outcome: String, CaseIterable {
+        case enrolled, renewed, refused
+    }
 
     /// The DNS names for the certificates of a cell's members. Nil keeps those that they have.
     package var names: (_ cell: String) -> [String]? = { _ in nil }
@@ -123,8 +125,6 @@ package final class NodeIssuer {
         }
     }
 
-    // MARK: Enrollment and revocation
-
     /// Throws what ``enroll(_:storing:completion:)`` would refuse, so that the caller need not spend a token.
     package func check(_ application: NodeApplication) throws {
         let id = "\(application.cell)/\(application.node)"
@@ -199,8 +199,6 @@ package final class NodeIssuer {
             completion(error)
         }
     }
-
-    // MARK: Regular work
 
     /// Reads the CA again, and brings its revocation list up to date. Completes when the list is durable.
     func refresh(revoking serials: [EdgeSerial] = [], completion: @escaping ((any Error)?) -> Void = { _ in }) {

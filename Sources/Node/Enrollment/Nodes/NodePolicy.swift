@@ -30,8 +30,6 @@ struct NodePolicy {
     /// How long a certificate outlives the end of its coverage. Connections and gossip move to the next one meanwhile.
     static let overlap: Duration = .seconds(90)
 
-    // MARK: Enrollment
-
     /// Returns the identity of the node, if it can be enrolled.
     func check(_ application: NodeApplication, known: NodeRecord?) throws -> NodeIdentity {
         let keys = [application.peer.keyID] + [application.api?.keyID].compactMap { $0 }
@@ -62,8 +60,6 @@ struct NodePolicy {
         record.api = issued(try certifier.api(node.node, api, hosts: record.hosts, now: now))
         return record
     }
-
-    // MARK: Renewal
 
     /// The record of the node that has made a request, with the certificates that it shows if they are news. A cell has no record
     /// of its first node, and may have none or an earlier one after a restore. `adopt` gets names that are news too.
@@ -158,8 +154,6 @@ struct NodePolicy {
             max
         )
     }
-
-    // MARK: Revocation
 
     /// The record with an ending, if its latest certificate covers anything beyond these names.
     func noteExcess(_ known: NodeRecord, over names: [String]) throws -> NodeRecord {

@@ -53,8 +53,6 @@ package final class InvitationDesk {
         )
     }
 
-    // MARK: Orders
-
     private func take(_ body: [UInt8], from caller: NodeIdentity, respond: @escaping (HTTPResponse) -> Void) {
         let finish = { (outcome: InvitationOrder.Outcome, error: (any Error)?) in
             respond(error.map(Self.response) ?? HTTPResponse(status: 200, body: outcome.jsonBytes))
@@ -107,8 +105,6 @@ package final class InvitationDesk {
             if case .failure(let error) = result { completion(error) } else { completion(nil) }
         }
     }
-
-    // MARK: Enrollment
 
     /// Responds to a ``NodeEnrollmentRequest``. A refusal does not spend the token.
     func answer(_ request: HTTPRequest, _ reply: any HTTPReply) {
