@@ -82,6 +82,13 @@ import Testing
         #expect(text.contains(part), sourceLocation: place)
     }
 
+    @Test(arguments: ["east", "hub"]) mutating func aRevokedNodeLeavesNoTokenThatItCouldKnow(cell: String) throws {
+        let (own, other) = (try invite("east", "east-2", from: "east"), try invite("hub", "hub-2"))
+        failOver(after: try tokens.revokeUnused(knownTo: cell, issuer))
+        #expect(use(own).contains("revoked"))
+        #expect(use(other).contains("revoked") == (cell == "hub"))
+    }
+
     @Test mutating func aTokenServesOneKeyUntilItExpires() throws {
         let token = try invite("hub", "hub-2", hosts: ["hub.example.com"])
         let results = [use(token), use(token.replacing("y", with: "y\r\n")), use(token, key: "other")]

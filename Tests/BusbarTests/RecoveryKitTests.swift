@@ -6,6 +6,7 @@ import SansIO
 import TLS
 import Testing
 
+@testable import CellMember
 @testable import NodeSettings
 @testable import busbar
 
@@ -55,6 +56,27 @@ import Testing
 
     func remove(_ names: String...) throws {
         for name in names { try FileManager.default.removeItem(atPath: "\(folder)/\(name)") }
+    }
+
+    @Test(arguments: [false, true]) func onlyANewNodeFoundsACellWithoutAStore(founds: Bool) throws {
+        let kit = try begin().kit
+        _ = try kit.install(founds: founds)
+        let members = CellSettings(members: [.init(name: "hub-1", endpoint: NodeEndpoint(host: "::1", port: 7401))])
+        try KnownMembers.checkFounding(members, in: kit.data, hasStore: true)
+        let refusal = failure { try KnownMembers.checkFounding(members, in: kit.data, hasStore: false) }
+        #expect(refusal.contains("second, empty cell") != founds)
+        #expect(try KnownMembers.applied(to: members, in: kit.data).members == members.members)
+    }
+
+    @Test func aKitCanMakeANewNode() throws {
+        let former = try begin().kit
+        var kit = former
+        #expect(failure { try kit.rename(to: "hub-1", now: .system) }.contains("no node has had"))
+        try kit.rename(to: "hub-9", now: .system)
+        let changed = zip(former.files, kit.files).filter { $0 != $1 }.map { $1.path.split(separator: "/").last ?? "" }
+        #expect(changed.sorted() == ["api.pem", "hub.api.key", "hub.node.key", "node.pem"])
+        _ = try kit.install()
+        #expect(try RecoveryKit(configuration: file, now: .system).node == "hub-9")
     }
 
     @Test func aNewNodeHasNoProblemAndOnlyItsKitHasTheRootsKey() throws {

@@ -53,6 +53,9 @@ struct CellSetup: Sendable {
             throw StartFailure(description: text)
         }
         directory = try CellDirectory(in: configuration.dataDirectory)
+        if configuration.remembersMembers, cluster.peers.registrar != nil {
+            try KnownMembers.checkFounding(members, in: configuration.dataDirectory, hasStore: directory.hasStore)
+        }
         integrity = .logging(configuration, to: log)
         keys = StoreKeyCache(
             configuration,

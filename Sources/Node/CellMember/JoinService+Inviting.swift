@@ -147,7 +147,7 @@ extension JoinService {
                 all.map { "Invitation \($0) is revoked." }
                 + outcome.enrolled.map { "\($0) has got certificates with it: run `busbar cell revoke \($0)`." }
                 + served.map { "\($0) has got the cell's keys with it: replace them if you do not trust that machine." }
-            reply.send(ChangeView(done: true, text: lines.joined(separator: "\n")))
+            reply.send(ChangeView(done: true, text: lines.joined(separator: " ")))
         }
         save(try invitations.cancel(ids), reply) { [self] in
             guard let fleet else { return finish(InvitationOrder.Outcome()) }
@@ -172,7 +172,9 @@ extension JoinService {
         save(try invitations.cancel(invitationIDs("\(owner)/\(node)")), reply) {
             fleet.send(.revoke(cell: owner, node: node, force: input.force == true)) { result in
                 if case .failure(let error) = result { return reply.refuse(error) }
-                reply.send(ChangeView(done: true, text: "The certificates and tokens of \(owner)/\(node) are revoked."))
+                let text =
+                    "The certificates and tokens of \(owner)/\(node) are revoked. So are the unused tokens that it could know."
+                reply.send(ChangeView(done: true, text: text))
             }
         }
     }

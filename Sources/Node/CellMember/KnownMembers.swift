@@ -18,7 +18,19 @@ package struct KnownMembers: JSONRecord, Equatable, Sendable {
     }
 
     /// Outside the directory of the log, which is put aside if it is corrupt.
-    private static func path(in data: String) -> String { data + "/members.json" }
+    private static func path(in data: String) -> String { "\(data)/\(JoinLayout.membersFile)" }
+
+    /// Refuses to found an empty cell on a node that has lost its record of the members together with its store.
+    static func checkFounding(_ settings: CellSettings, in data: String, hasStore: Bool) throws(StartFailure) {
+        guard settings.members.count == 1, !hasStore, !FileManager.default.fileExists(atPath: path(in: data)) else {
+            return
+        }
+        throw StartFailure(
+            description:
+                "\(data) has neither a store nor \(JoinLayout.membersFile), so this node would found a second, empty cell. "
+                + "Copy that file from the former data, restore a backup, or join again (docs/operations/disaster-recovery.md)"
+        )
+    }
 
     /// The settings with the members that the node last knew.
     static func applied(to settings: CellSettings, in data: String) throws(StartFailure) -> CellSettings {
@@ -41,7 +53,7 @@ package struct KnownMembers: JSONRecord, Equatable, Sendable {
         try DurableFile.write(String(decoding: jsonBytes, as: UTF8.self), to: Self.path(in: data))
     }
 
-    /// For a node that leaves its cell, or founds a new one with a backup.
+    /// For a node that leaves its cell.
     package static func remove(in data: String) throws {
         guard FileManager.default.fileExists(atPath: path(in: data)) else { return }
         try FileManager.default.removeItem(atPath: path(in: data))

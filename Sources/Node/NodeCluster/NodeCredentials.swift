@@ -57,7 +57,10 @@ package final class NodeCredentials: MembershipCrypto {
             throw Failure(description: "the certificate is not that of a node of \(trustDomain)")
         }
         if facts.standing != .trusted {
-            throw Failure(description: "this node's own certificate does not verify against its roots")
+            throw Failure(
+                description: "this node's own certificate does not verify against its roots, or is revoked. "
+                    + "If it is from the kit of a revoked node, start again with `busbar kit restore --alone --node NAME`"
+            )
         }
     }
 

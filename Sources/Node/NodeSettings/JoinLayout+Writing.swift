@@ -65,3 +65,14 @@ extension JoinLayout {
         try DurableFile.write([UInt8](content), to: path, owner: owner)
     }
 }
+
+extension JoinLayout {
+    /// The file in the data directory in which a node records the members of its cell.
+    package static let membersFile: String = "members.json"
+
+    /// Records that the node has had no cell yet. Without any record, it could be a member that has lost its data.
+    func allowFounding() throws {
+        guard !FileManager.default.fileExists(atPath: inData(Self.membersFile)) else { return }
+        try write(#"{"configured": [], "present": {}}"#.utf8, to: inData(Self.membersFile))
+    }
+}

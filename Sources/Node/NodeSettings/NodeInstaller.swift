@@ -95,6 +95,7 @@ package struct NodeInstaller {
         let missing = cell.secretFiles.filter { !FileManager.default.fileExists(atPath: $0) }
         for path in missing { try layout.write((SealingKey.generate() + "\n").utf8, to: path) }
         try layout.write(GossipKeyRing(keyRing).text.utf8, to: layout.inData("gossip.keys"))
+        try layout.allowFounding()
         try layout.writeConfiguration(Self.heading(for: token) + cell.configuration)
         return (missing + [layout.configuration]).map { "Wrote \($0)" }
     }

@@ -115,7 +115,7 @@ struct InitCommand: AsyncParsableCommand {
         let fresh = try FirstKit.make(for: node, hosts: hosts, now: .system)
         let run = try UnfinishedInit(fresh, kitFile: kit ?? "\(cell).kit") { try Self.checkPorts(of: node) }
         print("Wrote the recovery kit \(run.kitFile)")
-        for line in try run.kit.install() { print(line) }
+        for line in try run.kit.install(founds: true) { print(line) }
         let problems = try ConfigurationFile.check(node.layout.configuration).problems
         guard problems.isEmpty else {
             throw ConfigurationFile.Invalid(file: node.layout.configuration, problems: problems)

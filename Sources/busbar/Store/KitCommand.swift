@@ -1,5 +1,8 @@
 import ArgumentParser
+import Enrollment
+import Foundation
 import NodeSettings
+import NodeSupport
 import SansIO
 import TLS
 
@@ -102,12 +105,27 @@ struct KitCommand: ParsableCommand {
         @Flag(help: "Make this node the only one in cell.members, because all others are lost too.")
         var alone: Bool = false
 
+        @Option(help: "With --alone: a new name, with new keys and certificates, because the kit's node was revoked.")
+        var node: String?
+
+        func validate() throws {
+            guard node == nil || alone else { throw ValidationError("--node needs --alone") }
+        }
+
         func run() throws {
             var kit = try RecoveryKit(file: file)
+            let original = kit.node
             if alone { try kit.dropOtherMembers() }
-            for line in try kit.install(replacing: replace) { print(line) }
+            if let node {
+                guard (try? FileManager.default.contentsOfDirectory(atPath: kit.data))?.isEmpty != false else {
+                    throw RecoveryKit.Failure("Nothing was written, because \(kit.data) is not empty; move it away")
+                }
+                try kit.rename(to: node, now: .system)
+            }
+            for line in try kit.install(replacing: replace, founds: alone) { print(line) }
             try kit.record()
-            print("Make sure that the original \(kit.node) cannot start again. Then:")
+            let others = alone ? " and the other members" : ""
+            print("Make sure that the original \(original)\(others) cannot start again. Then:")
             print("  sudo -u busbar busbar restore BACKUP --config \(kit.configuration.path)")
             print("  sudo systemctl enable --now \(kit.unit)")
         }

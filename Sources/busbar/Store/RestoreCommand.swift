@@ -63,7 +63,6 @@ struct RestoreCommand: AsyncParsableCommand {
         }
         CellDirectory.noteReplacedStore(in: directory)
         try InviterFile.remove(in: directory)
-        try KnownMembers.remove(in: directory)
         for line in lines { print(line) }
         if let advice = RootKeyCheck.advice(forStoreIn: directory, file: config) { StandardStreams.say(advice) }
     }

@@ -80,7 +80,7 @@ package final class InvitationDesk {
                             + "if a restore has lost the record, add --force"
                     )
                 }
-                save(changes) { error in
+                save(try changes + tokens.revokeUnused(knownTo: cell, issuer)) { error in
                     if let error { return finish(outcome, error) }
                     nodes.revoke(cell: cell, node: node) { finish(outcome, $0) }
                 }

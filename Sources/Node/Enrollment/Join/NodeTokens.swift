@@ -148,6 +148,16 @@ struct NodeTokens {
         return (InvitationOrder.Outcome(revoked: ids, enrolled: enrolled), try invitations.cancel(ids))
     }
 
+    /// Revokes the unused tokens that a node of a cell can have printed or seen: those for its cell, or all if that is the issuing one.
+    mutating func revokeUnused(knownTo cell: String, _ issuer: Issuer) throws -> [ConfigurationChange] {
+        try invitations.cancel(
+            invitations.ids { _, invitation in
+                invitation.use == nil && invitation.expires > issuer.now.milliseconds
+                    && (cell == issuer.identity.cell || cell == Self.cell(of: invitation))
+            }
+        )
+    }
+
     /// Checks a token for the node with a key. The node chooses no name: it gets those of the token, and the address it calls from.
     func admit(_ request: NodeEnrollmentRequest, key: String, callerHost: String, _ issuer: Issuer) throws -> Admission
     {

@@ -12,8 +12,9 @@ extension RecoveryKit {
 
     /// Writes the missing files, and returns a line about each. The configuration comes last, and a repetition completes the work.
     ///
-    /// With `replacing`, a file that differs is renamed. Otherwise nothing is written then.
-    package func install(replacing: Bool = false) throws -> [String] {
+    /// With `replacing`, a file that differs is renamed. Otherwise nothing is written then. `founds` lets the node start a cell
+    /// without a store.
+    package func install(replacing: Bool = false, founds: Bool = false) throws -> [String] {
         let all = files + [configuration]
         // The node rewrites what is in its data directory, so those files are newer than the kit's.
         let different = all.filter { file in
@@ -35,6 +36,7 @@ extension RecoveryKit {
             lines.append("Kept the former file as \(path)\(Self.formerSuffix)")
         }
         try layout.makeDirectory(data)
+        if founds { try layout.allowFounding() }
         for file in all {
             if !Self.exists(file.path) {
                 try layout.makeDirectory(URL(fileURLWithPath: file.path).deletingLastPathComponent().path)

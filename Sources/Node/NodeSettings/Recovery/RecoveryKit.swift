@@ -143,6 +143,21 @@ package struct RecoveryKit: Codable, Equatable, Sendable {
         configuration.content = Data(try Yams.serialize(node: root, width: -1, allowUnicode: true).utf8)
     }
 
+    /// The text at a path of keys in the configuration.
+    package func setting(_ keys: [String]) throws -> String? {
+        try keys.reduce(YAMLText.compose(TextFile.text([UInt8](configuration.content)))) { $0?[$1] }?.string
+    }
+
+    /// Gives the node another name in the configuration.
+    package mutating func setNode(_ name: String) throws {
+        guard var root = try YAMLText.compose(TextFile.text([UInt8](configuration.content))),
+            let address = root["cell"]?["members"]?[node]
+        else { throw Failure("`cell.members` in the kit does not have \(node)") }
+        root["cell"]?["members"] = Node([(Node(name), address)])
+        (root["node"], node) = (Node(name), name)
+        configuration.content = Data(try Yams.serialize(node: root, width: -1, allowUnicode: true).utf8)
+    }
+
     /// All fields, in a form that does not depend on the JSON encoder.
     private var checked: Data {
         let entries = ([configuration] + files).map {
