@@ -15,6 +15,13 @@ struct NodeFiles: Sendable {
     /// Nil unless this node is a member of the issuing cell.
     let authority: NodeConfiguration.Enrollment?
 
+    var dataDirectory: String?
+
+    /// The part of the node's record of its cell that has the members' addresses.
+    private struct Members: JSONRecord {
+        var present: [String: String]
+    }
+
     /// What the stores have reported when they took the new files.
     struct Reload: Sendable {
         var peers: [CertificateEvent] = []
@@ -27,6 +34,17 @@ struct NodeFiles: Sendable {
     private static let writing: Mutex<Void> = Mutex(())
 
     private var stores: [CertificateStore] { [peers] + listeners.prefix(1) }
+
+    /// The enrollment listeners that the issuing cell has announced. A member of that cell also knows those that it has missed.
+    func issuerListeners() -> [NodeEndpoint] {
+        let announced = IssuerAddresses.read(beside: peers.files).listeners.compactMap(NodeEndpoint.init(text:))
+        guard let authority, let dataDirectory,
+            let text = try? TextFile.read("\(dataDirectory)/\(JoinLayout.membersFile)")
+        else { return announced }
+        let members = Members(json: Array(text.utf8))?.present.values.sorted().compactMap(NodeEndpoint.init(text:))
+        return announced
+            + (members ?? []).map { NodeEndpoint(host: $0.host, port: UInt16(clamping: authority.listener.port)) }
+    }
 
     func request(withChains: Bool, version: String?) throws -> RenewalRequest {
         func part(_ store: CertificateStore) throws -> RenewalRequest.Part {

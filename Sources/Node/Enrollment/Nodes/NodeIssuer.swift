@@ -163,6 +163,7 @@ package final class NodeIssuer {
             save(record, with: changes) { [self] error in
                 if let error { return completion(.failure(error)) }
                 outcomes[.enrolled, default: 0] += 1
+                if record.cell == own.cell { refresh() }
                 log.notice("a node is enrolled", metadata: ["enrolled": "\(record.id)"])
                 completion(.success(response(for: record, policy.certifier).credentials))
             }
@@ -241,7 +242,14 @@ package final class NodeIssuer {
                 ($0.uri, "\(member.endpoint)")
             }
         }
-        issuers = IssuerAddresses(listeners: addresses.values.sorted(), peers: Dictionary(peers) { first, _ in first })
+        // A node is announced before it joins, because it may lead soon afterwards, and only the leader listens.
+        let (known, port) = (addresses, UInt16(clamping: settings.listener.port))
+        let joining = records.values.filter { $0.cell == own.cell && $0.revoked == nil && known[$0.node] == nil }
+            .compactMap { $0.hosts.first.map { "\(NodeEndpoint(host: $0, port: port))" } }
+        issuers = IssuerAddresses(
+            listeners: known.values.sorted() + joining.sorted(),
+            peers: Dictionary(peers) { first, _ in first }
+        )
         version = NodeRecord.Certificate.digest([
             common.roots, lists, String(decoding: issuers.jsonBytes, as: UTF8.self),
         ])

@@ -76,7 +76,8 @@ package final class NodeRenewal {
             trustDomain: cluster.trustDomain,
             peers: peers,
             listeners: listeners.filter { $0.files.certificateChainFile == api },
-            authority: cluster.enrollment.flatMap { $0.nodes == nil ? nil : $0 }
+            authority: cluster.enrollment.flatMap { $0.nodes == nil ? nil : $0 },
+            dataDirectory: configuration.dataDirectory
         )
         let tls = try peers.makeContext(
             role: .client,
@@ -118,7 +119,7 @@ package final class NodeRenewal {
             let reissued = Result { try files.reissue(now: now) }
             let isNew = isFirst || (try? reissued.get()) != nil
             let body = Result { try files.request(withChains: isNew, version: version).jsonBytes }
-            return (reissued, body, IssuerAddresses.read(beside: files.peers.files).listeners)
+            return (reissued, body, files.issuerListeners())
         } then: { [self] reissued, body, learned in
             var round = Round()
             do {
@@ -131,7 +132,7 @@ package final class NodeRenewal {
             }
             do { round.body = try body.get() } catch { return fail("\(error)", isLasting: true) }
             let all =
-                [leader].compactMap { $0 } + learned.compactMap(NodeEndpoint.init(text:)) + registrar.addresses + own
+                [leader].compactMap { $0 } + learned + registrar.addresses + own
             var seen: Set<NodeEndpoint> = []
             ask(all.filter { seen.insert($0).inserted }[...], round)
         }
