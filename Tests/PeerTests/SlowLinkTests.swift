@@ -151,8 +151,7 @@ import Testing
         let sent = { scene.cell(1).forwarder.statistics.bytes }
         let before = sent()
         scene.run(.seconds(600))
-        // The write that fills the target goes one event beyond its limit.
-        #expect([scene.book(centre, on: 0).waiting, scene.book(edge, on: 1).waiting] == [51, 249])
+        #expect([scene.book(centre, on: 0).waiting, scene.book(edge, on: 1).waiting] == [50, 250])
         #expect(sent() - before < 160_000, "one more attempt of each would take 350 KB")
         scene.cell(0).router.removeTargets(["t"], rule: "order", on: scene.bus(centre)) { _ in }
         scene.run(.seconds(360))
