@@ -138,6 +138,23 @@ victim.run("sudo systemctl start busbar@hub")
 for host in [*members, edge]:
     eventually(f"doctor is clean on {host.place.host}", lambda host=host: findings(host))
 
+part("the cell is restored on the same machines, and not on its first one")
+members[0].attempt("sudo busbar cell hand-over hub-3")
+eventually("hub-3 leads", lambda: members[0].attempt("sudo busbar cell status")[0] or leader() is not members[2])
+members[2].run("sudo busbar backup /var/lib/busbar-backups/hub/same")
+for host in members:
+    host.kill()
+for host in members:
+    for _, line in commands("disaster-recovery.md", "Backups of a cell")[1:]:
+        host.run(line)
+    host.run("sudo rm /var/lib/busbar/hub/node.pem.issuers")
+members[2].run("sudo -u busbar busbar restore /var/lib/busbar-backups/hub/same --config /etc/busbar/hub.yaml")
+for host in members:
+    host.run("sudo systemctl start busbar@hub")
+eventually("the cell has formed", lambda: members[0].attempt("sudo busbar cell status")[0])
+# This needs a renewal on a member that has never heard of the leader's enrollment listener.
+members[0].run("sudo busbar tenant add 777788889999")
+
 part("a rotation makes the kit stale, until a new one is written")
 members[0].run("sudo busbar cluster keys rotate --admin http://127.0.0.1:9090")
 equal([(found["check"], found["subject"], "gossip.keys" in found["problem"]) for found in findings(members[1])], [("kit", "hub-1", True)])
