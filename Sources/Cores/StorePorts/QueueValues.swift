@@ -4,6 +4,7 @@ import SansIO
 ///
 /// An event delivery uses its ``DeliveryRef`` (`major` event, `minor` target), so repeating the delivery after a crash
 /// overwrites the message instead of adding another. Other messages take a fresh sequence and `minor` zero.
+/// Those that a move brings into a FIFO queue have `major` zero and a fresh `minor`, so that they precede all deliveries.
 public struct MessageKey: Hashable, Comparable, Sendable {
     /// The store sequence of the event, or one of ``StorePort/nextSequence()``.
     public var major: UInt64
