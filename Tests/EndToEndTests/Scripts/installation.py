@@ -145,7 +145,7 @@ members[2].run("sudo busbar backup /var/lib/busbar-backups/hub/same")
 for host in members:
     host.kill()
 for host in members:
-    for _, line in commands("disaster-recovery.md", "Backups of a cell")[1:]:
+    for _, line in commands("installation.md", "Set the data aside")[1:]:
         host.run(line)
     host.run("sudo rm /var/lib/busbar/hub/node.pem.issuers")
 members[2].run("sudo -u busbar busbar restore /var/lib/busbar-backups/hub/same --config /etc/busbar/hub.yaml")
