@@ -60,6 +60,17 @@ import Testing
         }
     }
 
+    @Test(arguments: ["west", "east"]) func aWithdrawalDuringAMoveConcernsOneCell(from cell: String) throws {
+        var table = try GrantTable(trustDomain: "busbar.internal")
+        let account = try #require(AccountID("444455556666"))
+        try table.claim([account], organization: "o-a1", for: "west", isOrdered: true, now: .zero)
+        try table.offer(account, organization: "o-a1", from: "west", to: "east", now: .zero)
+        table.withdraw("o-a1", from: cell)
+        #expect(table.scope(of: "west").organizations.paths.isEmpty == (cell == "west"))
+        _ = table.follow(hosted: [account], leaving: [], arriving: [], in: "east", now: .zero) { _ in true }
+        #expect(table.scope(of: "east").organizations.paths.isEmpty == (cell == "east"))
+    }
+
     @Test func aCellGetsNoAccountThatAnotherHasOrHad() throws {
         let scene = try Scene()
         try scene.claim("east")

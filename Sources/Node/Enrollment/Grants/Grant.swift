@@ -14,6 +14,11 @@ package struct Grant: JSONRecord, Equatable, Sendable {
     /// Until then, `destination` stays covered although `cell` does not report the move.
     var moveExpectedUntil: Int64?
 
+    /// One of the two cells of a move, if only the other one is still covered for the organization.
+    var withdrawnFrom: String?
+
+    func organization(in cell: String) -> String? { withdrawnFrom == cell ? nil : organization }
+
     var coveredCells: [String] { released == nil ? [cell] + (destination.map { [$0] } ?? []) : [] }
 }
 

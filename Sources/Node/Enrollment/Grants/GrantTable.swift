@@ -54,7 +54,7 @@ package struct GrantTable: Sendable {
     /// What the certificates of a cell cover.
     func scope(of cell: String) -> AccountScope {
         let covered = accounts[cell, default: []].filter { grants[$0]?.released == nil }
-        let organizations = permits[cell, default: []].union(covered.compactMap { grants[$0]?.organization })
+        let organizations = permits[cell, default: []].union(covered.compactMap { grants[$0]?.organization(in: cell) })
         return AccountScope(
             accounts: Array(covered),
             organizations: OrganizationScope(paths: organizations.map { $0 + "/" })
@@ -89,7 +89,7 @@ package struct GrantTable: Sendable {
                 )
             }
             var grant = former.flatMap { $0.cell == cell && $0.released == nil ? $0 : nil } ?? Grant(cell: cell)
-            grant.organization = organization ?? grant.organization
+            if let organization { (grant.organization, grant.withdrawnFrom) = (organization, nil) }
             grant.expectedUntil = now.milliseconds + Self.patience
             next.set(grant, for: account)
         }
@@ -104,7 +104,11 @@ package struct GrantTable: Sendable {
     mutating func withdraw(_ organization: String, from cell: String) {
         setPermits(permits[cell, default: []].subtracting([organization]), of: cell)
         for account in accounts[cell, default: []] where grants[account]?.organization == organization {
-            change(account) { $0.organization = nil }
+            change(account) { grant in
+                // The end of a move may not be reported yet, and its other cell needs the organization.
+                let isShared = grant.coveredCells.contains { $0 != cell && grant.organization(in: $0) != nil }
+                (grant.organization, grant.withdrawnFrom) = isShared ? (organization, cell) : (nil, nil)
+            }
         }
     }
 
@@ -129,7 +133,7 @@ package struct GrantTable: Sendable {
         }
         let covered = scope(of: cell).organizations
         grant.organization = organization.flatMap { covered.covered(OrganizationPlace(id: $0))?.id }
-        (grant.cell, grant.destination, grant.expectedUntil) = (cell, destination, nil)
+        (grant.cell, grant.destination, grant.expectedUntil, grant.withdrawnFrom) = (cell, destination, nil, nil)
         grant.moveExpectedUntil = now.milliseconds + Self.reportDelay
         var next = self
         next.set(grant, for: account)
@@ -154,7 +158,7 @@ package struct GrantTable: Sendable {
             guard var grant = grants[account], grant.released == nil else { continue }
             if grant.cell != cell {
                 // Not before the source has ended the move: until then, it must be able to repeat its requests.
-                if hosted.contains(account) { grant = Grant(cell: cell, organization: grant.organization) }
+                if hosted.contains(account) { grant = Grant(cell: cell, organization: grant.organization(in: cell)) }
             } else if hosted.contains(account) {
                 grant.expectedUntil = nil
                 if grant.moveExpectedUntil ?? 0 <= time { (grant.destination, grant.moveExpectedUntil) = (nil, nil) }
@@ -164,7 +168,7 @@ package struct GrantTable: Sendable {
             } else if let destination = grant.destination {
                 grant = Grant(
                     cell: destination,
-                    organization: grant.organization,
+                    organization: grant.organization(in: destination),
                     expectedUntil: time + Self.reportDelay
                 )
             } else if grant.expectedUntil ?? 0 <= time {
@@ -176,7 +180,7 @@ package struct GrantTable: Sendable {
         var next = self
         for account in hosted where grants[account].map({ $0.cell == cell && $0.released != nil }) ?? true {
             if isFree(account) {
-                next.set(Grant(cell: cell, organization: grants[account]?.organization), for: account)
+                next.set(Grant(cell: cell, organization: grants[account]?.organization(in: cell)), for: account)
             }
         }
         if next.changedCells.contains(cell), (try? next.checkRoom(in: cell)) != nil { self = next }
@@ -261,7 +265,8 @@ package struct GrantTable: Sendable {
         guard grant != former else { return }
         let (before, after) = (Set(former?.coveredCells ?? []), Set(grant?.coveredCells ?? []))
         changedCells.formUnion(
-            former?.organization == grant?.organization ? before.symmetricDifference(after) : before.union(after)
+            former?.organization == grant?.organization && former?.withdrawnFrom == grant?.withdrawnFrom
+                ? before.symmetricDifference(after) : before.union(after)
         )
         for case let cell? in [former?.cell, former?.destination] { accounts[cell]?.remove(account) }
         for case let cell? in [grant?.cell, grant?.destination] { accounts[cell, default: []].insert(account) }
