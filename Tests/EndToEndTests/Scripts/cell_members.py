@@ -1,12 +1,10 @@
 """The members of a cell of three nodes, each a real process, on addresses of their own."""
 
 import atexit
-import contextlib
 import json
 import os
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 
@@ -14,23 +12,15 @@ from by_hand import ACCOUNT, CELL, MEMBERS
 
 import boto3
 import cluster
+import free_ports
 import harness
 from harness import until
 
 
 def _loopback():
-    """An address of loopback for each member that no other test uses, so a port that is free there stays free."""
+    """An address of loopback for each member."""
     number = os.getpid()
     return [f"127.{1 + number // 250 % 250}.{1 + number % 250}.{n + 1}" for n in range(len(MEMBERS))]
-
-
-def _free_ports(host, count):
-    """Different ports that are free at an address."""
-    with contextlib.ExitStack() as probes:
-        sockets = [probes.enter_context(socket.socket()) for _ in range(count)]
-        for probe in sockets:
-            probe.bind((host, 0))
-        return [probe.getsockname()[1] for probe in sockets]
 
 
 class Member(cluster.Node):
@@ -116,7 +106,7 @@ class Cell:
     def __init__(self, hosts=None, ports=None):
         kinds = ("api", "admin", "peers")
         self.members = [
-            Member(name, host, dict(ports or zip(kinds, _free_ports(host, len(kinds)))))
+            Member(name, host, dict(ports or free_ports.reserve_all(kinds)))
             for name, host in zip(MEMBERS, hosts or _loopback())
         ]
         for member in self.members:

@@ -1,7 +1,6 @@
 """Several nodes on loopback, each a real process of `busbar serve`, for the scripts of the cluster tests.
 
-A node listens on ports that the system chooses at its first start and keeps them when it is started again. All nodes end
-with the script, however it ends.
+A node keeps its ports when it is started again. All nodes end with the script, however it ends.
 """
 
 import ctypes
@@ -16,6 +15,7 @@ import urllib.request
 import boto3
 
 import defaults
+import free_ports
 import harness
 
 BUSBAR = os.environ["BUSBAR_BINARY"]
@@ -45,7 +45,7 @@ class Node:
     def __init__(self, cell, name, accounts, peers=True, gossip=None, uplink=None, cells=None, extra=None):
         self.cell, self.name, self.accounts = cell, name, accounts
         self.directory = os.path.join(harness.WORK, name)
-        self.ports = {"api": 0, "admin": 0, "peers": 0 if peers else None, "gossip": 0}
+        self.ports = free_ports.reserve_all(["api", "admin", "peers", "gossip"]) | ({} if peers else {"peers": None})
         self.gossip, self.uplink, self.cells, self.extra = gossip, uplink, cells or [], extra or {}
         self.process = None
         self.program = BUSBAR

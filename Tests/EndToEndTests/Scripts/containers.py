@@ -17,9 +17,10 @@ import textwrap
 
 import boto3
 import cluster
+import free_ports
 import harness
 import yaml
-from cell_members import _free_ports, _loopback
+from cell_members import _loopback
 from harness import check, equal, part, until
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../.."))
@@ -65,7 +66,7 @@ def compose():
     os.symlink(os.path.join(ROOT, "certs"), os.path.join(harness.WORK, "certs"))
     subprocess.run([os.path.join(place, "prepare")], check=True, capture_output=True)
     west, east, _ = _loopback()
-    api, peers, admin = map(str, _free_ports(west, 3))
+    api, peers, admin = (str(free_ports.reserve()) for _ in range(3))
     for cell, host in (("west", west), ("east", east)):
         etc = os.path.join(place, cell)
         node = Container(cell, read(etc, "main.yaml"), etc, {
@@ -119,7 +120,7 @@ def pods(manifest, heading, hosts):
     etc = os.path.join(harness.WORK, manifest)
     follow(heading, etc)
     names = {name: port for name, port in re.findall(r"\{name: (\w+), containerPort: (\d+)\}", text)} | {"admin": "9090"}
-    ports = dict(zip(names, _free_ports(hosts[0], len(names))))
+    ports = free_ports.reserve_all(names)
     found = []
     [files] = [item["data"] for item in yaml.safe_load_all(text) if item["kind"] == "ConfigMap"]
     for (file, lines), host in zip(files.items(), hosts):

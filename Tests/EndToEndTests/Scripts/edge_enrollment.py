@@ -16,15 +16,16 @@ import sys
 
 import boto3
 import cluster
+import free_ports
 import harness
-from cell_members import Cell, _free_ports, _loopback
+from cell_members import Cell, _loopback
 from harness import A, B, check, equal, part, until
 from root_key_scene import new_key
 
 C, D = "777788889999", "222233334444"
 ROOT, WORK, CERTS = pathlib.Path(__file__).resolve().parents[3], pathlib.Path(harness.WORK), pathlib.Path(cluster.CERTS)
 HOST = _loopback()[0]
-PORTS = _free_ports(HOST, 24)
+PORTS = [free_ports.reserve() for _ in range(24)]
 
 
 def attempt(*arguments):

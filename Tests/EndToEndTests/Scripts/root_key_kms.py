@@ -21,10 +21,10 @@ from root_key_scene import (
 
 import boto3
 import cluster
+import free_ports
 from harness import equal, part, until
-from runbook import unused_ports
 
-port, log = next(unused_ports()), WORK / "moto.log"
+port, log = free_ports.reserve(), WORK / "moto.log"
 url = f"http://127.0.0.1:{port}"
 moto = start_server([sys.argv[1], "-H", "127.0.0.1", "-p", str(port)], log)
 until("moto serves", lambda: "Running on" in log.read_text(), 60)

@@ -26,10 +26,11 @@ from root_key_scene import (
 # isort: split
 
 import cluster
+import free_ports
 from harness import part, until
-from runbook import ROOT, unused_ports
+from runbook import ROOT
 
-address, log = f"127.0.0.1:{next(unused_ports())}", WORK / "vault.log"
+address, log = f"127.0.0.1:{free_ports.reserve()}", WORK / "vault.log"
 environment = {
     "PATH": f"{Path(sys.argv[1]).parent}:{os.environ['PATH']}", "HOME": str(WORK),
     "VAULT_ADDR": f"https://{address}", "VAULT_CACERT": str(WORK / "vault-ca.pem"), "VAULT_TOKEN": "test-root",

@@ -11,12 +11,12 @@ import pathlib
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import textwrap
 import threading
 
 import cluster
+import free_ports
 import harness
 import yaml
 from cell_members import _loopback
@@ -25,17 +25,6 @@ from harness import check, part, until
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 WORK = pathlib.Path(harness.WORK)
 PAGES = ("docs/operations/high-availability.md", "docs/operations/disaster-recovery.md")
-
-
-def unused_ports():
-    """Free ports below the ephemeral range, which outgoing connections cannot take while a node is stopped."""
-    for port in range(10_000 + os.getpid() % 2_000 * 10, 32_000):
-        with socket.socket() as probe:
-            try:
-                probe.bind(("", port))
-            except OSError:
-                continue
-        yield port
 
 
 def merged(former, new):
@@ -99,7 +88,7 @@ class Machine(cluster.Node):
 class Manual:
     def __init__(self, gossip):
         self.gossip, self.placeholders, self.executed = gossip, {}, set()
-        ports = unused_ports()
+        ports = iter(free_ports.reserve, None)
         common = {kind: next(ports) for kind in ("api", "admin", "gossip")}
         self.machines = [Machine(f"west-{n + 1}", host, {**common, "peers": next(ports)}) for n, host in enumerate(_loopback())]
         self.sections = {}

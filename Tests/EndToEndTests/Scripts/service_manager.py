@@ -9,6 +9,7 @@ import subprocess
 import time
 
 import cluster
+import free_ports
 import harness
 from harness import A, check, equal, part, until
 
@@ -95,12 +96,7 @@ def lone_node():
 def member():
     part("a member of a cell is ready before the others are there, and says what it waits for")
     manager = Manager(f"@busbar-{os.getpid()}")
-    # This script holds the addresses of the others, and does not listen there.
-    places = [socket.socket() for _ in range(3)]
-    for place in places:
-        place.bind(("127.0.0.1", 0))
-    ports = [place.getsockname()[1] for place in places]
-    places[0].close()
+    ports = [free_ports.reserve() for _ in range(3)]
     members = {f"home-{n + 1}": f"127.0.0.1:{port}" for n, port in enumerate(ports)}
     node = cluster.Node("home", "home-1", [A], extra={"cell": {"name": "home", "members": members}})
     node.ports["peers"] = ports[0]

@@ -18,15 +18,16 @@ import threading
 
 import boto3
 import cluster
+import free_ports
 import harness
 import yaml
-from cell_members import _free_ports, _loopback
+from cell_members import _loopback
 from harness import A, B, check, equal, part, until
 
 ROOT, WORK, HOSTS = pathlib.Path(__file__).resolve().parents[3], pathlib.Path(harness.WORK, "site"), _loopback()
 PAGE = (ROOT / "docs/operations/load-balancing.md").read_text()
 NUMBERS = ["8443"] + [f"{kind}{cell}" for kind in (740, 750, 808, 909, 910) for cell in (1, 2, 3)]
-PORTS = dict(zip(NUMBERS, map(str, _free_ports(HOSTS[0], len(NUMBERS))), strict=True))
+PORTS = {number: str(free_ports.reserve()) for number in NUMBERS}
 WORK.mkdir()
 (WORK / "certs").symlink_to(ROOT / "certs")
 

@@ -11,7 +11,7 @@ import subprocess
 import sys
 
 import boto3
-import cell_members
+import free_ports
 import harness
 from botocore.config import Config
 from harness import A, equal, part, until
@@ -25,7 +25,7 @@ from aws_lambda_powertools.utilities.parser.models import (
 node, tenant = start_node(serviceEvents=[{"account": A, "sources": ["aws.s3"]}])
 source = tenant.create("minio", "--kind", "s3")
 inbox = tenant.inbox("uploads", {"source": ["aws.s3"], "detail": {"object": {"key": [{"prefix": "uploads/"}]}}})
-address = f"127.0.0.1:{cell_members._free_ports('127.0.0.1', 1)[0]}"
+address = f"127.0.0.1:{free_ports.reserve()}"
 variables = {
     "PATH": os.environ["PATH"], "HOME": harness.WORK, "MINIO_UPDATE": "off", "MINIO_BROWSER": "off",
     "MINIO_ROOT_USER": "tester", "MINIO_ROOT_PASSWORD": "a-test-password",

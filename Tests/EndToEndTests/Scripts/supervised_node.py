@@ -9,12 +9,13 @@ import signal
 import subprocess
 
 import cluster
+import free_ports
 import harness
-from cell_members import _free_ports, _loopback
+from cell_members import _loopback
 from harness import A, check, equal, part, until
 
 WORK, HOST = pathlib.Path(harness.WORK), _loopback()[0]
-FILE, LOG, [PORT] = WORK / "main.yaml", WORK / "log", _free_ports(HOST, 1)
+FILE, LOG, PORT = WORK / "main.yaml", WORK / "log", free_ports.reserve()
 COMMAND = [cluster.BUSBAR, "serve", "--config", FILE]
 SETTINGS = {
     "data": str(WORK / "data"), "listeners": [{"port": 0}], "admin": {"host": HOST, "port": PORT},

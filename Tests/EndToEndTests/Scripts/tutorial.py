@@ -13,9 +13,10 @@ import subprocess
 import sys
 
 import by_hand  # noqa: F401
+import free_ports
 import pages
 from harness import check
-from runbook import ROOT, WORK, unused_ports
+from runbook import ROOT, WORK
 
 END = "--- end of block ---"
 page, aws = sys.argv[1:]
@@ -32,7 +33,7 @@ checkout = WORK / "checkout"
 checkout.mkdir()
 (checkout / "certs").symlink_to(ROOT / "certs")
 
-ports = collections.defaultdict(unused_ports().__next__)
+ports = collections.defaultdict(free_ports.reserve)
 text = re.sub(r"\b82\d\d\b", lambda port: str(ports[port[0]]), (ROOT / page).read_text())
 steps = pages.steps(text)
 script = WORK / "typed.sh"
