@@ -1,4 +1,6 @@
+import Cluster
 import EventModel
+import Membership
 import NodeSettings
 import NodeSupport
 import SansIO
@@ -12,6 +14,7 @@ package struct EdgeContact: Codable, Equatable, Sendable {
     package var version: String
     package var backlog: Int
     package var expires: Int64
+    package var health: EdgeHealth?
 }
 
 /// An enrolled edge, as its cell stores it. Times are milliseconds since 1970.
@@ -35,6 +38,8 @@ package struct EdgeRecord: JSONRecord, Sendable {
     var anchors: String?
     package var revoked: Int64?
     package var contact: EdgeContact?
+    /// How many seconds its clock was last ahead of the cell's; nil if they agreed.
+    package var skew: Int64?
 
     var names: CertificateIdentity { CertificateIdentity(uris: [uri], dnsNames: dnsNames) }
 
@@ -58,10 +63,32 @@ package struct EdgeRecord: JSONRecord, Sendable {
         return true
     }
 
+    /// Takes the last report and the last comparison of clocks. Returns whether the record is now worth storing.
+    mutating func observe(_ latest: EdgeContact?, clock: ClockSample?, now: Timestamp) -> Bool {
+        var isNews = false
+        if let clock, abs((clock.skew ?? 0) - (skew ?? 0)) >= ClockComparison.tolerance.milliseconds / 1_000 {
+            (skew, isNews) = (clock.skew, true)
+        }
+        guard let latest, latest != contact else { return isNews }
+        // Otherwise once an hour, and when the edge has fallen silent.
+        isNews =
+            isNews || latest.health != contact?.health || latest.time - (contact?.time ?? 0) > 3_600_000
+            || now.milliseconds - latest.time > 60_000
+        if isNews { contact = latest }
+        return isNews
+    }
+
     /// After a third of the lifetime, well before any alarm, or if the clock was far ahead when it was issued.
     func isDue(at now: Timestamp, lifetime: Duration) -> Bool {
         let age = now.milliseconds - issued
         return age >= min(expires - issued, lifetime.milliseconds) / 3 || age < -3_600_000
+    }
+}
+
+extension ClockSample {
+    /// The lead in seconds; nil unless it certainly exceeds the tolerance.
+    package var skew: Int64? {
+        max(lead, .zero - lead) - error >= ClockComparison.tolerance ? lead.milliseconds / 1_000 : nil
     }
 }
 

@@ -12,6 +12,8 @@ struct EdgeReport: JSONRecord, Equatable, Sendable {
         var hasCredentials: Bool
         /// True while several machines dial the cell as this edge.
         var isCloned: Bool?
+        /// True while an operator waits for the edge's diagnosis; see ``EdgeExaminations``.
+        var wantsDiagnosis: Bool?
     }
 
     var version: String = Release.version
@@ -25,6 +27,8 @@ struct EdgeReport: JSONRecord, Equatable, Sendable {
     var trust: String
     /// Its `uplink.retentionHours`.
     var retentionHours: Int?
+    /// Nil from an earlier release, which sends no diagnosis either.
+    var health: EdgeHealth?
 
     static let path: String = "/peer/v1/edge-report"
     static let maximumBytes: Int = 4_096

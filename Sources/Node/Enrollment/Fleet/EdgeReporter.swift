@@ -13,6 +13,7 @@ import Transport
 package final class EdgeReporter {
     /// Nil for an edge with a certificate from an outside CA.
     package let renewal: CertificateRenewal?
+    package let selfCheck: EdgeSelfCheck
     /// Whether a cell that this edge is connected to has seen a clone of it.
     package var isCloned: Bool { leaders.keys.contains(where: cellsWithClones.contains) }
 
@@ -30,6 +31,7 @@ package final class EdgeReporter {
 
     init(_ cluster: ClusterNode, _ relay: RevocationRelay, renewal: CertificateRenewal?) {
         (self.cluster, self.relay, self.renewal) = (cluster, relay, renewal)
+        selfCheck = EdgeSelfCheck(cluster)
     }
 
     func tick() {
@@ -72,6 +74,7 @@ package final class EdgeReporter {
             }
             settled[cell] = (report, response.revocations, 0)
             if let renewal, renewal.isRegistrar(reply.identity) {
+                if response.wantsDiagnosis == true { selfCheck.sendDiagnosis(to: address) }
                 if response.hasCredentials { settled[cell] = nil }
                 renewal.reported(to: address, hasCredentials: response.hasCredentials)
             }
@@ -107,6 +110,7 @@ package final class EdgeReporter {
             )
         report.retentionHours = cluster.configuration.uplink?.retentionHours
         cached = (reloads, report)
+        report.health = selfCheck.health
         report.backlog = Int(clamping: cluster.router.eventsWaitingForOtherCells.values.reduce(0, +))
         return report
     }

@@ -126,6 +126,7 @@ package final class EnrollmentService {
     func maintain(contacts: [String: EdgeContact]) {
         let now = now
         let connected = Dictionary(cluster.uplinks.nodes.map { ($0.node.uri, $0.accounts) }) { first, _ in first }
+        let clocks = Dictionary(cluster.uplinks.clocks.map { ($0.key.uri, $0.value) }) { first, _ in first }
         var changed: [(String, EdgeRecord?)] = []
         for (name, var record) in registry.records where changed.count < Self.batchSize {
             if record.revoked != nil, record.serials.allSatisfy({ $0.isObsolete(at: now) }) {
@@ -138,11 +139,7 @@ package final class EnrollmentService {
             {
                 cluster.log.notice("an edge has given accounts away", metadata: ["edge": "\(name)"])
                 changed.append((name, record))
-            } else if let contact = contacts[record.uri], contact != record.contact,
-                // Once an hour, and when the edge has fallen silent.
-                contact.time - (record.contact?.time ?? 0) > 3_600_000 || now.milliseconds - contact.time > 60_000
-            {
-                record.contact = contact
+            } else if record.observe(contacts[record.uri], clock: clocks[record.uri], now: now) {
                 changed.append((name, record))
             }
         }

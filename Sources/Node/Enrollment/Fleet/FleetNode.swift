@@ -19,6 +19,7 @@ package final class FleetNode {
     package let relay: RevocationRelay
     package let spreader: RevocationSpreader
     package let side: SideWork
+    package let examinations: EdgeExaminations
     /// Nil unless this node is an edge.
     package let reporter: EdgeReporter?
     /// Nil without `enrollment`, and until the registry is loaded.
@@ -67,6 +68,7 @@ package final class FleetNode {
         relay = RevocationRelay(certificates: cluster.certificates, store: store, side: side, log: cluster.log)
         spreader = RevocationSpreader(cluster, relay, links: links)
         prompter = ReportPrompter(cluster.uplinks)
+        examinations = EdgeExaminations(clock: cluster.router.clock, prompt: cluster.uplinks.requestReport)
         var renewal: CertificateRenewal?
         if let registrar = uplink?.registrar {
             let unverified = try PeerLinks.unverified(eventLoop: eventLoop, settings: .rosters, proxy: selector)
@@ -83,6 +85,10 @@ package final class FleetNode {
         }
         cluster.routes[RevocationRelay.path] = relay.answer
         cluster.routes[EdgeReport.path] = { [weak self] in self?.takeReport($0, $1) }
+        cluster.routes[EdgeExaminations.path] = { [examinations, domain = cluster.configuration.trustDomain] in
+            let node = $0.connection.clientIdentity.flatMap { NodeIdentity($0, trustDomain: domain) }
+            $1.send(HTTPResponse(status: examinations.take($0.body, from: node)))
+        }
         cluster.routes[EnrollmentRequest.path] = EnrollmentListener { [weak self] in self }.handle
     }
 
@@ -172,6 +178,7 @@ package final class FleetNode {
 
     private func tick() {
         schedule(after: min(cluster.configuration.peers.reloadInterval, Self.longestInterval))
+        reporter?.selfCheck.tick()
         reporter?.tick()
         // Each comparison without a change would cost a metered edge a TLS handshake.
         if cluster.configuration.isMetered { spreader.spread() } else { spreader.tick() }
@@ -198,13 +205,15 @@ package final class FleetNode {
                 time: now,
                 version: report.version,
                 backlog: report.backlog,
-                expires: report.expires
+                expires: report.expires,
+                health: report.health
             )
         }
         let accounts = cluster.uplinks.accounts(of: node) ?? []
         cluster.router.context.edgeRetentions.note(hours: report.retentionHours, of: accounts)
         enrollment?.take(report, from: node)
-        let response = prompter.respond(to: node) { [unowned self] in self.response(to: report, of: node) }
+        var response = prompter.respond(to: node) { [unowned self] in self.response(to: report, of: node) }
+        if examinations.awaits(node) { response.wantsDiagnosis = true }
         reply.send(HTTPResponse(status: 200, body: response.jsonBytes))
     }
 
