@@ -3,6 +3,7 @@ import EventModel
 import Membership
 import NodeSettings
 import NodeSupport
+import Rollouts
 import SansIO
 import StorePorts
 import TLS
@@ -15,6 +16,8 @@ package struct EdgeContact: Codable, Equatable, Sendable {
     package var backlog: Int
     package var expires: Int64
     package var health: EdgeHealth?
+    /// Its texts are the edge's own, and limited only by the size of a report.
+    package var fleet: FleetStatus?
 }
 
 /// An enrolled edge, as its cell stores it. Times are milliseconds since 1970.
@@ -72,7 +75,8 @@ package struct EdgeRecord: JSONRecord, Sendable {
         guard let latest, latest != contact else { return isNews }
         // Otherwise once an hour, and when the edge has fallen silent.
         isNews =
-            isNews || latest.health != contact?.health || latest.time - (contact?.time ?? 0) > 3_600_000
+            isNews || latest.health != contact?.health || latest.fleet != contact?.fleet
+            || latest.time - (contact?.time ?? 0) > 3_600_000
             || now.milliseconds - latest.time > 60_000
         if isNews { contact = latest }
         return isNews

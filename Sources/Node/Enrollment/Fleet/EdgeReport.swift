@@ -1,5 +1,6 @@
 import NodeSettings
 import NodeSupport
+import Rollouts
 import SansIO
 import TLS
 
@@ -14,6 +15,7 @@ struct EdgeReport: JSONRecord, Equatable, Sendable {
         var isCloned: Bool?
         /// True while an operator waits for the edge's diagnosis; see ``EdgeExaminations``.
         var wantsDiagnosis: Bool?
+        var fleet: FleetOffer?
     }
 
     var version: String = Release.version
@@ -29,6 +31,7 @@ struct EdgeReport: JSONRecord, Equatable, Sendable {
     var retentionHours: Int?
     /// Nil from an earlier release, which sends no diagnosis either.
     var health: EdgeHealth?
+    var fleet: FleetStatus?
 
     static let path: String = "/peer/v1/edge-report"
     static let maximumBytes: Int = 4_096

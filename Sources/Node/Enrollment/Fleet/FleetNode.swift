@@ -206,7 +206,8 @@ package final class FleetNode {
                 version: report.version,
                 backlog: report.backlog,
                 expires: report.expires,
-                health: report.health
+                health: report.health,
+                fleet: report.fleet
             )
         }
         let accounts = cluster.uplinks.accounts(of: node) ?? []
