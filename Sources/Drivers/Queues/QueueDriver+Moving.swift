@@ -202,6 +202,14 @@ extension QueueDriver {
         _ done: @escaping (String?) -> Void
     ) {
         guard let group = groups.first else { return done(nil) }
+        guard group.destination.deferred == nil else {
+            group.destination.deferred?.append { [self] in write(groups, of: move, done) }
+            return
+        }
+        guard !group.destination.isRemoved else {
+            for left in groups { handBack(left.keys, to: move.state) }
+            return done("AWS.SimpleQueueService.NonExistentQueue")
+        }
         // Within an account, the messages only move.
         let usage = group.destination.usage
         let added = usage === move.state.usage ? 0 : group.messages.reduce(0) { $0 + $1.content.count }

@@ -287,6 +287,8 @@ extension QueueDriver {
             let version = state.version
             let now = clock.now
             let redrive = redrive(of: state)
+            let letters = redrive.flatMap { queuesByNumber[$0.deadLetterQueue] }
+            letters?.redriving += 1
             store.receive(
                 queue: state.queue.number,
                 now: now,
@@ -294,6 +296,7 @@ extension QueueDriver {
                 hiddenUntil: now + waiter.visibilityTimeout,
                 redrive: redrive
             ) { [self] result in
+                letters?.redriving -= 1
                 if let redrive, case .success(let receipt) = result, !receipt.redriven.isEmpty {
                     removeStrays(of: redrive.deadLetterQueue)
                 }

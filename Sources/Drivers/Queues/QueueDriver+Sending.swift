@@ -119,6 +119,10 @@ extension QueueDriver {
         completion: @escaping (Result<[SentMessage], QueueFault>) -> Void
     ) {
         guard let state = queues[key] else { return completion(.failure(.noSuchQueue)) }
+        guard state.deferred == nil else {
+            state.deferred?.append { self.send(messages, to: key, ids: ids, row: row, completion: completion) }
+            return
+        }
         guard !isDraining else { return completion(.failure(.draining)) }
         guard !paused.contains(key.account) else { return completion(.failure(.busy)) }
         let now = clock.now
@@ -205,6 +209,21 @@ extension QueueDriver {
         completion: @escaping (Result<Void, QueueDeliveryFault>) -> Void
     ) {
         guard let state = state(of: queue) else { return completion(.failure(.noSuchQueue)) }
+        guard state.deferred == nil else {
+            state.deferred?.append { [self] in
+                deliver(
+                    batch,
+                    to: queue,
+                    settling: settling,
+                    finishing: finishing,
+                    mayRepeat: mayRepeat,
+                    payer: payer,
+                    isDurable: isDurable,
+                    completion: completion
+                )
+            }
+            return
+        }
         guard !paused.contains(state.queue.key.account) else {
             return completion(.failure(.store(StoreError(.conflict, "the account of \(queue) is moving"))))
         }

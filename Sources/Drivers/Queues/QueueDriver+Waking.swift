@@ -24,10 +24,10 @@ extension QueueDriver {
         }
     }
 
-    /// The redrive rule of a queue; nil while the dead-letter queue does not exist.
+    /// The redrive rule of a queue; nil while the dead-letter queue does not exist or is held empty.
     func redrive(of state: QueueState) -> QueueRedrive? {
         guard let policy = state.queue.attributes.redrive, let target = self.state(of: policy.deadLetterTarget),
-            target !== state
+            target !== state, target.deferred == nil
         else { return nil }
         return QueueRedrive(
             maxReceiveCount: UInt32(policy.maxReceiveCount),

@@ -251,6 +251,10 @@ final class QueueState {
     /// How fast messages come to a FIFO queue.
     var rates = GroupRates()
     var isRemoved = false
+    /// The writes that wait while the queue is held empty; nil while it is not.
+    var deferred: [() -> Void]?
+    /// Receives from other queues that may be moving messages into this one.
+    var redriving: Int = 0
     /// What the owner uses.
     let usage: AccountUsage
     /// What the store last told of the queue.
