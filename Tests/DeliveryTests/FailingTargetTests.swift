@@ -26,6 +26,38 @@ import Testing
         }
     }
 
+    /// A target that responds with status 500 to the events that begin with "bad".
+    private func sceneWithPoison(_ count: Int) -> DeliveryScene {
+        let scene = DeliveryScene()
+        var failure = DeliveryFailure(code: "SDK_CLIENT_ERROR", message: "status 500", isRetryable: true)
+        failure.mayBeOfEvent = true
+        scene.dispatcher.answersLater = { [failure] attempt, answer in
+            let outcome: DeliveryOutcome = attempt.event.starts(with: "bad".utf8) ? .failed(failure) : .delivered
+            _ = scene.shard.schedule(after: .milliseconds(1)) { answer(outcome) }
+            return true
+        }
+        for number in 0..<count {
+            scene.accept("bad\(number)")
+            scene.shard.advance(by: .milliseconds(3))
+        }
+        return scene
+    }
+
+    @Test func eventsThatAlwaysFailDoNotStarveTheOthers() {
+        let scene = sceneWithPoison(50)
+        for round in 1...20 {
+            scene.accept("good\(round)")
+            scene.shard.advance(by: .seconds(30))
+            #expect(scene.dispatcher.delivered == round)
+        }
+    }
+
+    @Test func aTargetThatFailsEveryEventIsStillSpared() {
+        let scene = sceneWithPoison(2_000)
+        scene.shard.advance(by: .seconds(600))
+        #expect(scene.dispatcher.attempted.count < 650 * DeliverySettings().probes, "\(scene.dispatcher.attempted.count)")
+    }
+
     @Test func targetsThatAreBackNeedNotWait() {
         let scene = scene(1...3_000)
         scene.dispatcher.failingTargets = []

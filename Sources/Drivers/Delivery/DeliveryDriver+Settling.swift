@@ -44,13 +44,16 @@ extension DeliveryDriver {
             case .failed(let failure) where failure.isOwn:
                 holdBack(attempt, failure, on: queue, now: now, &aftermath)
             case .failed(let failure):
-                // A key that keeps failing must not open the breaker for the others.
-                if attempt.holdsKey, attempt.attempts > 0, !failure.isOfLink, !batch.pass.isProbe {
+                // An event or key that keeps failing must not open the breaker for the others.
+                let isSuspect = attempt.holdsKey || failure.mayBeOfEvent
+                if isSuspect, attempt.attempts > 0, !failure.isOfLink, !batch.pass.isProbe {
                     repeated += 1
                 } else if failure.isRetryable, !failure.isOfEvent {
                     verdict.troubles += 1
                 }
-                if let limit = failure.retryWithin { verdict.passesWithin = min(limit, verdict.passesWithin ?? limit) }
+                if let limit = failure.retryWithin ?? (failure.mayBeOfEvent ? .seconds(1) : nil) {
+                    verdict.passesWithin = min(limit, verdict.passesWithin ?? limit)
+                }
                 fail(attempt, failure, on: queue, now: now, &aftermath)
             }
         }

@@ -52,6 +52,7 @@ enum AnswerRules {
         case .wait(let delay)? where kind.isRetried: failure.retryAfter = delay
         case .wait?, nil: break
         }
+        failure.mayBeOfEvent = response.status == 500
         return .failed(failure)
     }
 
