@@ -106,6 +106,34 @@ import Testing
         }
     }
 
+    @Test func anAuthorityForARangeServesManyEdgesAndNoOtherAccount() throws {
+        var hub = try Hub()
+        let earlier = try hub.enroll(accounts: ["700000000001", "111122223333"])
+        try hub.change(#""$0/make-edge-authority" ca.pem ca.key busbar.local . 7000xxxxxxxx 111122223333"#)
+        func leaf(_ record: EdgeRecord) throws -> X509Certificate {
+            try X509Certificate.parse(record.certificate, name: "")[0]
+        }
+        for account in stride(from: 700_000_000_000, through: 700_099_999_999, by: 200_003).map({ "\($0)" }) {
+            let scope = try AccountScope(leaf(hub.enroll(accounts: [account])).identity, trustDomain: "busbar.local")
+            #expect(scope.accounts.map(\.description) == [account])
+        }
+        for account in ["699999999999", "700100000000", "170000000000"] {
+            #expect(throws: JoinFailure.self) { try hub.enroll(accounts: [account]) }
+        }
+        // An edge of the former CA follows, also if the cell has lost its record.
+        let renewed = try hub.signer.renew(earlier, hub.proof.get(), now: hub.day(0))
+        #expect(
+            try leaf(renewed).identity.dnsNames
+                == ["700000000001.7000.account.busbar.local", "111122223333.account.busbar.local"]
+        )
+        #expect(try hub.signer.recover(nil, from: leaf(renewed))?.dnsNames == earlier.dnsNames)
+
+        let former = try #require(EnrollmentRequest(json: Array(#"{"signingRequest": ""}"#.utf8)))
+        try hub.signer.checkRelease(of: former, accounts: ["111122223333"])
+        #expect(throws: JoinFailure.self) { try hub.signer.checkRelease(of: former, accounts: renewed.accounts) }
+        try hub.signer.checkRelease(of: EnrollmentRequest(signingRequest: ""), accounts: renewed.accounts)
+    }
+
     @Test func renewalsLastFromAThirdOfTheLifetimeToTheEndOfTheGracePeriod() throws {
         let hub = try Hub()
         let first = try hub.enroll()

@@ -2,7 +2,8 @@ import SansIO
 
 /// The accounts that a node may host and represent, from the DNS names of its certificate:
 /// `<account>.account.<trust domain>` for each one, or `*.account.<trust domain>` for all (architecture §6).
-/// Many accounts may share a packed name. The scope also contains the organizations that the certificate covers.
+/// Many accounts may share a packed name, and a name may be below an ``AccountRange``. The scope also contains the organizations
+/// that the certificate covers.
 public struct AccountScope: Hashable, Sendable {
     /// True if the certificate names every account of the trust domain.
     public let isEverything: Bool
@@ -40,7 +41,7 @@ public struct AccountScope: Hashable, Sendable {
             let label = String(name.dropLast(suffix.count))
             if label == "*" {
                 everything = true
-            } else if let account = AccountID(label) {
+            } else if let account = AccountID(label) ?? AccountRange.account(named: label) {
                 accounts.append(account)
             } else {
                 accounts += Self.unpack(label)

@@ -8,15 +8,17 @@ package enum FirstKit {
     /// The intermediates last as long as the root, because only its offline key could renew them.
     private static let authorityLifetime: Duration = .seconds(20 * 365 * 86_400)
 
-    /// `hosts` are the names and addresses of the API.
-    package static func make(for node: CellFounding, hosts: [String], now: Timestamp) throws -> RecoveryKit {
+    /// `hosts` are the names and addresses of the API. `edgeSubtrees` constrain the edge CA; without any, it permits all.
+    package static func make(for node: CellFounding, hosts: [String], edgeSubtrees: [String] = [], now: Timestamp)
+        throws -> RecoveryKit
+    {
         let root = try authority("root", signedBy: nil, permitted: nil, now: now)
         let signer = try CertificateIssuer(certificate: root.certificate, key: root.key)
         let domain = node.trustDomain
         let nodes = try authority("node", signedBy: signer, permitted: .init(uris: [domain], dnsNames: []), now: now)
         let edgeNames = CertificateIdentity(
             uris: ["edges.\(domain)"],
-            dnsNames: ["account.\(domain)", "organization.\(domain)"]
+            dnsNames: edgeSubtrees.isEmpty ? ["account.\(domain)", "organization.\(domain)"] : edgeSubtrees
         )
         let edges = try authority("edge", signedBy: signer, permitted: edgeNames, now: now)
         let (peerKey, apiKey) = (try SigningRequest.makeKey(), try SigningRequest.makeKey())
@@ -50,7 +52,8 @@ package enum FirstKit {
             tracked.map { .init($0, Data($1.utf8)) } + renewable.map { .init($0, Data($1.utf8), isTracked: false) }
             + [.init(node.beside("ca.pem"), Data(root.certificate.utf8), isPublic: true, isTracked: false)]
         // With the names in it, the configuration differs whenever the options of two runs do.
-        let text = "# Written by `busbar init` for \(hosts.joined(separator: ", ")).\n" + node.configuration
+        let scope = edgeSubtrees.isEmpty ? "" : ", with an edge CA for \(edgeSubtrees.joined(separator: ", "))"
+        let text = "# Written by `busbar init` for \(hosts.joined(separator: ", "))\(scope).\n" + node.configuration
         var kit = RecoveryKit(
             cell: node.cell,
             node: node.node,

@@ -7,6 +7,7 @@ package struct EdgeAuthority: Sendable {
     /// The host in the URIs of the edges.
     package let host: String
     package let fingerprint: String
+    package let coverage: EdgeCoverage
 
     /// Reads the files, and checks the CA against the node's own certificate and roots.
     package init(_ settings: NodeConfiguration.Enrollment, peers: CertificateStore, trustDomain: String) throws {
@@ -27,6 +28,7 @@ package struct EdgeAuthority: Sendable {
             throw JoinFailure("it must be signed directly by a certificate in peers.roots")
         }
         (host, fingerprint) = (hosts[0], issuer.certificate.fingerprint)
+        coverage = EdgeCoverage(subtrees: names, trustDomain: trustDomain)
     }
 
     /// An edge is a cell of one node, and both have its name.

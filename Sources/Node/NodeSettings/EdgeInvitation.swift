@@ -25,6 +25,11 @@ package struct EdgeInvitation: Codable, Equatable, Sendable {
         guard (1...Self.maximumAccounts).contains(accounts.count), accounts.allSatisfy({ AccountID($0) != nil }),
             Set(accounts).count == accounts.count
         else { return "an edge has 1 to \(Self.maximumAccounts) different accounts of twelve digits" }
+        return problemApartFromAccounts
+    }
+
+    /// The same before the cell has chosen an account.
+    package var problemApartFromAccounts: String? {
         guard NodeIdentity(authority: "d", cell: name, node: name) != nil, !name.hasPrefix("-") else {
             return "a name has 1 to 64 letters, digits, '-', '_' and '.', and does not begin with '-'"
         }

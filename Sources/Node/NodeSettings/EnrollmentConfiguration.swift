@@ -12,6 +12,8 @@ extension NodeConfiguration {
         /// The PEM files of the edge CA.
         package var certificate: String
         package var key: String
+        /// What that CA permitted when the configuration was read.
+        package var coverage: EdgeCoverage = EdgeCoverage()
         /// Nil unless this is the issuing cell.
         package var nodes: NodeAuthority?
         /// Where edges reach the listener of a member, if not at its advertised host with this node's port.
@@ -69,7 +71,8 @@ enum EnrollmentReader {
         // Unusable files of peers are reported there.
         guard let store = try? CertificateStore(files: cluster.peers.certificateFiles) else { return }
         do {
-            _ = try EdgeAuthority(enrollment, peers: store, trustDomain: cluster.trustDomain)
+            let authority = try EdgeAuthority(enrollment, peers: store, trustDomain: cluster.trustDomain)
+            configuration.cluster?.enrollment?.coverage = authority.coverage
         } catch {
             reader.obstruct("cannot be used: \(error)", key: "certificate")
         }

@@ -98,6 +98,13 @@ package struct TenantFiles {
     /// Whether the certificate in the node's files covers an account.
     package func covers(_ account: AccountID) -> Bool { certificate?.covers(account) != false }
 
+    /// Refuses an account in a range of this cell's edge CA.
+    package func checkIsNotForEdges(_ account: AccountID) throws {
+        if let text = configuration.cluster?.enrollment?.coverage.reservation(of: account) {
+            throw Failure(description: text)
+        }
+    }
+
     /// Adds an account with an access key that acts as its root. Nothing is written if the node could not use it.
     package func add(
         _ account: AccountID,
@@ -107,6 +114,7 @@ package struct TenantFiles {
         guard !configuration.accounts.contains(where: { $0.id == account }) else {
             throw Failure(description: "\(path) declares account \(account) already")
         }
+        try checkIsNotForEdges(account)
         if let cluster = configuration.cluster, !covers(account) {
             throw Failure(description: Self.adviceOnCertificate(account, cluster))
         }
@@ -239,6 +247,7 @@ extension TenantFiles {
 
     /// Checks whether the node can host an account that comes from another cell.
     package func checkArrival(of account: AccountID) throws {
+        try checkIsNotForEdges(account)
         // The sender asks before it gets the grant, and checks the certificate itself afterwards.
         guard isEnrolled || covers(account) else {
             throw Failure(description: "the certificate of the cell does not cover account \(account)")

@@ -25,8 +25,12 @@ struct EdgeCommand: AsyncParsableCommand {
             )
         )
 
-        @Option(parsing: .singleValue, help: "An account that the edge hosts; repeat it for several.")
-        var account: [String]
+        @Option(
+            parsing: .singleValue,
+            help:
+                "An account that the edge hosts; repeat it for several. By default a free one of the edge CA's range, or those that the name has had."
+        )
+        var account: [String] = []
 
         @Option(help: "The name of the edge; by default edge-ACCOUNT.")
         var name: String?
@@ -48,14 +52,21 @@ struct EdgeCommand: AsyncParsableCommand {
         func validate() throws {
             guard (1...604_800).contains(ttl) else { throw ValidationError("--ttl takes 1 to 604800 seconds") }
             let edge = EdgeInvitation(name: name ?? "edge", accounts: account, organization: organization, seeds: seed)
-            if let problem = edge.problem { throw ValidationError(problem) }
+            guard name != nil || !account.isEmpty else { throw ValidationError("Give --name, --account or both") }
+            if let problem = account.isEmpty ? edge.problemApartFromAccounts : edge.problem {
+                throw ValidationError(problem)
+            }
         }
 
         func run() async throws {
-            var input = try EdgeInput.with { ($0.accounts, $0.seconds, $0.seeds) = (account, ttl, seed) }
+            var input = try EdgeInput.with { ($0.seconds, $0.seeds) = (ttl, seed) }
+            input.accounts = account.isEmpty ? nil : account
             (input.name, input.organization) = (name, organization)
             let response = try node.client().call(\.inviteEdge, input)
             print(response.token)
+            if account.isEmpty, let chosen = response.accounts {
+                StandardStreams.say("\(name ?? "") gets account \(chosen.joined(separator: ", ")).")
+            }
             StandardStreams.say(
                 "Invitation \(response.id) for \(response.name ?? "") expires at \(response.expires). On the edge: sudo busbar join TOKEN --start"
             )

@@ -31,6 +31,12 @@ struct InitCommand: AsyncParsableCommand {
     @Option(help: "The domain in the names of all certificates. It needs no DNS record, and cannot change later.")
     var trustDomain: String = "busbar.internal"
 
+    @Option(
+        help:
+            "What the edge CA permits: a range like 7000xxxxxxxx, an account or an organization. Repeatable. By default all, including the accounts of core cells."
+    )
+    var edgeAccounts: [String] = []
+
     @Option(help: "The recovery kit to write; by default CELL.kit in the working directory.")
     var kit: String?
 
@@ -69,6 +75,10 @@ struct InitCommand: AsyncParsableCommand {
 
     private var hosts: [String] { ([address] + name).map { $0.lowercased() } }
 
+    private var edgeSubtrees: [String] {
+        edgeAccounts.compactMap { EdgeCoverage.subtree(for: $0, trustDomain: trustDomain) }
+    }
+
     func validate() throws {
         func require(_ condition: Bool, _ text: String) throws {
             if !condition { throw ValidationError(text) }
@@ -85,6 +95,12 @@ struct InitCommand: AsyncParsableCommand {
             trustDomain.wholeMatch(of: #/[a-z0-9-]+(\.[a-z0-9-]+)+/#) != nil && CellFounding.isHost(trustDomain)
                 && trustDomain.utf8.count <= 100,
             "--trust-domain takes a domain name in lower case, like example.com, of at most 100 characters"
+        )
+        // The CA is part of each edge's chain, and gossip carries at most 8 KB of that.
+        try require(
+            edgeSubtrees.count == edgeAccounts.count && edgeAccounts.count <= 20
+                && edgeAccounts.allSatisfy { $0.hasPrefix("o-") } == edgeAccounts.isEmpty,
+            "--edge-accounts takes up to 20 values: ranges like 7000xxxxxxxx or accounts, and optionally organizations"
         )
         let (api, admin) = (NodeEndpoint(text: listen ?? "0.0.0.0:443"), NodeEndpoint(text: adminListen))
         guard let api, let admin else {
@@ -112,7 +128,7 @@ struct InitCommand: AsyncParsableCommand {
 
     func run() async throws {
         let node = try founding()
-        let fresh = try FirstKit.make(for: node, hosts: hosts, now: .system)
+        let fresh = try FirstKit.make(for: node, hosts: hosts, edgeSubtrees: edgeSubtrees, now: .system)
         let run = try UnfinishedInit(fresh, kitFile: kit ?? "\(cell).kit") { try Self.checkPorts(of: node) }
         print("Wrote the recovery kit \(run.kitFile)")
         for line in try run.kit.install(founds: true) { print(line) }

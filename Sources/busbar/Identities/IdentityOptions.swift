@@ -64,7 +64,7 @@ struct AccountCommand: AsyncParsableCommand {
                 }
                 return (String(parts[0]), Int(parts[1]))
             }
-            if !force { try checkNoOtherCellHosts(id) }
+            try checkIsFree(id)
             let named = organization.map { IdentityFile.Organization(id: $0, paths: organizationPath) }
             let previous = try file.edit { identities in
                 let previous = identities.accounts.first { $0.id == id.description }?.organization
@@ -76,16 +76,17 @@ struct AccountCommand: AsyncParsableCommand {
         }
 
         /// An identity file may also be edited on a machine without its node.
-        private func checkNoOtherCellHosts(_ account: AccountID) throws {
+        private func checkIsFree(_ account: AccountID) throws {
             let isNamed = node.config != nil || node.admin != nil
-            guard let files = isNamed ? try node.files() : try? node.files() else { return }
+            guard let files = isNamed && !force ? try node.files() : try? node.files() else { return }
             let paths = [files.identities.file, file.identities].map {
                 URL(fileURLWithPath: $0).resolvingSymlinksInPath()
             }
             guard isNamed || paths[0].path == paths[1].path,
                 (try? file.load())?.accounts.contains(where: { $0.id == account.description }) != true
             else { return }
-            try node.checkNoOtherCellHosts(account, files)
+            try files.checkIsNotForEdges(account)
+            if !force { try node.checkNoOtherCellHosts(account, files) }
         }
 
         private func warn(ofRemoved organization: IdentityFile.Organization) {

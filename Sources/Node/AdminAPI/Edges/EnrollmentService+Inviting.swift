@@ -1,5 +1,7 @@
+import Cluster
 import Enrollment
 import EventModel
+import Membership
 import NodeCluster
 import NodeSettings
 import NodeSupport
@@ -9,29 +11,36 @@ import TLS
 
 extension EnrollmentService {
     func invite(_ body: EdgeInput, members: [AdvertisedMember], _ reply: AdminReply<InviteView>) {
-        guard (1...604_800).contains(body.seconds) else { return reply.refuse(EdgeInput.usage) }
+        guard (1...604_800).contains(body.seconds), body.accounts != nil || body.name != nil else {
+            return reply.refuse(EdgeInput.usage)
+        }
         let given = body.seeds ?? []
         var edge = EdgeInvitation(
-            name: body.name ?? "edge-\(body.accounts.first ?? "")",
-            accounts: body.accounts,
+            name: body.name ?? "edge-\(body.accounts?.first ?? "")",
+            accounts: body.accounts ?? [],
             organization: body.organization,
             seeds: given.isEmpty ? Set(members.map { "\($0.endpoint)" }).sorted() : given
         )
         edge.trustDomain = cluster.configuration.trustDomain
-        if let problem = edge.problem { return reply.refuse(problem) }
+        if let problem = body.accounts == nil ? edge.problemApartFromAccounts : edge.problem {
+            return reply.refuse(problem)
+        }
         // The operator may just have replaced the CA.
         refresh { [self, edge] failure in
             do {
                 if let failure { throw JoinFailure("the edge CA cannot be used: \(failure)") }
+                var edge = edge
+                edge.accounts = try body.accounts ?? chooseAccounts(for: edge.name)
                 let token = try makeToken(for: edge, members: members, lifetime: .seconds(body.seconds))
                 let text = try token.text()
-                let invitation = Invitation(
+                var invitation = Invitation(
                     tokenDigest: JoinToken.digest(text),
                     expires: token.expires,
                     issuers: members.map(\.id),
                     invitedBy: reply.user,
                     node: edge.name
                 )
+                invitation.accounts = edge.accounts
                 var changes = try invitations.add(invitation, id: token.id, now: now)
                 // An earlier release would accept revoked edges.
                 for index in changes.indices { changes[index].minimumFormat = StoreMark.formatWithIAM }
@@ -40,7 +49,9 @@ extension EnrollmentService {
                         return reply.refuse("the invitation cannot be stored: \(error)", status: 503)
                     }
                     let end = CivilTime(Timestamp(milliseconds: token.expires)).iso8601
-                    reply.send(InviteView(token: text, id: token.id, name: edge.name, expires: end))
+                    reply.send(
+                        InviteView(token: text, id: token.id, name: edge.name, expires: end, accounts: edge.accounts)
+                    )
                 }
             } catch {
                 reply.refuse(error)
@@ -59,6 +70,17 @@ extension EnrollmentService {
         }
     }
 
+    /// Commands such as `account move` name a cell without its CA. An edge that has the name already may enroll again.
+    private func checkIsNoCell(_ name: String, _ signer: EdgeSigner) throws {
+        let cells =
+            [CellIdentity(of: cluster.identity)] + cluster.follower.cells.map(\.identity)
+            + cluster.knownAccounts.compactMap(cluster.cell(hosting:))
+        guard registry.records[name] == nil,
+            cells.contains(where: { $0.cell == name && $0.authority != signer.authority.host })
+        else { return }
+        throw JoinFailure("a cell named \(name) exists; choose another name")
+    }
+
     private func makeToken(for edge: EdgeInvitation, members: [AdvertisedMember], lifetime: Duration) throws
         -> JoinToken
     {
@@ -66,6 +88,7 @@ extension EnrollmentService {
             throw JoinFailure("upgrade \(member.name) first: as the leader, it would not enforce revocations of edges")
         }
         let signer = try signer.get()
+        try checkIsNoCell(edge.name, signer)
         try checkRoom(for: edge, key: nil, signer)
         // A trial with a key that is thrown away, so that the operator learns of a problem before the token travels.
         let proof = try SigningRequest(pem: SigningRequest.make(key: SigningRequest.makeKey()))

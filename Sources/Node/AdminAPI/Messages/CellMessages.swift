@@ -97,9 +97,11 @@ package struct InviteView: AdminView {
     /// The name of the edge or node, if the token has one.
     package var name: String?
     package var expires: String
+    /// The accounts of an edge.
+    package var accounts: [String]?
 
-    package init(token: String, id: String, name: String? = nil, expires: String) {
+    package init(token: String, id: String, name: String? = nil, expires: String, accounts: [String]? = nil) {
         (self.token, self.id, self.name) = (token, id, name)
-        self.expires = expires
+        (self.expires, self.accounts) = (expires, accounts)
     }
 }

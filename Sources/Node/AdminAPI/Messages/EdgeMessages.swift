@@ -33,9 +33,9 @@ package struct EdgeListing: AdminOutput, JSONRecord {
 
 package struct EdgeInput: AdminBody {
     package static let usage: String =
-        usage(#"{"accounts": [ID], "seconds": 1 to 604800}, optionally with "name", "organization" and "seeds""#)
+        usage(#"{"seconds": 1 to 604800} with "accounts", "name" or both, and optionally "organization" and "seeds""#)
     package static let isClosed: Bool = true
-    package var accounts: [String]
+    package var accounts: [String]?
     package var seconds: Int
     package var seeds: [String]?
     package var name, organization: String?

@@ -59,7 +59,7 @@ extension FleetNode {
                 )
             )
         case .success(let signer):
-            findings += trustFindings(enrollment, signer)
+            findings += trustFindings(enrollment, signer) + enrollment.coverageFindings(signer)
             let own = signer.authority.issuer.certificate
             let validity = CertificateValidity(
                 kind: .intermediate,

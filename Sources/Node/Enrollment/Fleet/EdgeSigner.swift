@@ -78,7 +78,9 @@ package struct EdgeSigner: Sendable {
         guard let serial = EdgeSerial(leaf.serial), let uri = leaf.identity.uris.first,
             leaf.isSigned(by: authority.issuer.certificate)
         else { return known }
-        let presented = EdgeRecord(uri: uri, dnsNames: leaf.identity.dnsNames, key: serial.key)
+        // A record has plain names, because the next CA may have other ranges.
+        let names = leaf.identity.dnsNames.map { $0.replacing(#/^(\d{12})\.\d{1,11}(?=\.account\.)/#) { $0.1 } }
+        let presented = EdgeRecord(uri: uri, dnsNames: names, key: serial.key)
         var record = known ?? presented
         // The accounts of a key only become fewer.
         let accounts = Set(presented.accounts)
@@ -109,6 +111,15 @@ package struct EdgeSigner: Sendable {
         return try issue(record, request, now: now, cutoff: cutoff)
     }
 
+    /// Refuses an edge of an earlier release that would not find its accounts in its certificate, and so could not start.
+    func checkRelease(of request: EnrollmentRequest, accounts: [String]) throws {
+        let ranged = accounts.first { AccountID($0).flatMap(authority.coverage.rangeName) != nil }
+        guard let ranged, request.readsRanges != true else { return }
+        throw JoinFailure(
+            "upgrade the edge: its release cannot use account \(ranged), which is in a range of the edge CA"
+        )
+    }
+
     /// Whether all valid certificates of an edge are from this CA.
     package func canRevokeAll(of record: EdgeRecord, now: Timestamp) -> Bool {
         (hasIssuedLatest(of: record) ? record.formerAuthorityUntil ?? 0 : record.expires) < now.milliseconds
@@ -134,10 +145,14 @@ package struct EdgeSigner: Sendable {
                 "the name was revoked while the clock was ahead; correct the clock, or choose another name"
             )
         }
+        var names = known.names
+        names.dnsNames = names.dnsNames.map {
+            AccountID($0.prefix { $0 != "." }).flatMap(authority.coverage.rangeName) ?? $0
+        }
         let leaf = try authority.issuer.issue(
             to: request,
             commonName: NodeIdentity(uri: known.uri)?.node ?? "",
-            names: known.names,
+            names: names,
             serial: EdgeSerial(key: known.key, issued: now, lifetime: settings.lifetime).bytes,
             validity: start...(now + settings.lifetime)
         )

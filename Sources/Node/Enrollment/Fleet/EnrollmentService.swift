@@ -176,7 +176,7 @@ package final class EnrollmentService {
     }
 
     /// Whether this cell hosts an account, or another one that is not among its edges.
-    private func isHostedElsewhere(_ account: AccountID) -> Bool {
+    package func isHostedElsewhere(_ account: AccountID) -> Bool {
         guard case .success(let signer) = signer else { return false }
         return cluster.router.catalog.state.accounts.contains(account)
             || cluster.cell(hosting: account).map { $0.authority != signer.authority.host } == true
@@ -235,7 +235,7 @@ package final class EnrollmentService {
             let (name, record, spent) =
                 isRenewal
                 ? try renew(body, proof, signer, &entry)
-                : try redeem(body.token ?? "", proof, signer, &entry)
+                : try redeem(body, proof, signer, &entry)
             let isNew = record.fingerprint != registry.records[name]?.fingerprint
             entry.parameters?["serial"] = record.serials.last.map { .string(Hexadecimal.text($0.bytes)) }
             entry.parameters?["accounts"] = .array(record.accounts.map(JSONValue.string))
@@ -262,9 +262,15 @@ package final class EnrollmentService {
 
     private typealias Grant = (name: String, record: EdgeRecord, spent: [ConfigurationChange])
 
-    private func redeem(_ text: String, _ proof: SigningRequest, _ signer: EdgeSigner, _ entry: inout AuditRecord)
+    private func redeem(
+        _ body: EnrollmentRequest,
+        _ proof: SigningRequest,
+        _ signer: EdgeSigner,
+        _ entry: inout AuditRecord
+    )
         throws -> Grant
     {
+        let text = body.token ?? ""
         let (token, key) = (try JoinToken(text: text), EdgeSerial.keyID(proof.publicKeyDER))
         guard let edge = token.edge else { throw JoinFailure("the token does not invite an edge") }
         entry.parameters = ["edge": .string(edge.name), "invitation": .string(token.id)]
@@ -273,6 +279,7 @@ package final class EnrollmentService {
         _ = try invitations.check(join, from: edge.name, now: now)
         let known = try record(of: edge.name, key: key)
         try checkRoom(for: edge, key: key, signer)
+        try signer.checkRelease(of: body, accounts: edge.accounts)
         guard known == nil || known?.dnsNames == edge.dnsNames else {
             throw JoinFailure("\(edge.name) is enrolled with other accounts; revoke it first")
         }
@@ -310,6 +317,7 @@ package final class EnrollmentService {
         let isDue = hosted != nil && signer.needsCertificate(record, now: now)
         record.release { hosted?.contains($0) != true && (isDue || isHostedElsewhere($0)) }
         try registry.checkRoom(for: name, accounts: record.accounts, key: key)
+        try signer.checkRelease(of: body, accounts: record.accounts)
         record = try signer.renew(record, proof, now: now, cutoff: cutoff(of: record.uri))
         if body.trust == signer.trust, record.fingerprint == leaf.fingerprint { record.anchors = signer.anchors }
         return (name, record, [])

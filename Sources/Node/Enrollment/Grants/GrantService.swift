@@ -85,7 +85,7 @@ package final class GrantService {
                     arriving: Set(try Self.accounts(report.arriving)),
                     in: cell,
                     now: now
-                ) { foreignHost(of: $0) == nil }
+                ) { foreignHost(of: $0) == nil && reservation(of: $0) == nil }
             } else {
                 throw JoinFailure("the issuing cell cannot read the request; upgrade it first")
             }
@@ -117,6 +117,9 @@ package final class GrantService {
         if claim.withdraw == true, let organization = claim.organization {
             table.withdraw(organization, from: cell)
             return cell
+        }
+        for account in accounts where table.grants[account]?.coveredCells.contains(cell) != true {
+            if let text = reservation(of: account) { throw JoinFailure(text) }
         }
         // An operator who names the cell prepares a move from an edge, or from a cell with another CA.
         let force = isOrdered && claim.force == true
@@ -159,6 +162,11 @@ package final class GrantService {
     }
 
     private func isEnrolled(_ cell: String) -> Bool { fleet.nodes?.nodes(of: cell).isEmpty == false }
+
+    private func reservation(of account: AccountID) -> String? {
+        let coverage = (try? fleet.enrollment?.signer.get())?.authority.coverage
+        return (coverage ?? cluster.configuration.enrollment?.coverage)?.reservation(of: account)
+    }
 
     /// The edge, or the cell with another CA, that has an account.
     private func foreignHost(of account: AccountID) -> String? {

@@ -16,6 +16,8 @@ struct EnrollmentRequest: JSONRecord, Sendable {
     var trust: String?
     /// With the token: the edge's `uplink.retentionHours`, because its first report may be days away.
     var retentionHours: Int?
+    /// Whether the edge understands the names of an `AccountRange`. Version 0.2.0 omits it.
+    var readsRanges: Bool? = true
 
     static let path: String = "/peer/v1/enroll"
     static let maximumBytes: Int = 128 << 10

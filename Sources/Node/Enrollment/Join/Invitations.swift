@@ -27,6 +27,8 @@ package struct Invitation: Codable, Equatable, Sendable {
     package internal(set) var isRevoked: Bool?
     /// The names that the token has for the certificate of the node's listeners.
     var hosts: [String]?
+    /// The accounts of an edge.
+    package var accounts: [String]?
 
     package init(
         tokenDigest: String,
@@ -163,6 +165,12 @@ package struct Invitations {
     package func expected(now: Timestamp) -> Set<String> {
         let open = all.values.filter { $0.isRevoked != true && $0.use == nil && now.milliseconds < $0.expires }
         return Set(open.compactMap(\.node) + pending(now: now).map(\.use.node))
+    }
+
+    /// The accounts that valid tokens promise to other edges.
+    package func accounts(notFor node: String, now: Timestamp) -> [String] {
+        all.values.filter { $0.node != node && $0.isRevoked != true && now.milliseconds < $0.expires }
+            .flatMap { $0.accounts ?? [] }
     }
 
     /// Stops waiting for a node.
