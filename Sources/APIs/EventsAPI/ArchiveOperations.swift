@@ -50,7 +50,7 @@ extension EventService {
         let (call, address, change) = (request.call, request.address, request.fields.1)
         let bus = try sourceBus(request.fields.0)
         try asking { () throws(CatalogError) in try catalog.state.checkNewArchive(address, of: bus) }
-        if let pattern = change.pattern, !pattern.isEmpty { try checkPattern(pattern, work: call.work) }
+        if let pattern = change.pattern, !pattern.isEmpty { try Self.checkPattern(pattern, work: call.work) }
         binding(address.keyed, on: bus, isNew: true, call, answer) { [self] answer in
             archiveCatalog.createArchive(address, of: bus, change) { [self] in
                 answer($0.answer { outline($0, address) })
@@ -66,7 +66,7 @@ extension EventService {
             throw .validation("At least one of EventPattern, RetentionDays or Description must be provided.")
         }
         let archive = try asking { () throws(CatalogError) in try catalog.state.existingArchive(address) }
-        if let pattern = change.pattern, !pattern.isEmpty { try checkPattern(pattern, work: call.work) }
+        if let pattern = change.pattern, !pattern.isEmpty { try Self.checkPattern(pattern, work: call.work) }
         let former = archive.kmsKeyIdentifier
         binding(address.keyed, on: archive.bus, isNew: false, former: former, call, answer) { [self] answer in
             archiveCatalog.updateArchive(address, change) { [self] in answer($0.answer { outline($0, address) }) }

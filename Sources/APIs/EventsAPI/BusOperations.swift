@@ -19,7 +19,9 @@ extension EventService {
             AWSOperation("CreateEventBus", on: ownBus("Name", required: true), audit: .change(created)) {
                 ($0.sourceName("EventSourceName", required: false), BusAttributes(&$0), Self.tags.read(&$0)) as NewBus
             }
-            .validating(checkBusName)
+            .validating { request throws(AWSError) in
+                try Self.checkBusName(request.address.name, source: request.fields.source)
+            }
             .validating { request throws(AWSError) in try Self.checkOrder(in: request.fields.tags.tags, isOfRule: false)
             }
             .tagging(as: "events:TagResource") { $0.fields.tags }
@@ -61,9 +63,8 @@ extension EventService {
         }
     }
 
-    private func checkBusName(_ request: Request<BusAddress, NewBus>) throws(AWSError) {
-        let name = request.address.name
-        if let source = request.fields.source {
+    static func checkBusName(_ name: String, source: String?) throws(AWSError) {
+        if let source {
             guard name == source else { throw .validation("Event bus name must match the event source name.") }
         } else if name.utf8.contains(UInt8(ascii: "/")) {
             throw .validation("Event bus name must not contain '/'.")
@@ -131,7 +132,7 @@ extension EventService {
 }
 
 /// The members that creating and updating a bus share.
-private struct BusAttributes: Sendable {
+struct BusAttributes: Sendable {
     let description: String?
     let kmsKeyIdentifier: String?
     let deadLetterConfig: JSONObject?

@@ -110,7 +110,7 @@ extension EventService {
 
     private func testEventPattern(_ request: Request<AccountID, (String, String)>) throws(AWSError) -> JSONObject? {
         let (text, event) = request.fields
-        let pattern = try checkPattern(text, work: request.call.work)
+        let pattern = try Self.checkPattern(text, work: request.call.work)
         let bytes = Array(event.utf8)
         if router.isStrict, let fault = EventValidation.check(bytes) { throw .validation(fault.message) }
         // Otherwise, a part of an event is as good as a whole one.

@@ -128,21 +128,21 @@ extension EventService {
 
     private func putRule(_ request: Request<RuleAddress, RuleFields>, _ answer: @escaping Respond) throws(AWSError) {
         let ((name, address), fields) = (request.address, request.fields)
-        try checkSchedule(fields.schedule, fields.state, isDefaultBus: address.name == BusAddress.defaultName)
+        try Self.checkSchedule(fields.schedule, fields.state, isDefaultBus: address.name == BusAddress.defaultName)
         var rule = Rule(name: name, createdBy: request.call.caller.account)
         rule.pattern = fields.pattern.flatMap { $0.isEmpty ? nil : $0 }
         rule.schedule = fields.schedule.flatMap { $0.isEmpty ? nil : $0 }
         if rule.pattern == nil, rule.schedule == nil {
             throw .validation("Parameter(s) EventPattern or ScheduleExpression must be specified.")
         }
-        if let pattern = rule.pattern { try checkPattern(pattern, work: request.call.work) }
+        if let pattern = rule.pattern { try Self.checkPattern(pattern, work: request.call.work) }
         (rule.state, rule.description, rule.roleARN) = (fields.state, fields.description, fields.role)
         rule.tags = fields.tags.tags
         catalog.putRule(rule, on: address) { answer($0.answer { _ in ["RuleArn": .string(address.ruleARN(name))] }) }
     }
 
     /// Checks the schedule of a rule (spec: patterns §8.1).
-    private func checkSchedule(_ text: String?, _ state: Rule.State, isDefaultBus: Bool) throws(AWSError) {
+    static func checkSchedule(_ text: String?, _ state: Rule.State, isDefaultBus: Bool) throws(AWSError) {
         guard let text, !(text.isEmpty && isDefaultBus) else { return }
         do throws(ScheduleError) {
             _ = try ScheduleExpression(text, dialect: .rule, onDefaultBus: isDefaultBus)
@@ -156,7 +156,7 @@ extension EventService {
         }
     }
 
-    @discardableResult func checkPattern(_ text: String, work: WorkBudget) throws(AWSError) -> Pattern {
+    @discardableResult static func checkPattern(_ text: String, work: WorkBudget) throws(AWSError) -> Pattern {
         do throws(PatternError) {
             return try Pattern.parse(text, mode: .new, work: work)
         } catch {
@@ -202,7 +202,7 @@ extension EventService {
 }
 
 /// The fields of PutRule besides the names.
-private struct RuleFields {
+struct RuleFields {
     let pattern: String?
     let schedule: String?
     let state: Rule.State

@@ -12,9 +12,7 @@ enum TargetRules {
         bus: BusAddress,
         router: EventRouter
     ) throws(AWSError) {
-        guard let arn = ARN.ofResource(text) else {
-            throw .validation("Parameter \(text) is not valid. Reason: Provided Arn is not in correct format.")
-        }
+        let arn = try Self.arn(text)
         do throws(TargetFault) {
             try router.checkTarget(id: id, arn: arn, definition: definition, on: bus)
         } catch {
@@ -23,6 +21,17 @@ enum TargetRules {
             case .unsupported(let text): throw AWSError(.unsupported, text)
             }
         }
+        try checkInput(definition, id: id)
+    }
+
+    static func arn(_ text: String) throws(AWSError) -> ARN {
+        guard let arn = ARN.ofResource(text) else {
+            throw .validation("Parameter \(text) is not valid. Reason: Provided Arn is not in correct format.")
+        }
+        return arn
+    }
+
+    static func checkInput(_ definition: JSONObject, id: String) throws(AWSError) {
         do throws(TargetInputError) {
             _ = try TargetInput(definition)
         } catch {

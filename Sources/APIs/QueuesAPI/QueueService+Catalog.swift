@@ -1,7 +1,9 @@
 import AWSWire
+import AccessPolicy
 import Authorization
 import EventModel
 import Queues
+import SansIO
 
 extension QueueService {
     private typealias NewQueue = (attributes: QueueAttributeRules.Given, tags: TagList)
@@ -37,6 +39,21 @@ extension QueueService {
         let tags = tagList(try input.pairs("tags") ?? [], of: name)
         try check(queueName: name, given)
         return (given, tags)
+    }
+
+    /// Makes the checks of CreateQueue that need no node.
+    package static func check(newQueue input: JSONObject) throws(AWSError) {
+        var checker = ConstraintChecker(input)
+        let (given, tags) = try newQueue(&checker)
+        _ = try QueueAttributeRules.changes(given, of: QueueAttributes(), isFIFO: asksForFIFO(given)) { text in
+            if let excess = PolicyDocument.excess(compiling: text, work: WorkBudget()) { return excess }
+            do throws(PolicyError) { _ = try PolicyDocument(parsingQueuePolicy: text) } catch {
+                return "\(error.reason)"
+            }
+            return nil
+        }
+        try tags.check()
+        try checkLengths(of: tags.tags)
     }
 
     private func createQueue(_ request: Request<QueueKey, NewQueue>, _ reply: @escaping Respond) throws(AWSError) {

@@ -16,14 +16,17 @@ package struct EdgeFacts: Equatable, Sendable {
 extension FleetTemplate {
     /// The state of one edge. This does not run the operations' checks: `check(for:)` does.
     package func render(for edge: EdgeFacts) throws(TemplateError) -> EdgeState {
-        try render(for: edge) { _, _ in }
+        try render(for: edge, isChecking: false)
     }
 
-    /// `inspect` gets each resource together with its entry in the template.
-    func render(for edge: EdgeFacts, inspect: (DesiredResource, TemplateNode) throws(TemplateError) -> Void)
-        throws(TemplateError) -> EdgeState
-    {
+    /// The same, after each resource has passed those checks of its operations that need no node.
+    @discardableResult package func check(for edge: EdgeFacts) throws(TemplateError) -> EdgeState {
+        try render(for: edge, isChecking: true)
+    }
+
+    private func render(for edge: EdgeFacts, isChecking: Bool) throws(TemplateError) -> EdgeState {
         var renderer = Renderer { name, line throws(TemplateError) in try value(of: name, for: edge, line: line) }
+        let fresh = renderer
         var region = "us-east-1"
         if let node = document["region"] { region = try node.region(try renderer.render(node, at: ["region"])) }
         var state = EdgeState()
@@ -35,7 +38,15 @@ extension FleetTemplate {
                 if let first = lines.updateValue(entry.line, forKey: resource.id) {
                     throw entry.error("the \(kind.rawValue) \(resource.path) stands twice (first on line \(first))")
                 }
-                try inspect(resource, entry)
+                if isChecking {
+                    try ResourceCheck.check(resource, entry: entry) { reduced in
+                        var renderer = fresh
+                        guard let fields = try? renderer.render(reduced, at: [kind.shape.section]).object else {
+                            return nil
+                        }
+                        return try? self.resource(kind, fields, entry: reduced, region: resource.region, edge: edge)
+                    }
+                }
                 state.resources.append(resource)
             }
         }

@@ -94,6 +94,7 @@ package struct FleetTemplate: Equatable, Sendable {
                     let text = "a source needs Secret: \"${secret.NAME}\", where NAME is a file on the edge"
                     throw (entry["Secret"] ?? entry).error("\(text). A template cannot contain the secret itself")
                 }
+                try entry.checkInnerKeys()
                 _ = try renderer.render(entry, at: [shape.section])
             }
         }
@@ -114,6 +115,16 @@ extension TemplateNode {
         let meant = known.first { $0.lowercased() == unknown.key.lowercased() }
         let advice = meant.map { "write \($0)" } ?? "it has \(known.joined(separator: ", "))"
         throw unknown.value.error("\(subject) has no \(isWord ? "key \(unknown.key)" : "such key"): \(advice)")
+    }
+
+    fileprivate func checkInnerKeys() throws(TemplateError) {
+        for member in members ?? [] {
+            guard let known = ResourceShape.innerKeys[member.key] else { continue }
+            for node in member.value.list ?? [member.value] {
+                try node.checkKeys(of: member.value.list == nil ? member.key : "an entry of \(member.key)", known)
+                try node.checkInnerKeys()
+            }
+        }
     }
 
     /// Refuses deep nesting, repeated keys and placeholders in keys.

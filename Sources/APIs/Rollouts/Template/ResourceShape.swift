@@ -5,6 +5,21 @@ struct ResourceShape {
     let nameField: String
     /// The other fields, apart from `Account` and `Region`.
     let fields: [String]
+
+    /// The keys of the mappings within a resource, by their field. The operations ignore others, which would hide a misspelling.
+    static let innerKeys: [String: [String]] = [
+        "Tags": ["Key", "Value"],
+        "Targets": [
+            "Id", "Arn", "RoleArn", "Input", "InputPath", "InputTransformer", "RetryPolicy", "DeadLetterConfig",
+            "SqsParameters", "KinesisParameters", "HttpParameters",
+        ],
+        "InputTransformer": ["InputPathsMap", "InputTemplate"],
+        "RetryPolicy": ["MaximumRetryAttempts", "MaximumEventAgeInSeconds"],
+        "DeadLetterConfig": ["Arn"],
+        "SqsParameters": ["MessageGroupId"],
+        "KinesisParameters": ["PartitionKeyPath"],
+        "HttpParameters": ["PathParameterValues", "HeaderParameters", "QueryStringParameters"],
+    ]
 }
 
 extension DesiredResource.Kind {
