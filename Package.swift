@@ -261,7 +261,7 @@ let testTargets: [Target] = [
     tests("ReplicationTests", ["Simulation", "TestSupport"]),
     tests("RepositoryTests", ["Monitoring", "TestSupport", "Yams"]),
     tests("RetryControlTests", ["RetryControl"]),
-    tests("RolloutsTests", ["MemoryNode", "TestSupport", "busbar"]),
+    tests("RolloutsTests", ["Enrollment", "MemoryNode", "TestSupport"]),
     tests("RouterTests", ["RouterTestSupport"]),
     tests("SansIOTests", ["StorePorts"]),
     tests("SchedulerTests", ["MemoryPorts", "Scheduler", "TestSupport"]),

@@ -46,7 +46,7 @@ extension EdgeState {
     private static func details(from old: JSONObject, to new: JSONObject) -> [String] {
         let keys = new.members.map(\.key) + old.members.map(\.key).filter { new[$0] == nil }
         return keys.compactMap { key in
-            guard old[key]?.withSortedKeys != new[key]?.withSortedKeys else { return nil }
+            guard old[key]?.withSortedKeys.bytes != new[key]?.withSortedKeys.bytes else { return nil }
             return "\(key): \(old[key].map { "\(shown($0)) -> " } ?? "")\(new[key].map(shown) ?? "(none)")"
         }
     }

@@ -60,7 +60,7 @@ package struct EdgeState: Equatable, Sendable {
         (self.resources, self.link) = (resources, link)
     }
 
-    /// 16 hexadecimal digits that change with the content, but not with lines or with the order of keys and resources.
+    /// 16 hexadecimal digits that change with the content, but not with lines or with the order of fields and resources.
     /// They detect a difference, and authenticate nothing.
     package var digest: String {
         var content: JSONObject = ["link": .object(link)]

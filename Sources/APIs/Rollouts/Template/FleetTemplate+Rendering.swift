@@ -132,6 +132,18 @@ struct Renderer {
         TemplateError(line: line, "the template has more than \(FleetTemplate.maximumBytes) bytes for one edge")
     }
 
+    /// A placeholder makes a string, and the comparisons of a pattern need numbers.
+    private static func comparingNumbers(_ value: JSONValue) -> JSONValue {
+        guard var terms = value.array else { return value }
+        for index in terms.indices.dropFirst() where ["<", "<=", "=", ">=", ">"].contains(terms[index - 1].string) {
+            guard let text = terms[index].string, case .number(let number)? = try? JSONValue(parsing: text) else {
+                continue
+            }
+            terms[index] = .number(number)
+        }
+        return .array(terms)
+    }
+
     /// `path` is nil within a document.
     mutating func render(_ node: TemplateNode, at path: [String]?) throws(TemplateError) -> JSONValue {
         if path == ["sources", "Secret"] { return node.value }
@@ -143,7 +155,8 @@ struct Renderer {
         case .mapping(let members):
             var object = JSONObject()
             for member in members {
-                let value = try render(member.value, at: path.map { $0 + [member.key] })
+                var value = try render(member.value, at: path.map { $0 + [member.key] })
+                if path == nil, member.key == "numeric" { value = Self.comparingNumbers(value) }
                 object.members.append(.init(key: member.key, value: value))
             }
             return .object(object)

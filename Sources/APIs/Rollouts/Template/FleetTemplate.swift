@@ -36,7 +36,7 @@ package struct FleetTemplate: Equatable, Sendable {
 
     /// Whether the templates differ in more than their lines, comments and order of keys.
     package func differs(from other: FleetTemplate) -> Bool {
-        document.value.withSortedKeys != other.document.value.withSortedKeys
+        content.withSortedKeys.bytes != other.content.withSortedKeys.bytes
     }
 
     /// The template as it was written, without its lines.
