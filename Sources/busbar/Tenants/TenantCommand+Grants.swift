@@ -1,6 +1,7 @@
 import AdminAPI
 import ArgumentParser
 import EventModel
+import Glibc
 import NodeSettings
 import NodeSupport
 
@@ -99,6 +100,9 @@ extension TenantNodeOptions {
             \.grant,
             .with { ($0.accounts, $0.organization, $0.force) = (["\(account)"], organization, force ? true : nil) }
         )
+        // A new cell does not wait for its first node, because that has not asked for a renewal yet.
+        let deadline = ContinuousClock.now + .seconds(10)
+        while !files.covers(account), .now < deadline { usleep(100_000) }
         guard files.covers(account) else {
             throw AdminClient.Failure(
                 description:
