@@ -14,6 +14,10 @@ extension ClientTests {
             expectSuccess(try await runWithOwnNodes("installation.py", within: 600))
         }
 
+        @Test(.needsMounts, .needsNetworkNamespaces) func aRangeOfAccountsIsReservedForEdges() async throws {
+            expectSuccess(try await runWithOwnNodes("edge_range.py", within: 400))
+        }
+
         @Test(.needsMounts, .needsNetworkNamespaces) func cellsSpeakOnlyForTheAccountsThatTheyHost() async throws {
             expectSuccess(try await runWithOwnNodes("grants.py", within: 600))
         }
