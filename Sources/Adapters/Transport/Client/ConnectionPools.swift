@@ -4,7 +4,7 @@ import TLS
 
 /// The pools for all targets of a client on one event loop. They share limits, jitter, deadlines and closing.
 final class ConnectionPools {
-    let settings: PeerLinkSettings
+    var settings: PeerLinkSettings
     var counters = PeerLinkCounters()
     let shard: ClientShard
     private var pools: [ClientTarget: ConnectionPool] = [:]

@@ -41,6 +41,9 @@ public final class PeerLinks: PeerLinkPort {
         pools.shard.proxy = proxy
     }
 
+    /// Replaces ``PeerLinkSettings/pingInterval``, also for open connections.
+    package func ping(every interval: Duration) { pools.settings.pingInterval = interval }
+
     /// Makes one request with POST, and completes with the whole answer on a later turn.
     ///
     /// - Parameters:

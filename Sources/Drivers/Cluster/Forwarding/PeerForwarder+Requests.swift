@@ -183,7 +183,7 @@ extension PeerForwarder {
 
     /// Whether requests to a cell are compressed now.
     func isCompressing(_ lane: Lane) -> Bool {
-        switch settings.compression {
+        switch compression {
         case .never: false
         case .always: compressor != nil
         case .auto: compressor != nil && (lane.gauge.isSlow(at: clock.now) || crossesEdgeLink(lane))

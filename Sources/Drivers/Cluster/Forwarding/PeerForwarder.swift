@@ -79,6 +79,10 @@ public final class PeerForwarder {
     public var origin: UInt64 = 0
     /// The uplinks that other cells hold open to this node.
     public let uplinks: UplinkRegistry
+    /// Closed only on an edge.
+    package let gate: BacklogGate
+    /// Compresses requests in this way. It begins as in the settings.
+    package var compression: ForwarderSettings.Compression
     /// Learns the leaders of other cells. Its owner reports changes with ``cellChanged(_:)``.
     public weak var follower: CellFollower?
     /// Returns the organization of an account of this cell, which receivers are told.
@@ -132,6 +136,7 @@ public final class PeerForwarder {
         self.directory = directory
         (self.dialled, self.compressor) = (dialled, compressor)
         uplinks = UplinkRegistry(trustDomain: settings.trustDomain, clock: clock, settings: .init(economy: economy))
+        (gate, compression) = (BacklogGate(clock: clock), settings.compression)
         self.links = links
         self.clock = clock
         self.settings = settings
@@ -169,6 +174,10 @@ public final class PeerForwarder {
         completion: @escaping BatchCompletion
     ) {
         guard !entries.isEmpty else { return }
+        // An event with a deadline has a caller that waits, and is no backlog.
+        if gate.isClosed, deadline == nil {
+            return gate.wait { [weak self] in self?.forward(entries, to: account, completion: completion) }
+        }
         let listed = directory.route(to: account)
         var route = listed ?? lastRoute(to: account)
         let edge = uplinks.cell(hosting: account)

@@ -24,11 +24,11 @@ public final class UplinkEconomy {
     /// The size of the compression contexts of all uplinks.
     public internal(set) var contextBytes: Int = 0
 
-    let terms: UplinkTerms
+    private(set) var terms: UplinkTerms
     let compressor: any PrefixCompressionPort
-    let compresses: Bool
+    private(set) var compresses: Bool
     /// Limits what this side sends, over all its uplinks and beside them.
-    let pacer: LinkPacer?
+    private(set) var pacer: LinkPacer?
 
     /// Creates the shared part.
     ///
@@ -40,6 +40,14 @@ public final class UplinkEconomy {
     public init(terms: UplinkTerms, compressor: any PrefixCompressionPort, compresses: Bool, clock: any ClockPort) {
         (self.terms, self.compressor, self.compresses) = (terms, compressor, compresses)
         pacer = terms.bytesPerSecond.map { LinkPacer(bytesPerSecond: $0, clock: clock) }
+    }
+
+    /// Replaces the terms. The other sides learn them only with a new uplink.
+    package func use(_ terms: UplinkTerms, compresses: Bool, clock: any ClockPort) {
+        if terms.bytesPerSecond != self.terms.bytesPerSecond {
+            pacer = terms.bytesPerSecond.map { LinkPacer(bytesPerSecond: $0, clock: clock) }
+        }
+        (self.terms, self.compresses) = (terms, compresses)
     }
 }
 

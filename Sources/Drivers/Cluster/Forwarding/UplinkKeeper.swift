@@ -76,6 +76,8 @@ public final class UplinkKeeper {
     public var onHeldClaim: (EdgePresence) -> Void = { _ in }
     /// Called with accounts that a node at the other end of an uplink hosts now, and did not host before.
     public var onHosted: ([AccountID]) -> Void = { _ in }
+    /// Called with a node that has asked for a report.
+    package var onReportRequest: (NodeIdentity) -> Void = { _ in }
     /// Called with each new session before it starts.
     var onSession: (UplinkSession) -> Void = { _ in }
     private var presented: EdgePresence?
@@ -198,6 +200,14 @@ public final class UplinkKeeper {
             takeSpare(of: other)?.close()
             other.failures = 0
             retry(other)
+        }
+    }
+
+    /// Closes the uplinks, so that new ones are opened with the present terms.
+    package func reconnect() {
+        for uplink in uplinks {
+            uplink.failures = 0
+            uplink.session?.close()
         }
     }
 
@@ -340,6 +350,7 @@ public final class UplinkKeeper {
         hold(session, by: uplink)
         if let former { release(former, of: uplink) }
         session.onHeldClaim = { [weak self] in self?.onHeldClaim($0) }
+        session.onReportRequest = { [weak self] in self?.onReportRequest(peer) }
         let endpoint = uplink.address.endpoint
         session.onHosting = { [weak self, weak session] accounts in
             guard let self, let session else { return }

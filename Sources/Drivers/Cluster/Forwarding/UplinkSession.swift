@@ -64,6 +64,8 @@ public final class UplinkSession {
     var onHeldClaim: ((EdgePresence) -> Void)?
     /// Called with the accounts that the cell at the other end hosts.
     var onHosting: (([AccountID]) -> Void)?
+    /// Called when the other side asks for a report.
+    var onReportRequest: (() -> Void)?
     /// Called once, when the session has ended.
     var onEnd: ((PeerLinkError?) -> Void)?
     /// Carries the tunnels on this session; nil once it has ended.
@@ -261,7 +263,8 @@ public final class UplinkSession {
         rest = (wire?.restingWatches ?? 0, channel.receivedBytes)
         guard let message else { return }
         switch message.kind {
-        case .terms, .reportRequest: break
+        case .terms: break
+        case .reportRequest: onReportRequest?()
         case .greeting:
             guard let greeting = try? UplinkGreeting(decoding: message.body) else {
                 return breakOff("The other side of the uplink sent an invalid greeting.")

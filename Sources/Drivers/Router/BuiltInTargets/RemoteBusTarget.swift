@@ -52,7 +52,7 @@ final class RemoteBusTarget: TargetKind {
         return RetryPolicy(unlimitedRetriesWithin: context.retention(for: destination?.account))
     }
 
-    var limits: BacklogLimits? { context.settings.peers?.queues }
+    var limits: BacklogLimits? { context.backlogs?.limits }
 
     func attempt(_ attempts: [DeliveryAttempt], report: @escaping ([DeliveryResult]) -> Void) {
         guard let forwarder = context.forwarder, let destination else {

@@ -46,6 +46,6 @@ package final class EdgeRetentions {
 extension RouterContext {
     /// How long events wait for the cell of an account. An edge can extend this cell's retention, but not shorten it.
     func retention(for account: AccountID?) -> Duration {
-        max(settings.peers?.retention ?? .zero, account.flatMap { edgeRetentions[$0] } ?? .zero)
+        max(backlogs?.retention ?? .zero, account.flatMap { edgeRetentions[$0] } ?? .zero)
     }
 }

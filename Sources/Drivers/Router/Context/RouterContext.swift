@@ -33,6 +33,12 @@ package final class RouterContext {
     let marks: ClockMarks
     package let edgeRetentions: EdgeRetentions
     package let settings: RouterSettings
+    /// The retention and the limits of the queues towards remote cells. They begin as in the settings; an edge's template can change them.
+    package lazy var backlogs: (retention: Duration, limits: BacklogLimits)? = settings.peers.map {
+        ($0.retention, $0.queues)
+    }
+    /// What an edge's template declares while it is not applied. Events of other cells wait for these instead of failing.
+    package var unfinished: (buses: Set<BusAddress>, queues: Set<QueueKey>) = ([], [])
     /// The partitions of the configured regions.
     package private(set) lazy var partitions: Set<String> = Set((settings.regions ?? []).map(ARN.partition))
     /// The duplicate window: the deliveries that buses of this cell took in lately.

@@ -7,6 +7,9 @@ extension PeerVerdict {
     /// account, so the target is not named.
     package static let fullTargetReason: String = "A target of the receiving bus has a full backlog."
 
+    /// The reason of `throttled` while the gate of an edge is closed.
+    package static let catchingUpReason: String = "The receiving edge is catching up with its template."
+
     static func fullDisk(retryAfter delay: Duration) -> PeerVerdict {
         .throttled(retryAfter: delay, reason: "The store of the receiving cell is full.")
     }
@@ -57,6 +60,9 @@ extension DeliveryFailure {
         case .malformed(let reason), .tooLarge(let reason):
             self.init(code: "INVALID_PARAMETER", message: reason, isRetryable: false)
         case .throttled(let delay, PeerVerdict.fullTargetReason): self = .fullTarget(retryAfter: delay)
+        case .throttled(let delay, PeerVerdict.catchingUpReason):
+            self.init(code: "THROTTLING", message: PeerVerdict.catchingUpReason, isRetryable: true, retryWithin: delay)
+            isOfLink = true
         case .throttled(let delay, let reason):
             let text = reason.isEmpty ? "The receiving cell has too much to do." : reason
             self.init(code: "THROTTLING", message: text, isRetryable: true, retryAfter: delay)

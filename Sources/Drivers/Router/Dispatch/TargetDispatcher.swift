@@ -9,7 +9,7 @@ import StorePorts
 package final class TargetDispatcher {
     let context: RouterContext
     package let kinds: TargetRegistry
-    /// Whether queues towards remote cells refuse events when they are full.
+    /// Whether queues towards remote cells refuse events when they are full, or a template may yet say so.
     let refusesNew: Bool
     /// Called with the key of a revision of schedules when no delivery waits for it any more.
     var onScheduledTargetDrained: (UInt64) -> Void = { _ in }
@@ -38,7 +38,9 @@ package final class TargetDispatcher {
         keyPauses = KeyPauses(context)
         kinds = TargetRegistry(host: context)
         context.resolveServiceResource = { [weak kinds] in kinds?.resource($0, caller: $1) }
-        refusesNew = context.settings.peers.map { $0.queues.overflow == .refuseNew && $0.queues.isBounded } ?? false
+        refusesNew =
+            context.settings.peers.map { $0.isEnrolled || ($0.queues.overflow == .refuseNew && $0.queues.isBounded) }
+            ?? false
     }
 
     /// The prepared target of a key; nil when its revision is not in the catalog.

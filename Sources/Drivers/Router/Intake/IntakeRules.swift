@@ -109,6 +109,9 @@ package struct IntakeRules {
         if state.paused.contains(destination.account) { return .failure(.later(Self.pauseOfMoves)) }
         let span = context.settings.peers?.newAccountTime
         if path.canWait, state.isPending(destination, span: span, now: context.clock.now) { return .failure(.pending) }
+        if path.canWait, context.unfinished.buses.contains(destination), !state.isReady(destination) {
+            return .failure(.pending)
+        }
         guard let place = context.catalog.place(destination) else { return .failure(.unknownBus) }
         if place.policy == nil, path.sender.isRoot(of: destination.account) { path.asksPolicies = false }
         path.place = place

@@ -1,5 +1,6 @@
 import Accounting
 import Authorization
+import Cluster
 import Delivery
 import EventModel
 import Membership
@@ -93,12 +94,15 @@ final class PeerBatch {
         taken.reserveCapacity(items.count)
         var decided: [(Int, PeerVerdict)] = []
         var messages: [TargetReceiver.Entry] = []
+        let isHeld = context.forwarder?.gate.isClosed == true
         func take(_ index: Int) {
             switch items[index] {
             case .faulty(let error):
                 let isLarge = error.code == .tooLarge
                 report(error.message, account: "")
                 decided.append((index, isLarge ? .tooLarge(error.message) : .malformed(error.message)))
+            case .entry where isHeld:
+                decided.append((index, .throttled(retryAfter: .seconds(1), reason: PeerVerdict.catchingUpReason)))
             case .entry(let entry) where entry.isMessage: messages.append((index, entry))
             case .entry(let entry):
                 if let verdict = judge(entry, index) { decided.append((index, verdict)) }

@@ -155,6 +155,22 @@ public final class PeerReceiver: PeerFrameHandler {
         isQuestion: Bool = false,
         completion: @escaping (VerdictFrame) -> Void
     ) {
+        guard !isQuestion, let gate = router.forwarder?.gate, gate.isClosed, deferredBytes < Self.maximumDeferredBytes
+        else { return admit(bytes, from: identity, isQuestion, completion) }
+        // Mostly the gate opens after one round trip, and a refusal would cost the sender a backoff.
+        deferredBytes += max(bytes.count, Self.waitingBytes)
+        gate.wait(atMost: .seconds(2)) { [self] in
+            deferredBytes -= max(bytes.count, Self.waitingBytes)
+            admit(bytes, from: identity, isQuestion, completion)
+        }
+    }
+
+    private func admit(
+        _ bytes: [UInt8],
+        from identity: CertificateIdentity,
+        _ isQuestion: Bool,
+        _ completion: @escaping (VerdictFrame) -> Void
+    ) {
         if isQuestion {
             router.context.statistics.peers.questions += 1
         } else {

@@ -117,6 +117,10 @@ final class TargetReceiver {
                 destination.refusal = fault.map { PeerVerdict($0) }
             }
         }
+        if destination.refusal != nil, let queue = QueueKey(arn), context.unfinished.queues.contains(queue) {
+            let reason = "The receiving edge has not applied its template, which declares this queue."
+            destination.refusal = .throttled(retryAfter: receiver.settings.retryAfterPending, reason: reason)
+        }
         return .success(destination)
     }
 

@@ -84,7 +84,7 @@ package final class TargetSender {
     }
 
     /// The bounds of the backlog, as for a bus of another cell.
-    package var limits: BacklogLimits? { context.settings.peers?.queues }
+    package var limits: BacklogLimits? { context.backlogs?.limits }
 
     /// Why the target's role may not deliver; nil if the receiving policy decides.
     package var refusal: DeliveryFailure? {
