@@ -202,6 +202,46 @@ groups:
           summary: 'An enrolled node has not renewed its certificates.'
           description: '`busbar doctor` names it. Start it, or revoke it.'
           page: docs/operations/certificates.md#automatic-renewal
+      - alert: BusbarEdgeAbsent
+        expr: 'busbar_edge_problem{problem="absent"}'
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'An edge is not connected.'
+          description: 'Check its power and its network. Revoke an edge that is gone for good.'
+          page: docs/operations/edge-health.md
+      - alert: BusbarEdgeFull
+        expr: 'busbar_edge_problem{problem="full"}'
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'An edge refuses events, because it is full.'
+          description: '`busbar doctor --edge NAME` says what is full.'
+          page: docs/operations/edge-health.md
+      - alert: BusbarEdgeSkewed
+        expr: 'busbar_edge_problem{problem="skewed"}'
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The clock of an edge differs from that of its cell.'
+          description: 'Set the clock, for example with NTP.'
+          page: docs/operations/edge-health.md
+      - alert: BusbarEdgeExpiring
+        expr: 'busbar_edge_problem{problem="expiring"}'
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The certificate of an edge expires soon, or has expired.'
+          description: 'Bring it online. If it is connected, `busbar doctor --edge NAME` says why it does not renew.'
+          page: docs/operations/edge-health.md
+      - alert: BusbarEdgeBehind
+        expr: 'busbar_edge_problem{problem="behind"} unless ignoring(problem) busbar_edge_problem{problem="absent"}'
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A connected edge has not applied its template.'
+          description: '`busbar doctor` has the reason.'
+          page: docs/operations/edge-health.md
       - alert: BusbarEdgeAuthorityExpires
         expr: 'busbar_edge_authority_expires_in_seconds < 30 * 86400'
         for: 10m

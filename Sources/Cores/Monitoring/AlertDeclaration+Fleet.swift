@@ -2,6 +2,52 @@
 extension AlertDeclaration {
     static let fleetAlerts: [AlertDeclaration] = [
         .init(
+            "BusbarEdgeAbsent",
+            .warning,
+            when: #"busbar_edge_problem{problem="absent"}"#,
+            for: "15m",
+            "An edge is not connected.",
+            "Check its power and its network. Revoke an edge that is gone for good.",
+            page: "operations/edge-health.md"
+        ),
+        .init(
+            "BusbarEdgeFull",
+            .critical,
+            when: #"busbar_edge_problem{problem="full"}"#,
+            for: "2m",
+            "An edge refuses events, because it is full.",
+            "`busbar doctor --edge NAME` says what is full.",
+            page: "operations/edge-health.md"
+        ),
+        .init(
+            "BusbarEdgeSkewed",
+            .warning,
+            when: #"busbar_edge_problem{problem="skewed"}"#,
+            for: "10m",
+            "The clock of an edge differs from that of its cell.",
+            "Set the clock, for example with NTP.",
+            page: "operations/edge-health.md"
+        ),
+        .init(
+            "BusbarEdgeExpiring",
+            .warning,
+            when: #"busbar_edge_problem{problem="expiring"}"#,
+            for: "10m",
+            "The certificate of an edge expires soon, or has expired.",
+            "Bring it online. If it is connected, `busbar doctor --edge NAME` says why it does not renew.",
+            page: "operations/edge-health.md"
+        ),
+        .init(
+            "BusbarEdgeBehind",
+            .warning,
+            when:
+                #"busbar_edge_problem{problem="behind"} unless ignoring(problem) busbar_edge_problem{problem="absent"}"#,
+            for: "30m",
+            "A connected edge has not applied its template.",
+            "`busbar doctor` has the reason.",
+            page: "operations/edge-health.md"
+        ),
+        .init(
             "BusbarEdgeAuthorityExpires",
             .warning,
             when: "busbar_edge_authority_expires_in_seconds < 30 * 86400",

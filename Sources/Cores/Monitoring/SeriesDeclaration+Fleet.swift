@@ -16,6 +16,13 @@ extension SeriesDeclaration {
             unit: .seconds,
             "Time until the edge CA expires; 0 if it cannot be used."
         ),
+        .init("busbar_edges_unhealthy", .gauge, labels: ["problem"], "Edges that have a problem."),
+        .init(
+            "busbar_edge_problem",
+            .gauge,
+            labels: ["edge", "problem"],
+            "1 while an edge has a problem; up to 1,000 edges for each problem."
+        ),
         .init("busbar_edges_cloned", .gauge, "Edges that dial this node from several machines at once."),
         .init(
             "busbar_edges_trust_outdated",

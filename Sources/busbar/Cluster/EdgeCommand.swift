@@ -87,10 +87,23 @@ struct EdgeCommand: AsyncParsableCommand {
         @Flag(help: "Print everything as JSON.")
         var json: Bool = false
 
+        @Flag(help: "List only the edges that are absent, full, skewed, expiring or behind their template.")
+        var unhealthy: Bool = false
+
         func run() async throws {
-            let listing = try node.client().call(\.edges)
+            var listing = try node.client().call(\.edges)
+            if unhealthy {
+                guard listing.edges.allSatisfy({ $0.problems != nil }) else {
+                    throw AdminClient.Failure(
+                        description: "the leader runs an earlier release, which does not judge edges"
+                    )
+                }
+                listing.edges.removeAll { $0.problems?.isEmpty == true }
+            }
             if json { return print(try JSONValue(parsing: listing.jsonBytes).text) }
-            guard !listing.edges.isEmpty else { return print("This cell has no edges.") }
+            guard !listing.edges.isEmpty else {
+                return print("This cell has no \(unhealthy ? "unhealthy " : "")edges.")
+            }
             let now = Timestamp(milliseconds: listing.time)
             let rows = listing.edges.map { edge -> [String] in
                 let contact = edge.lastContact.map { ShortText.age(Int($0), now: now) + " ago" }
@@ -101,11 +114,13 @@ struct EdgeCommand: AsyncParsableCommand {
                     contact, expiry,
                     edge.isEnrolled ? "this cell" : "other",
                     ShortText.cut(edge.accounts.joined(separator: " "), to: 40), edge.trust?.rawValue,
+                    edge.problems.flatMap { $0.isEmpty ? nil : $0.map(\.kind.rawValue).joined(separator: ",") },
                 ]
                 return fields.map { $0 ?? "-" }
             }
             let head = [
                 "EDGE", "STATE", "VERSION", "BACKLOG", "WAITING", "LAST CONTACT", "EXPIRES", "CA", "ACCOUNTS", "TRUST",
+                "PROBLEMS",
             ]
             for line in TextTable.lines([head] + rows) { print(line) }
         }

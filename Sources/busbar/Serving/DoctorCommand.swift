@@ -23,12 +23,22 @@ struct DoctorCommand: AsyncParsableCommand {
     @Flag(help: "Exit with status 1 for warnings too.")
     var strict: Bool = false
 
+    @Option(
+        help: ArgumentHelp("Examine an edge that this cell has enrolled instead, over its uplink.", valueName: "name")
+    )
+    var edge: String?
+
+    func validate() throws {
+        guard let edge, NodeIdentity(authority: "example.com", cell: edge, node: edge) == nil else { return }
+        throw ValidationError("--edge takes the name of an edge, as `busbar edge list` shows it")
+    }
+
     func run() async throws {
         let client = try node.client()
         let diagnosis: Diagnosis
         do {
-            diagnosis = try client.call(\.doctor)
-        } catch let failure as AdminClient.Failure {
+            diagnosis = try edge.map { try client.call(\.examineEdge, $0) } ?? client.call(\.doctor)
+        } catch let failure as AdminClient.Failure where edge == nil {
             let remedy =
                 client.isListening
                 ? "Check the admin address. A node of an earlier version must be upgraded first."

@@ -206,7 +206,7 @@ def expiry():
     harness.put(shop.start().service("events"), harness.entry(3))
     until("it is refused", lambda: any("graceDays" in line.get("reason", "") for line in shop.log()))
     busbar("doctor", "--config", shop.file, refusal="longer ago than enrollment.graceDays")
-    check("have not renewed their certificates: shop" in str(hub.get("/doctor")))
+    check(hub.metrics()['busbar_edge_problem{edge="shop",problem="expiring"}'] and "which expired" in findings(hub, "enrollment"))
 
     part("within the grace period, it renews by itself")
     hub.stop()

@@ -10,7 +10,7 @@ package struct RemoteChecks {
     private let now: Timestamp
 
     /// Gossip tells only when a certificate ends, not how long it lasts.
-    private static let certificateNotice: Duration = .seconds(7 * 86_400)
+    static let certificateNotice: Duration = .seconds(7 * 86_400)
     private static let lookThere: String = "Check that it runs and is reachable, and run `busbar doctor` there."
     private static let slowRemedy: String =
         "Events still arrive. If their backlog grows, send less or use a faster link."
@@ -78,7 +78,7 @@ package struct RemoteChecks {
 
     private static func cell(_ node: NodeIdentity) -> String { "\(node.authority)/\(node.cell)" }
 
-    private static func name(_ node: NodeIdentity) -> String { "\(cell(node))/\(node.node)" }
+    static func name(_ node: NodeIdentity) -> String { "\(cell(node))/\(node.node)" }
 
     /// Only the leader of a cell gossips, so its former leaders are dead or have left.
     private func checkGossip() -> [Finding] {

@@ -13,6 +13,7 @@ import TLS
 extension FleetNode {
     package func serve(_ routes: AdminDispatcher) {
         routes.serve(\.edges, list)
+        routes.serve(\.examineEdge) { [self] in try examine($0, requireEnrollment(), $1) }
         routes.serve(\.revocations) { [self] in $1.send(RevocationsView(lists: relay.set.inForce.map(\.pem))) }
         routes.serve(\.inviteEdge) { [self] in try requireEnrollment().invite($0, members: members(), $1) }
         routes.serve(\.revoke) { [self] in revoke($0, try requireEnrollment(), $1) }
@@ -33,20 +34,7 @@ extension FleetNode {
     }
 
     private func sendListing(_ reply: AdminReply<EdgeListing>) {
-        let (clones, signer) = (cluster.uplinks.clones, try? enrollment?.signer.get())
-        let (records, uplinks) = (enrollment?.registry.records ?? [:], cluster.uplinks.nodes)
-        let (waiting, now) = (cluster.router.eventsWaitingForOtherCells, cluster.router.clock.wall)
-        reply.send(on: side) { [contacts] in
-            EdgeListing(
-                records: Array(records.values),
-                contacts: contacts,
-                uplinks: uplinks,
-                clones: clones,
-                signer: signer,
-                waiting: waiting,
-                now: now
-            )
-        }
+        reply.send(on: side) { [survey] in survey.listing }
     }
 
     private func revoke(_ body: RevokeInput, _ enrollment: EnrollmentService, _ reply: AdminReply<RevokeView>) {

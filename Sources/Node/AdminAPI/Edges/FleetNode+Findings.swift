@@ -55,7 +55,7 @@ extension FleetNode {
 
 enum ShortList {
     /// The first names, and the number of the others.
-    static func text(_ names: [String]) -> String {
-        names.prefix(8).joined(separator: ", ") + (names.count > 8 ? " and \(names.count - 8) more" : "")
+    static func text(_ names: [String], limit: Int = 8) -> String {
+        names.prefix(limit).joined(separator: ", ") + (names.count > limit ? " and \(names.count - limit) more" : "")
     }
 }

@@ -23,7 +23,7 @@ package struct Finding: Codable, Hashable, Sendable {
 }
 
 /// The result of checks. It is also the response to `GET /doctor`.
-package struct Diagnosis: AdminView, Codable, Equatable {
+package struct Diagnosis: AdminView, JSONRecord, Equatable {
     /// The nodes whose own state was examined.
     package var nodes: [String] = []
     /// The other cells and edges, which were checked from outside.
@@ -36,6 +36,12 @@ package struct Diagnosis: AdminView, Codable, Equatable {
         nodes += other.nodes
         remotes += other.remotes
         findings += other.findings
+    }
+
+    /// Adds the findings whose topic is not that of a present one.
+    package mutating func addUnlessCovered(_ others: [Finding], topic: (Finding) -> String) {
+        let covered = Set(findings.map(topic))
+        findings += others.filter { !covered.contains(topic($0)) }
     }
 
     /// Without repetitions, and with the errors first.

@@ -25,10 +25,22 @@ package struct EdgeListing: AdminOutput, JSONRecord {
         /// The addresses of further machines that run as this edge, and of the one that receives its events.
         package var clones: [String]?
         package var keptAddress: String?
+        /// Nil from an earlier release.
+        package var problems: [EdgeProblem]?
     }
 
     package var time: Int64
     package var edges: [Edge]
+}
+
+/// Why an edge needs attention.
+package struct EdgeProblem: Codable, Sendable {
+    package enum Kind: String, Codable, CaseIterable, Sendable {
+        case absent, full, skewed, expiring, behind
+    }
+
+    package var kind: Kind
+    package var detail: String
 }
 
 package struct EdgeInput: AdminBody {

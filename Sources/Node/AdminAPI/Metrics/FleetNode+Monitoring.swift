@@ -34,7 +34,7 @@ extension FleetNode {
                 Finding(.warning, "enrollment", node, "its certificate cannot be renewed: \(problem)", remedy: remedy)
             )
         }
-        findings += cloneFindings + issuerFindings
+        findings += cloneFindings + issuerFindings + survey.findings(of: cluster.identity.cell)
         guard cluster.configuration.enrollment != nil else { return findings }
         guard let enrollment else {
             return findings + [
@@ -71,14 +71,7 @@ extension FleetNode {
                 findings.append(finding)
             }
         }
-        let soon = (enrollment.now + enrollment.settings.lifetime * 3 / 10).milliseconds
-        let late = enrollment.registry.records.filter { _, record in
-            record.revoked == nil && record.expiry(after: contacts[record.uri]) < soon
-        }.keys.sorted()
-        guard !late.isEmpty else { return findings }
-        let remedy = "Bring them online within enrollment.graceDays after the expiry, or revoke them."
-        let problem = "edges have not renewed their certificates: \(ShortList.text(late))"
-        return findings + [Finding(.warning, "enrollment", cluster.identity.cell, problem, remedy: remedy)]
+        return findings
     }
 
     private var hasRevocations: Bool { relay.set.lists.contains { !$0.keys.isEmpty } }
@@ -90,12 +83,14 @@ extension FleetNode {
         page.single("busbar_edge_revocations", ofEdges.reduce(0) { $0 + $1.keys.count - $1.names.count })
         page.single("busbar_edge_revocations_lagging_cells", hasRevocations ? spreader.lagging.count : 0)
         page.single("busbar_edges_cloned", cluster.uplinks.clones.count)
+        let survey = survey
+        survey.addMetrics(to: &page)
         guard let enrollment else { return }
-        let (now, connected) = (enrollment.now, Set(cluster.uplinks.nodes.map(\.node.uri)))
+        let now = enrollment.now
         let states = enrollment.registry.records.values.map {
             EdgeListing.State(
                 isRevoked: $0.revoked != nil,
-                isConnected: connected.contains($0.uri),
+                isConnected: survey.connected[$0.uri] != nil,
                 expires: $0.expires,
                 now: now
             )

@@ -75,6 +75,7 @@ package struct AdminRoutes: Sendable {
         .init("POST /cluster/keys", .operator, audit: .init(hide: { $0.add = nil }))
 
     package let edges: Page<EdgeListing> = .init("GET /edges", .viewer, audit: .never)
+    package let examineEdge: Route<String, Diagnosis> = .init("GET /edges/doctor/NAME", .viewer, audit: .never)
     package let inviteEdge: Route<EdgeInput, InviteView> = .init("POST /edges/invitations", .operator, audit: .change)
     package let revoke: Route<RevokeInput, RevokeView> = .init("POST /edges/revocations", .operator, audit: .change)
     package let revocations: Page<RevocationsView> = .init("GET /edges/revocations", .viewer, audit: .never)

@@ -24,24 +24,25 @@ extension NodeCore {
     func serveDoctor(file: String?, side: SideWork) {
         let run = SharedRun<Diagnosis>()
         admin.routes.serve(\.doctor) { [unowned self] _, reply in
-            let checks = NodeChecks(
-                configuration: configuration,
-                file: file,
-                certificates: admin.certificates,
-                integrity: store.integrity,
-                lastReload: admin.reloads.last,
-                vocabulary: router.decider.vocabulary
-            )
-            run.join {
-                reply.send($0.sorted)
-            } start: { finish in
-                side.run {
-                    checks.run(now: .system).findings
-                } then: { [self] findings in
-                    let all = findings + (admin.encryption?.keys.findings(of: configuration.node) ?? [])
-                    diagnose(adding: Diagnosis(nodes: [configuration.node], findings: all), completion: finish)
-                }
-            }
+            run.join({ reply.send($0.sorted) }, start: { examine(file: file, side: side, completion: $0) })
+        }
+    }
+
+    /// Runs all checks of a lone node.
+    func examine(file: String?, side: SideWork, completion: @escaping (Diagnosis) -> Void) {
+        let checks = NodeChecks(
+            configuration: configuration,
+            file: file,
+            certificates: admin.certificates,
+            integrity: store.integrity,
+            lastReload: admin.reloads.last,
+            vocabulary: router.decider.vocabulary
+        )
+        side.run {
+            checks.run(now: .system).findings
+        } then: { [self] findings in
+            let all = findings + (admin.encryption?.keys.findings(of: configuration.node) ?? [])
+            diagnose(adding: Diagnosis(nodes: [configuration.node], findings: all), completion: completion)
         }
     }
 
@@ -72,7 +73,10 @@ extension NodeCore {
     private func diagnose(_ cluster: ClusterNode, adding found: Diagnosis, completion: @escaping (Diagnosis) -> Void) {
         var diagnosis = found
         let remote = RemoteChecks(ClusterEndpoints(cluster: cluster).view, own: cluster.identity, now: router.now)
-        diagnosis.add(remote.diagnosis)
+        let outside = remote.diagnosis
+        diagnosis.remotes += outside.remotes
+        // The fleet may have said the same about an edge.
+        diagnosis.addUnlessCovered(outside.findings) { "\($0.check) \($0.subject)" }
         let configured = cluster.configuredCells.flatMap(\.nodes).map {
             PeerAddress(endpoint: $0.endpoint, uri: $0.identity.uri)
         }

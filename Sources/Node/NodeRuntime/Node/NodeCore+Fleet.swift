@@ -1,11 +1,13 @@
 import AdminAPI
 import Assembly
+import EmbeddedStore
 import Enrollment
 import NIOCore
 import NodeCluster
 import NodeSettings
 import NodeSupport
 import SansIO
+import StorePorts
 import TLS
 
 extension NodeCore {
@@ -26,6 +28,12 @@ extension NodeCore {
             LoadEndpoint(cluster: fleet.cluster, file: file, side: fleet.side, members: members).answer
         )
         admin.fleet = fleet
+        fleet.reporter?.selfCheck.storeRefusal = { [store] in
+            store.takesAppends ? nil : store.statistics.isFull ? .disk : .journal
+        }
+        fleet.reporter?.selfCheck.examine = { [weak self, side = fleet.side] send in
+            self?.examine(file: file, side: side) { send($0.posted) }
+        }
         let cluster = fleet.cluster.configuration
         GrantEndpoints(
             client: cluster.peers.registrar == nil ? nil : GrantClient(fleet, moves: parts.moves, file: file),

@@ -56,6 +56,10 @@ export async function tenantsPage({ signal }) {
   return [heading("Tenants", "The accounts of this cell against their quotas, those with refusals first."), content];
 }
 
+/** @param {Fields} problem */
+const edgeProblem = ({ kind, detail }) =>
+  h("p", "", badge(kind === "full" ? "bad" : "warn", sentence(kind)), " ", detail);
+
 /** @param {View} view */
 export async function edgesPage(view) {
   const { prefix = "", after } = position(view);
@@ -65,11 +69,12 @@ export async function edgesPage(view) {
       /** @type {Fields[]} */
       const all = settings.hasCluster ? (await admin("/edges")).edges : [];
       const edges = all.filter((edge) => edge.name.startsWith(prefix));
-      edges.sort((left, right) => Number(left.state === "connected") - Number(right.state === "connected"));
+      edges.sort((left, right) => Number(!left.problems?.length) - Number(!right.problems?.length));
       const end = (Number(after) || 0) + pageSize;
       const rows = table(edges.slice(end - pageSize, end), [
         { title: "Edge", cell: (row) => [h("strong", "", row.name), h("small", "muted clamp", row.version)] },
         { title: "State", cell: (row) => badge(row.state === "connected" ? "good" : "bad", sentence(row.state)) },
+        { title: "Problems", cell: (row) => (row.problems?.length ? row.problems.map(edgeProblem) : "–") },
         { title: "Backlog there", isNumber: true, cell: (row) => number(row.backlog) },
         { title: "Waiting here", isNumber: true, cell: (row) => number(row.waiting) },
         { title: "Last contact", isNumber: true, cell: (row) => relative(row.lastContact) },
@@ -81,7 +86,7 @@ export async function edgesPage(view) {
     30,
   );
   return [
-    heading("Edges", "Nodes at remote sites that connect to this cell."),
+    heading("Edges", "Nodes at remote sites that connect to this cell, those with problems first."),
     card("Edges", list, prefixFilter(view)),
   ];
 }
