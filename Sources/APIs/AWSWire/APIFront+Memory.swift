@@ -9,7 +9,7 @@ extension APIFront {
     private static let bringing: [String] = ["Put", "Send", "Invoke"]
 
     /// Refuses new work while the node is near its memory limit. Reads, receives and deletes go on.
-    func requireMemory(for called: NamedOperation, _ service: ServedService) throws(AWSError) {
+    package func requireMemory(for called: NamedOperation, _ service: ServedService) throws(AWSError) {
         guard ledger.memory.isShort else { return }
         let isNewWork =
             switch called.operation.audit.kind {

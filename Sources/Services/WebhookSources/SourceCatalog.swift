@@ -114,6 +114,11 @@ package final class SourceCatalog {
         return current
     }
 
+    /// Whether this is the present secret of a source.
+    package func hasSecret(_ secret: String, at key: ResourceKey) -> Bool {
+        table[key].flatMap { table.open($0.sealedSecret, for: key) }?.utf8.elementsEqual(secret.utf8) ?? false
+    }
+
     /// Replaces the secret of a source. The replaced one works during `overlap`; any earlier one ends now.
     package func rotate(
         _ key: ResourceKey,
