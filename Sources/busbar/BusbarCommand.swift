@@ -17,6 +17,7 @@ struct BusbarCommand: AsyncParsableCommand {
             VersionCommand.self, SimulateCommand.self, BenchCommand.self, BackupCommand.self, RestoreCommand.self,
             StoreCommand.self, EncryptionCommand.self,
             DrainCommand.self, DoctorCommand.self, KitCommand.self, JoinCommand.self, EdgeCommand.self,
+            FleetCommand.self,
             TenantCommand.self, FunctionCommand.self, ScheduleCommand.self, SourceCommand.self,
             ReplayCommand.self, ArchiveCommand.self, DeadLetterCommand.self, TailCommand.self, TopCommand.self,
             MetricsCommand.self,

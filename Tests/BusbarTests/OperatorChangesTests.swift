@@ -30,7 +30,7 @@ import Testing
     @Test func eachChangeLeavesOneRecordOfItsInput() throws {
         let questions = [
             "/console/session", "/overview", "/policy/explain", "/policy/simulate", "/archives/export", "/tail",
-            "/moves/check",
+            "/moves/check", "/fleet/previews",
         ]
         let drain = #"{"drain":true}"#
         let changes = [
@@ -44,6 +44,7 @@ import Testing
             "/store/scrub": "{}", "/backup": #"{"directory":"/b"}"#, "/encryption/enable": "{}",
             "/encryption/rotate": #"{"force":true}"#, "/cluster/leave": "{}", "/cluster/keys": #"{"use":"0a"}"#,
             "/edges/invitations": #"{"accounts":["1"],"seconds":5}"#, "/edges/revocations": #"{"name":"e"}"#,
+            "/edges/labels": #"{"name":"e","labels":["a=b"]}"#, "/fleet/changes": #"{"action":"resume","name":"t"}"#,
             "/replays": #"{"archive":"a","from":1,"before":2}"#, "/archives/import": #"{"archive":"a"}"# + "\n",
             "/dead-letters": #"{"action":"purge","queue":"q"}"#,
         ]
@@ -53,7 +54,8 @@ import Testing
             #expect(lines.records.last?["eventName"]?.string == route.name)
             #expect(lines.records.last?["requestParameters"] == (try JSONValue(parsing: body)))
         }
-        for path in questions { #expect(post(path, path == "/moves/check" ? #"{"account":"1"}"# : "{}") == 0) }
+        let bodies = ["/moves/check": #"{"account":"1"}"#, "/fleet/previews": #"{"action":"remove","name":"t"}"#]
+        for path in questions { #expect(post(path, bodies[path] ?? "{}") == 0) }
     }
 
     @Test func aRecordHasOnlyTheEffectiveInputAndNoSecret() {

@@ -112,6 +112,7 @@ package final class AdminEndpoints: HTTPRequestHandler {
         let text = "this node stands alone: its configuration has no `peers`, so"
         routes.refuse(below: \.cluster, "\(text) there is no cluster to ask about", status: 404)
         routes.refuse(below: \.edges, "\(text) it has no edges", status: 404)
+        routes.refuse(below: \.fleet, "\(text) it has no edges", status: 404)
     }
 
     package func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {

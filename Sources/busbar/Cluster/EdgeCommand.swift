@@ -9,8 +9,8 @@ import SansIO
 struct EdgeCommand: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "edge",
-        abstract: "Invite, list and revoke edges.",
-        subcommands: [Invite.self, List.self, Revoke.self, CRL.self]
+        abstract: "Invite, list, label and revoke edges.",
+        subcommands: [Invite.self, List.self, Label.self, SetVariables.self, Revoke.self, CRL.self]
     )
 
     struct Invite: AsyncParsableCommand {
@@ -47,6 +47,7 @@ struct EdgeCommand: AsyncParsableCommand {
         @Option(help: "Seconds until the token expires, at most 604800.")
         var ttl: Int = 3_600
 
+        @OptionGroup var labels: InvitedLabels
         @OptionGroup var node: AdminOptions
 
         func validate() throws {
@@ -63,6 +64,7 @@ struct EdgeCommand: AsyncParsableCommand {
             input.accounts = account.isEmpty ? nil : account
             (input.name, input.organization) = (name, organization)
             let response = try node.client().call(\.inviteEdge, input)
+            try labels.store(for: response.name ?? "", node.client())
             print(response.token)
             if account.isEmpty, let chosen = response.accounts {
                 StandardStreams.say("\(name ?? "") gets account \(chosen.joined(separator: ", ")).")

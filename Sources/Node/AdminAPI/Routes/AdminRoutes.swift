@@ -79,6 +79,24 @@ package struct AdminRoutes: Sendable {
     package let inviteEdge: Route<EdgeInput, InviteView> = .init("POST /edges/invitations", .operator, audit: .change)
     package let revoke: Route<RevokeInput, RevokeView> = .init("POST /edges/revocations", .operator, audit: .change)
     package let revocations: Page<RevocationsView> = .init("GET /edges/revocations", .viewer, audit: .never)
+    package let labelEdge: Route<EdgeLabelsInput, EdgeLabelsView> = .init(
+        "POST /edges/labels",
+        .operator,
+        audit: .change
+    )
+
+    package let fleet: Page<FleetView> = .init("GET /fleet", .viewer, audit: .never)
+    package let fleetTemplate: Route<String, FleetView> = .init("GET /fleet/templates/NAME", .viewer, audit: .never)
+    package let previewFleet: Route<FleetInput, FleetChangeView> = .init(
+        "POST /fleet/previews",
+        .operator,
+        audit: .never
+    )
+    package let changeFleet: Route<FleetInput, FleetChangeView> = .init(
+        "POST /fleet/changes",
+        .operator,
+        audit: .change
+    )
 
     package let replay: Route<ReplayInput, ReplayView> = .init("POST /replays", .operator, audit: .change)
     package let replayStatus: Route<String, ReplayView> =

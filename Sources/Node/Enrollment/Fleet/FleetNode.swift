@@ -6,6 +6,7 @@ import NIOCore
 import NodeCluster
 import NodeSettings
 import NodeSupport
+import Rollouts
 import Router
 import SansIO
 import StorePorts
@@ -24,6 +25,12 @@ package final class FleetNode {
     package let reporter: EdgeReporter?
     /// Nil without `enrollment`, and until the registry is loaded.
     package private(set) var enrollment: EnrollmentService?
+    /// Nil as long as ``enrollment`` is.
+    package internal(set) var rollouts: RolloutService?
+    /// True until the first attempt to load the registry and the plan has ended.
+    private(set) var isLoading: Bool
+    /// The edges whose state is being rendered.
+    var fetching: Set<String> = []
     /// Nil without `enrollment.nodes`, and until the records are loaded.
     package private(set) var nodes: NodeIssuer?
     /// Called with ``nodes`` before it takes requests.
@@ -68,6 +75,7 @@ package final class FleetNode {
         relay = RevocationRelay(certificates: cluster.certificates, store: store, side: side, log: cluster.log)
         spreader = RevocationSpreader(cluster, relay, links: links)
         prompter = ReportPrompter(cluster.uplinks)
+        isLoading = cluster.configuration.enrollment != nil
         examinations = EdgeExaminations(clock: cluster.router.clock, prompt: cluster.uplinks.requestReport)
         var renewal: CertificateRenewal?
         if let registrar = uplink?.registrar {
@@ -89,6 +97,7 @@ package final class FleetNode {
             let node = $0.connection.clientIdentity.flatMap { NodeIdentity($0, trustDomain: domain) }
             $1.send(HTTPResponse(status: examinations.take($0.body, from: node)))
         }
+        cluster.routes[FleetOffer.path] = { [weak self] in self?.sendState($0, $1) }
         cluster.routes[EnrollmentRequest.path] = EnrollmentListener { [weak self] in self }.handle
     }
 
@@ -125,7 +134,9 @@ package final class FleetNode {
                     )
                     enrollment?.audit = audit
                     enrollment?.refresh()
+                    if let enrollment { startRollouts(enrollment) { [self] in isLoading = false } }
                 } catch {
+                    isLoading = false
                     cluster.log.error("the enrolled edges cannot be read", metadata: ["error": "\(error)"])
                 }
             }
@@ -161,6 +172,7 @@ package final class FleetNode {
 
     package func stop() {
         nodes?.desk.stop()
+        rollouts?.stop()
         if let timer { cluster.router.clock.cancel(timer) }
         _ = links.close(within: .zero)
         _ = unverified?.close(within: .zero)
@@ -213,9 +225,12 @@ package final class FleetNode {
         let accounts = cluster.uplinks.accounts(of: node) ?? []
         cluster.router.context.edgeRetentions.note(hours: report.retentionHours, of: accounts)
         enrollment?.take(report, from: node)
-        var response = prompter.respond(to: node) { [unowned self] in self.response(to: report, of: node) }
-        if examinations.awaits(node) { response.wantsDiagnosis = true }
-        reply.send(HTTPResponse(status: 200, body: response.jsonBytes))
+        consultRollouts(report, of: node) { [self] isDecided in
+            guard isDecided else { return reply.send(HTTPResponse(status: 503)) }
+            var response = prompter.respond(to: node) { [unowned self] in self.response(to: report, of: node) }
+            if examinations.awaits(node) { response.wantsDiagnosis = true }
+            reply.send(HTTPResponse(status: 200, body: response.jsonBytes))
+        }
     }
 
     /// It has no side effects, because the ``ReportPrompter`` repeats it.
@@ -224,6 +239,7 @@ package final class FleetNode {
         let hasCredentials = enrollment?.hasCredentials(for: node, report) ?? (cluster.configuration.enrollment == nil)
         var response = EdgeReport.Response(revocations: relay.set.digests, hasCredentials: hasCredentials)
         if cloned.contains(node) { response.isCloned = true }
+        response.fleet = enrolledName(of: node).flatMap { rollouts?.offer(to: $0) }
         return response
     }
 

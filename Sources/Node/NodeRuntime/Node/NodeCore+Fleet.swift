@@ -23,6 +23,7 @@ extension NodeCore {
     {
         guard let fleet else { return eventLoop.makeSucceededVoidFuture() }
         fleet.serve(admin.routes)
+        fleet.serveRollouts(admin.routes)
         admin.routes.serve(
             \.load,
             LoadEndpoint(cluster: fleet.cluster, file: file, side: fleet.side, members: members).answer

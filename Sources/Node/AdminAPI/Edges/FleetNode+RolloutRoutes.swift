@@ -1,0 +1,130 @@
+import Enrollment
+import EventModel
+import NodeSupport
+import Rollouts
+import SansIO
+
+/// `/fleet` and `/edges/labels` of the admin API.
+extension FleetNode {
+    package func serveRollouts(_ routes: AdminDispatcher) {
+        routes.serve(\.fleet) { [self] in try describe(nil, $1) }
+        routes.serve(\.fleetTemplate) { [self] in try describe($0, $1) }
+        routes.serve(\.previewFleet) { [self] in try change($0, isPreview: true, $1) }
+        routes.serve(\.changeFleet) { [self] in try change($0, isPreview: false, $1) }
+        routes.serve(\.labelEdge) { [self] in try edit($0, $1) }
+    }
+
+    private func requireRollouts() throws -> (service: RolloutService, plan: FleetPlan) {
+        guard let rollouts else { throw AdminRefusal(enrollmentObstacle, status: 409) }
+        guard let plan = rollouts.plan else { throw Self.refusal(rollouts.unloaded) }
+        return (rollouts, plan)
+    }
+
+    private static func refusal(_ error: any Error) -> AdminRefusal {
+        error as? AdminRefusal ?? AdminRefusal("\(error)", status: (error as? FleetRefusal)?.status ?? 400)
+    }
+
+    private func describe(_ name: String?, _ reply: AdminReply<FleetView>) throws {
+        let (service, plan) = try requireRollouts()
+        do { _ = try name.map(plan.rollout) } catch { throw Self.refusal(error) }
+        let (roster, problem) = (service.snapshot(), service.problem)
+        reply.send(on: side) { FleetView(plan, roster(), only: name, problem: problem) }
+    }
+
+    private func change(_ input: FleetInput, isPreview: Bool, _ reply: AdminReply<FleetChangeView>) throws {
+        let service = try requireRollouts().service
+        side.run {
+            Result { try input.change() }
+        } then: { [side] change in
+            let finish = { (result: Result<FleetPreview, any Error>) in
+                do {
+                    let preview = try result.get()
+                    reply.send(on: side) { FleetChangeView(preview, isMade: !isPreview) }
+                } catch {
+                    reply.refuse(Self.refusal(error))
+                }
+            }
+            switch change {
+            case .failure(let error): finish(.failure(error))
+            case .success(let change) where isPreview: service.preview(change, completion: finish)
+            case .success(let change): service.make(change, completion: finish)
+            }
+        }
+    }
+
+    private func edit(_ input: EdgeLabelsInput, _ reply: AdminReply<EdgeLabelsView>) throws {
+        let service = try requireRollouts().service
+        let parse = { (texts: [String]?) throws -> [String: String?] in
+            guard texts?.count ?? 0 <= 1_000 else { throw AdminRefusal("there are too many labels or variables") }
+            do { return try FleetPairs.parse(texts ?? [], mayRemove: true) } catch { throw Self.refusal(error) }
+        }
+        let (labels, variables) = (try parse(input.labels), try parse(input.variables))
+        service.make(.edit(edge: input.name, labels: labels, variables: variables, isInvited: input.invited == true)) {
+            if case .failure(let error) = $0 { return reply.refuse(Self.refusal(error)) }
+            let edge = service.plan?.edges[input.name]
+            let view = EdgeLabelsView(
+                labels: FleetPairs.texts(edge?.labels ?? [:]),
+                variables: FleetPairs.texts(edge?.variables ?? [:]),
+                template: service.plan?.standing(of: input.name)?.template
+            )
+            reply.send(view)
+        }
+    }
+}
+
+extension FleetInput {
+    fileprivate func change() throws -> FleetChange {
+        switch (action, name, template, select, canaries) {
+        case ("apply", nil, let text?, let select?, _):
+            let selector = try FleetPairs.parse(select, mayRemove: false).compactMapValues { $0 }
+            let template = try FleetTemplate(json: JSONValue(parsing: text))
+            return .apply(template, selector: selector, canaries: canaries ?? 1)
+        case ("rollback", let name?, nil, nil, _): return .rollback(name, canaries: canaries ?? 1)
+        case ("resume", let name?, nil, nil, nil): return .resume(name)
+        case ("remove", let name?, nil, nil, nil): return .remove(name)
+        default: throw AdminRefusal(Self.usage)
+        }
+    }
+}
+
+extension FleetChangeView {
+    fileprivate init(_ preview: FleetPreview, isMade: Bool) {
+        (revision, startsRollout) = (isMade ? preview.revision : nil, preview.revision != nil)
+        (edges, unchecked, released, ahead) = (preview.edges, preview.unchecked, preview.released, preview.ahead)
+        groups = preview.groups.map { Group(edges: $0.edges, lines: $0.lines) }
+    }
+}
+
+extension FleetView {
+    fileprivate init(_ plan: FleetPlan, _ roster: FleetRoster, only: String?, problem: String?) {
+        var edges: [String: [Edge]] = [:]
+        for name in roster.accounts.keys.sorted() {
+            guard let standing = plan.standing(of: name) else { continue }
+            let edge = Edge(
+                name: name,
+                state: standing.state,
+                isConnected: roster.connected.contains(name),
+                revision: standing.revision,
+                error: standing.error,
+                kept: standing.kept,
+                labels: FleetPairs.texts(plan.edges[name]?.labels ?? [:])
+            )
+            edges[standing.template, default: []].append(edge)
+        }
+        self.problem = problem
+        templates = plan.rollouts.sorted { $0.key < $1.key }.compactMap { name, rollout in
+            guard only ?? name == name, let revision = plan.revisions[rollout.revision] else { return nil }
+            return Template(
+                name: name,
+                revision: rollout.revision,
+                formerRevision: rollout.former,
+                priority: revision.template.priority,
+                select: FleetPairs.texts(revision.selector),
+                phase: rollout.phase,
+                error: rollout.error,
+                edges: edges[name] ?? [],
+                content: only == nil ? nil : revision.template.content.text
+            )
+        }
+    }
+}

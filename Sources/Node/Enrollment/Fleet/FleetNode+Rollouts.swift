@@ -1,0 +1,85 @@
+import AWSWire
+import Cluster
+import EventModel
+import Logging
+import NodeCluster
+import NodeSettings
+import NodeSupport
+import Rollouts
+import Router
+import SansIO
+
+/// Connects the ``RolloutService`` with the enrolled edges.
+extension FleetNode {
+    func startRollouts(_ enrollment: EnrollmentService, completion: @escaping () -> Void) {
+        // Unlike the registry, templates are encrypted: the input of a target may be confidential.
+        let service = RolloutService(store: cluster.router.context.store, side: side, clock: cluster.router.clock) {
+            [cluster] in
+            let (records, nodes) = (enrollment.registry.records, cluster.uplinks.nodes)
+            return {
+                let (enrolled, uris) = (records.filter { $0.value.revoked == nil }, Set(nodes.map(\.node.uri)))
+                return FleetRoster(
+                    accounts: enrolled.mapValues { $0.accounts.compactMap { AccountID($0) } },
+                    connected: Set(enrolled.filter { uris.contains($0.value.uri) }.keys)
+                )
+            }
+        }
+        service.onOffers = { [cluster] names in
+            for node in names.compactMap({ enrollment.registry.records[$0].flatMap { NodeIdentity(uri: $0.uri) } }) {
+                cluster.uplinks.requestReport(from: node)
+            }
+        }
+        service.onEnd = { enrollment.record($1, of: $0) }
+        rollouts = service
+        service.start { [log = cluster.log] in
+            if let problem = service.problem {
+                log.error("the fleet's templates cannot be read", metadata: ["error": "\(problem)"])
+            }
+            completion()
+        }
+    }
+
+    /// The name of a node, if this cell has enrolled it and not revoked it. Another CA may issue the same name.
+    func enrolledName(of node: NodeIdentity) -> String? {
+        enrollment?.registry.records[node.node].flatMap { $0.uri == node.uri && $0.revoked == nil ? node.node : nil }
+    }
+
+    /// Completes with whether the edge can be told what it shall have. If not, it asks again and holds its backlog.
+    func consultRollouts(_ report: EdgeReport, of node: NodeIdentity, completion: @escaping (Bool) -> Void) {
+        let status = report.fleet ?? .unmanaged
+        let isManaged = status.outcome != .unmanaged
+        guard let rollouts, let name = enrolledName(of: node) else { return completion(!isLoading || !isManaged) }
+        // A plan that cannot be read or stored must not hold up renewals and revocations.
+        rollouts.take(status, from: name) { completion($0 || !isManaged || rollouts.problem != nil) }
+    }
+
+    /// Responds at ``FleetOffer/path``.
+    func sendState(_ request: HTTPRequest, _ reply: any HTTPReply) {
+        guard let certificate = request.connection.clientIdentity,
+            let node = NodeIdentity(certificate, trustDomain: cluster.configuration.trustDomain)
+        else { return reply.send(HTTPResponse(status: 400)) }
+        guard !isLoading else { return reply.send(HTTPResponse(status: 503)) }
+        guard let rollouts, let name = enrolledName(of: node) else { return reply.send(HTTPResponse(status: 204)) }
+        // One edge cannot keep the threads beside the shard busy.
+        guard fetching.insert(name).inserted else { return reply.send(HTTPResponse(status: 503)) }
+        rollouts.fetch(for: name) { [self] bytes in
+            fetching.remove(name)
+            reply.send(HTTPResponse(status: bytes == nil ? 204 : 200, body: bytes ?? []))
+        }
+    }
+}
+
+extension EnrollmentService {
+    /// Logs and audits the end of a rollout.
+    fileprivate func record(_ rollout: FleetPlan.Rollout, of template: String) {
+        var metadata: Logger.Metadata = ["template": "\(template)", "revision": "\(rollout.revision)"]
+        let name = rollout.error == nil ? "CompleteRollout" : "StopRollout"
+        var entry = AuditRecord(time: now, source: AuditRecord.nodeSource, name: name)
+        entry.parameters = ["template": .string(template), "revision": .integer(rollout.revision)]
+        entry.parameters?["reason"] = rollout.error.map(JSONValue.string)
+        audit?.keep(entry)
+        guard let error = rollout.error else { return cluster.log.notice("a rollout is complete", metadata: metadata) }
+        metadata["error"] = "\(error)"
+        cluster.log.warning("a rollout has stopped", metadata: metadata)
+    }
+}

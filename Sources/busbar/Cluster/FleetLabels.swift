@@ -1,0 +1,81 @@
+import AdminAPI
+import ArgumentParser
+import NodeSupport
+import Rollouts
+
+extension EdgeCommand {
+    struct Label: AsyncParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "label",
+            abstract: "Change or print the labels by which templates select an edge.",
+            discussion: CommandScope.cell.help("The edge gets the template that selects it at once.")
+        )
+
+        @Argument(help: "The name of the edge.")
+        var name: String
+
+        @Argument(help: "KEY=VALUE sets a label, and KEY- removes it.")
+        var labels: [String] = []
+
+        @OptionGroup var node: AdminOptions
+
+        func run() async throws {
+            let input = try EdgeLabelsInput.with { ($0.name, $0.labels) = (name, labels) }
+            try node.client().call(\.labelEdge, input).show()
+        }
+    }
+
+    struct SetVariables: AsyncParsableCommand {
+        static let configuration: CommandConfiguration = CommandConfiguration(
+            commandName: "set",
+            abstract: "Change or print the variables of an edge, which replace the defaults of its template.",
+            discussion: CommandScope.cell.help("The edge gets the new values at once. Variables are not for secrets.")
+        )
+
+        @Argument(help: "The name of the edge.")
+        var name: String
+
+        @Argument(help: "KEY=VALUE sets a variable, and KEY- removes it.")
+        var variables: [String] = []
+
+        @OptionGroup var node: AdminOptions
+
+        func run() async throws {
+            let input = try EdgeLabelsInput.with { ($0.name, $0.variables) = (name, variables) }
+            try node.client().call(\.labelEdge, input).show()
+        }
+    }
+}
+
+/// The labels and variables of `edge invite`.
+struct InvitedLabels: ParsableArguments {
+    @Option(
+        parsing: .singleValue,
+        help: "KEY=VALUE, a label by which templates select the edge; repeat it for several."
+    )
+    var label: [String] = []
+
+    @Option(name: .customLong("var"), parsing: .singleValue, help: "KEY=VALUE, a variable of the edge; repeatable.")
+    var variables: [String] = []
+
+    func validate() throws {
+        for texts in [label, variables] {
+            do { _ = try FleetPairs.parse(texts, mayRemove: false) } catch { throw ValidationError("\(error)") }
+        }
+    }
+
+    /// Call it before the token is printed, so that the edge cannot connect without them.
+    func store(for name: String, _ client: AdminClient) throws {
+        guard !label.isEmpty || !variables.isEmpty else { return }
+        var input = try EdgeLabelsInput.with { ($0.name, $0.invited) = (name, true) }
+        (input.labels, input.variables) = (label, variables)
+        try client.call(\.labelEdge, input)
+    }
+}
+
+extension EdgeLabelsView {
+    fileprivate func show() {
+        let lines = [("labels", labels), ("variables", variables), ("template", [template].compactMap { $0 })]
+        for (title, items) in lines { print("\(title): \(items.isEmpty ? "none" : items.joined(separator: " "))") }
+    }
+}
