@@ -11,10 +11,11 @@ import Transport
 extension NodeConfiguration.Cluster {
     package var isMetered: Bool { uplink?.isMetered == true }
 
+    var uplinkTerms: UplinkTerms { UplinkTerms(isMetered: isMetered, bytesPerSecond: uplink?.bytesPerSecond) }
+
     func economies(clock: any ClockPort) -> UplinkEconomies {
-        let terms = UplinkTerms(isMetered: isMetered, bytesPerSecond: uplink?.bytesPerSecond)
         let compresses = forwarderSettings.compression != .never
-        return UplinkEconomies(terms, compressor: ZstdPrefixCompressor(), compresses: compresses, clock: clock)
+        return UplinkEconomies(uplinkTerms, compressor: ZstdPrefixCompressor(), compresses: compresses, clock: clock)
     }
 
     var linkSettings: PeerLinkSettings {

@@ -19,7 +19,10 @@ import Transport
 ///
 /// It is created and used only on that event loop.
 package final class ClusterNode {
-    package let configuration: NodeConfiguration.Cluster
+    /// With the link settings of an edge's template.
+    package internal(set) var configuration: NodeConfiguration.Cluster
+    /// The section of the file.
+    let configuredUplink: NodeConfiguration.Uplink?
     package let certificates: CertificateStore
     package let links: PeerLinks
     private let peers: NodePeers
@@ -48,7 +51,7 @@ package final class ClusterNode {
     package let identity: NodeIdentity
     package let router: EventRouter
     /// The wall clock, for gossip.
-    private let clock: any ClockPort
+    let clock: any ClockPort
     package let log: Logger
     private var clockWatch: ClockWatch?
     /// Nil unless this node is an edge.
@@ -60,7 +63,14 @@ package final class ClusterNode {
     /// The accounts of the cells that this node dials, if it is an edge.
     package let dialledAccounts: UplinkRoutes
     package var keeper: UplinkKeeper? { peers.keeper }
-    private(set) var uplinkSeeds: [NodeEndpoint]
+    var uplinkSeeds: [NodeEndpoint] { templateSeeds ?? configuredSeeds }
+    private var configuredSeeds: [NodeEndpoint]
+    var templateSeeds: [NodeEndpoint]? {
+        didSet { if isStarted, templateSeeds != oldValue { dial(configuredSeeds) } }
+    }
+    private var isStarted: Bool = false
+    /// Called with the address of each new uplink of this edge, before events are sent over it.
+    package var onUplink: (PeerAddress) -> Void = { _ in }
     /// The claim that this node announces in gossip if it is an edge.
     private var claim: EdgeClaim?
 
@@ -83,8 +93,8 @@ package final class ClusterNode {
         (links, rosterLinks) = (ports.peerLinks, ports.followerLinks)
         (cells, dialledAccounts, learned) = (ports.configured, ports.dialled, ports.learned)
         (self.router, self.cache, self.clock, self.log) = (router, cache, clock, log)
-        uplinkSeeds = configuration.uplink?.seeds ?? []
-        configuredCells = configuration.cells
+        (configuredUplink, configuredSeeds) = (ports.configuration.uplink, ports.configuration.uplink?.seeds ?? [])
+        configuredCells = ports.configuration.cells
         peers.onUplink = { [log] change in
             switch change {
             case .up(let node, let accounts):
@@ -116,6 +126,7 @@ package final class ClusterNode {
                     self.clockCheck?.noteUplink(failure: nil)
                     self.links.reconnectSoon()
                     self.follower.refresh(address.endpoint)
+                    self.onUplink(address)
                     self.router.retryForwards(to: self.knownAccounts)
                 }
                 log.notice("the uplink is up", metadata: ["address": "\(address.endpoint)"])
@@ -152,6 +163,8 @@ package final class ClusterNode {
 
     package func start() {
         tunnels.relay.settings = configuration.relay
+        isStarted = true
+        if let templateSeeds { keeper?.use(templateSeeds.map { PeerAddress(endpoint: $0, uri: nil) }) }
         keeper?.start()
         clockCheck?.watch()
         startFollowing()
@@ -232,10 +245,10 @@ package final class ClusterNode {
         router.retryForwards(to: changed.routes.filter { former[$0.key] != $0.value }.keys.sorted())
     }
 
-    /// Replaces the addresses that this edge dials.
+    /// Replaces the addresses that this edge dials, unless its template has some.
     package func dial(_ seeds: [NodeEndpoint]) {
-        keeper?.use(seeds.map { PeerAddress(endpoint: $0, uri: nil) })
-        uplinkSeeds = seeds
+        configuredSeeds = seeds
+        keeper?.use(uplinkSeeds.map { PeerAddress(endpoint: $0, uri: nil) })
         follower.use(seeds: self.seeds)
     }
 

@@ -124,6 +124,8 @@ extension NodeConfiguration {
         package var seeds: [NodeEndpoint]
         /// Nil if the certificate is from an outside CA.
         package var registrar: Registrar?
+        /// Nil unless the edge accepts templates.
+        package var fleet: Fleet?
         /// How long events from and for this edge wait; nil leaves that to `peers` of each sender.
         package var retentionHours: Int?
         /// Whether the edge saves idle traffic, and notices a lost link later in return.
@@ -132,6 +134,16 @@ extension NodeConfiguration {
         package var bytesPerSecond: Int?
         /// Settings that override those of `peers`.
         package var queues = PeerQueues()
+    }
+
+    /// What the cell that has enrolled an edge may change there.
+    package struct Fleet: Sendable {
+        package static let parts: [String] = ["buses", "rules", "queues", "policies", "sources", "link"]
+
+        /// Some of ``parts``.
+        package var manage: Set<String>
+        /// The directory of the files that `${secret.NAME}` refers to.
+        package var secrets: String?
     }
 
     /// A cell that is known without gossip.

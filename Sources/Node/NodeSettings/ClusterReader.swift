@@ -331,8 +331,22 @@ enum UplinkReader {
         uplink.isMetered = reader.bool("metered") ?? false
         uplink.bytesPerSecond = reader.integer("bytesPerSecond", in: 100...1_000_000_000)
         uplink.registrar = reader.nested("enrolledBy").flatMap(EnrollmentReader.registrar)
+        uplink.fleet = reader.nested("fleet").map(fleet)
+        if uplink.fleet != nil, !reader.has("enrolledBy") {
+            reader.note("needs uplink.enrolledBy: only the cell that enrolled an edge may manage it", key: "fleet")
+        }
         reader.finish()
         return seeds.isEmpty ? nil : uplink
+    }
+
+    private static func fleet(_ reader: ConfigurationReader) -> NodeConfiguration.Fleet {
+        let (manage, parts) = (reader.items("manage"), NodeConfiguration.Fleet.parts)
+        if manage.isEmpty { reader.miss("manage", "needs at least one of \(parts.joined(separator: ", "))") }
+        for item in manage where !parts.contains(item.text) {
+            reader.note("takes \(parts.joined(separator: ", ")), not \(item.text)", at: item.node, key: "manage")
+        }
+        defer { reader.finish() }
+        return NodeConfiguration.Fleet(manage: Set(manage.map(\.text)), secrets: reader.string("secrets"))
     }
 
     /// Reads the settings of queues towards remote cells from `uplink` or `peers`.

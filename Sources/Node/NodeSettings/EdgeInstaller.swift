@@ -10,9 +10,10 @@ package struct EdgeInstaller {
         var api: NodeEndpoint?
         var admin: NodeEndpoint?
         var proxy: String?
+        var isManaged: Bool
 
-        package init(api: NodeEndpoint?, admin: NodeEndpoint?, proxy: String?) {
-            (self.api, self.admin, self.proxy) = (api, admin, proxy)
+        package init(api: NodeEndpoint?, admin: NodeEndpoint?, proxy: String?, isManaged: Bool) {
+            (self.api, self.admin, self.proxy, self.isManaged) = (api, admin, proxy, isManaged)
         }
     }
 
@@ -44,6 +45,9 @@ package struct EdgeInstaller {
             && reading.tree["uplink"]?["enrolledBy"]?["cell"]?.text == "\(token.authority)/\(token.cell)"
         retentionHours = reading.tree["uplink"]?["retentionHours"]?.text.flatMap { Int($0) }
         if !isReplacing { try layout.checkUnused() }
+        guard options.isManaged || reading.tree["uplink"]?["fleet"] == nil else {
+            throw JoinFailure("--no-fleet changes no existing file; remove uplink.fleet from \(layout.configuration)")
+        }
         guard isReplacing || !(layout.folder + "/").hasPrefix(layout.data + "/") else {
             throw JoinFailure("--config must be outside the data directory, because the root key is written beside it")
         }
@@ -110,6 +114,12 @@ package struct EdgeInstaller {
     ) -> String {
         func quoted(_ text: String) -> String { JSONValue.string(text).text }
         func list(_ texts: [String]) -> String { "[\(texts.map(quoted).joined(separator: ", "))]" }
+        let fleet = """
+              fleet:  # what the templates of that cell may change here
+                manage: [\(NodeConfiguration.Fleet.parts.joined(separator: ", "))]
+                secrets: \(quoted(layout.folder + "/secrets"))
+
+            """
         return """
             cell: \(quoted(edge.name))
             node: \(quoted(edge.name))
@@ -140,6 +150,7 @@ package struct EdgeInstaller {
               enrolledBy:
                 cell: \(quoted("\(token.authority)/\(token.cell)"))
                 addresses: \(list(Set(token.members.values).sorted()))
+            \(options.isManaged ? fleet : "")\
             \(options.proxy.map { $0 == "env" ? "proxy: {fromEnvironment: true}\n" : "proxy: {url: \(quoted($0))}\n" } ?? "")
             """
     }

@@ -16,7 +16,8 @@ extension JoinCommand {
         let options = EdgeInstaller.Options(
             api: listen.flatMap { NodeEndpoint(text: $0) },
             admin: adminListen.flatMap { NodeEndpoint(text: $0) },
-            proxy: proxy
+            proxy: proxy,
+            isManaged: !noFleet
         )
         let installer = try EdgeInstaller(token, edge, layout: layout, options: options)
         let credentials: EdgeCredentials

@@ -56,6 +56,9 @@ struct JoinCommand: AsyncParsableCommand {
     @Option(help: "For an edge: the URL of an HTTP proxy, or env to follow HTTPS_PROXY.")
     var proxy: String?
 
+    @Flag(help: "For an edge: accept no templates from the cell.")
+    var noFleet: Bool = false
+
     @Flag(help: "Enable and start the systemd unit busbar@NAME, and wait until the node has caught up or connected.")
     var start: Bool = false
 
@@ -83,6 +86,7 @@ struct JoinCommand: AsyncParsableCommand {
         let invitation = try JoinToken(text: text)
         let cell = invitation.edge?.name ?? invitation.cell
         let file = config ?? ProcessInfo.processInfo.environment["BUSBAR_CONFIG"] ?? "/etc/busbar/\(cell).yaml"
+        guard !noFleet || invitation.edge != nil else { throw ValidationError("--no-fleet is only for an edge") }
         if let node = invitation.node {
             return try await enroll(text, invitation, node, JoinLayout(enrolledAt: file, data: data))
         }

@@ -4,6 +4,7 @@ import Membership
 import NodeCluster
 import NodeSettings
 import NodeSupport
+import Rollouts
 import Router
 import SansIO
 import TLS
@@ -17,10 +18,16 @@ package final class EdgeReporter {
     /// Whether a cell that this edge is connected to has seen a clone of it.
     package var isCloned: Bool { leaders.keys.contains(where: cellsWithClones.contains) }
 
-    private let cluster: ClusterNode
+    /// Nil unless the edge accepts templates.
+    package internal(set) var agent: EdgeAgent?
+
+    let cluster: ClusterNode
     private let relay: RevocationRelay
     private var cellsWithClones: Set<CellIdentity> = []
-    private var busy: Set<CellIdentity> = []
+    /// The number of the last report to each cell, until its response is handled.
+    private var busy: [CellIdentity: Int] = [:]
+    private var count: Int = 0
+    private var synchronizing: Set<CellIdentity> = []
     /// The ticks to skip for a cell with which the lists did not converge, because each attempt transfers one.
     private var pauses: [CellIdentity: Int] = [:]
     /// The last report, and the certificate store's number of reloads at that time.
@@ -32,17 +39,34 @@ package final class EdgeReporter {
     init(_ cluster: ClusterNode, _ relay: RevocationRelay, renewal: CertificateRenewal?) {
         (self.cluster, self.relay, self.renewal) = (cluster, relay, renewal)
         selfCheck = EdgeSelfCheck(cluster)
+        cluster.onUplink = { [weak self] in if self?.registrar?.address == $0 { self?.agent?.connected() } }
+        // Only the enrolling cell has something urgent to say.
+        cluster.keeper?.onReportRequest = { [weak self] node in
+            guard let self, let cell = registrar?.cell, cell == CellIdentity(of: node) else { return }
+            if cluster.keeper?.takeReportRequest(of: cell) == true { reportToRegistrar() }
+        }
+    }
+
+    /// The cell that has enrolled this edge, while it has an uplink.
+    var registrar: (cell: CellIdentity, address: PeerAddress)? {
+        leaders.first { isRegistrar($0.key) }.map { ($0.key, $0.value) }
+    }
+
+    private func isRegistrar(_ cell: CellIdentity) -> Bool { "\(cell)" == renewal?.registrar.cell }
+
+    /// Does not wait for an earlier report, which may be stuck on a connection that is lost.
+    func reportToRegistrar() {
+        if let (cell, address) = registrar { send(to: address, of: cell) }
     }
 
     func tick() {
         cluster.restFollower()
         let leaders = leaders
         pauses = pauses.mapValues { $0 - 1 }.filter { $0.value > 0 }
-        renewal?.tick(isConnected: leaders.keys.contains { "\($0)" == renewal?.registrar.cell })
+        renewal?.tick(isConnected: leaders.keys.contains(where: isRegistrar))
         settled = settled.filter { leaders[$0.key] != nil }.mapValues { ($0.report, $0.revocations, $0.age + 1) }
-        for (cell, address) in leaders where !busy.contains(cell) && isDue(cell) {
-            busy.insert(cell)
-            send(to: address, of: cell) { [self] in busy.remove(cell) }
+        for (cell, address) in leaders where busy[cell] == nil && !synchronizing.contains(cell) && isDue(cell) {
+            send(to: address, of: cell)
         }
     }
 
@@ -51,22 +75,25 @@ package final class EdgeReporter {
             last.revocations == relay.set.digests
         else { return true }
         let ticks = cluster.configuration.isMetered ? (backlog: 30, unchanged: 360) : (backlog: 6, unchanged: 60)
-        var report = makeReport()
+        var report = makeReport(for: cell)
         // The backlog changes with every event in flight.
         if last.age < ticks.backlog { report.backlog = last.report.backlog }
         return report != last.report || last.age >= ticks.unchanged
     }
 
-    private func send(to address: PeerAddress, of cell: CellIdentity, completion: @escaping () -> Void) {
-        let report = makeReport()
-        settled[cell] = nil
+    private func send(to address: PeerAddress, of cell: CellIdentity) {
+        count += 1
+        let (report, number) = (makeReport(for: cell), count)
+        (settled[cell], busy[cell]) = (nil, number)
         cluster.links.exchange(report.jsonBytes, path: EdgeReport.path, with: address, timeout: .seconds(60)) {
             [self] in
+            guard busy[cell] == number else { return }
+            busy[cell] = nil
+            let reply = try? $0.get()
+            let response = reply.flatMap { $0.status == 200 ? EdgeReport.Response(json: $0.body) : nil }
+            defer { if isRegistrar(cell) { tellAgent(reply, response) } }
             // The uplink reports a broken link, and an earlier release takes no reports.
-            guard let reply = try? $0.get(), reply.status == 200, let response = EdgeReport.Response(json: reply.body)
-            else {
-                return completion()
-            }
+            guard let reply, let response else { return }
             if response.isCloned != true {
                 cellsWithClones.remove(cell)
             } else if cellsWithClones.insert(cell).inserted {
@@ -78,26 +105,38 @@ package final class EdgeReporter {
                 if response.hasCredentials { settled[cell] = nil }
                 renewal.reported(to: address, hasCredentials: response.hasCredentials)
             }
-            guard response.revocations != relay.set.digests, pauses[cell] == nil else { return completion() }
+            guard response.revocations != relay.set.digests, pauses[cell] == nil, synchronizing.insert(cell).inserted
+            else { return }
             relay.synchronize(with: address, over: cluster.links) { [self] problem in
                 if problem != nil { pauses[cell] = 6 }
-                completion()
+                synchronizing.remove(cell)
+            }
+        }
+    }
+
+    private func tellAgent(_ reply: PeerReply?, _ response: EdgeReport.Response?) {
+        if let reply, reply.status != 503, renewal?.isRegistrar(reply.identity) == true {
+            agent?.heard(response?.fleet)
+        } else if cluster.forwarder.gate.isClosed {
+            _ = cluster.router.clock.schedule(after: .milliseconds(500)) { [weak self] in
+                if let self, let cell = registrar?.cell, busy[cell] == nil { reportToRegistrar() }
             }
         }
     }
 
     /// The address of the uplink to each cell.
     private var leaders: [CellIdentity: PeerAddress] {
-        cluster.dialled.reduce(into: [:]) { leaders, status in
+        let open = cluster.keeper?.open ?? []
+        return cluster.dialled.reduce(into: [:]) { leaders, status in
             guard status.isUp, let node = status.peer else { return }
             let cell = CellIdentity(of: node)
-            if leaders[cell] == nil || cluster.follower[cell]?.leader?.identity == node {
+            if leaders[cell] == nil || open.contains(status.address) {
                 leaders[cell] = status.address
             }
         }
     }
 
-    private func makeReport() -> EdgeReport {
+    private func makeReport(for cell: CellIdentity) -> EdgeReport {
         let certificates = cluster.certificates
         let (reloads, chain) = (certificates.status.reloads, certificates.ownChain)
         var report =
@@ -111,6 +150,7 @@ package final class EdgeReporter {
         report.retentionHours = cluster.configuration.uplink?.retentionHours
         cached = (reloads, report)
         report.health = selfCheck.health
+        if isRegistrar(cell) { report.fleet = agent?.status ?? .unmanaged }
         report.backlog = Int(clamping: cluster.router.eventsWaitingForOtherCells.values.reduce(0, +))
         return report
     }

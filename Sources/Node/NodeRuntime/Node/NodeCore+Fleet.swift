@@ -6,15 +6,22 @@ import NIOCore
 import NodeCluster
 import NodeSettings
 import NodeSupport
+import Rollouts
 import SansIO
 import StorePorts
 import TLS
 
 extension NodeCore {
-    /// Puts the revocations of edges in force, before the node talks to any peer.
+    /// Puts the revocations of edges and an edge's link settings in force, before the node talks to any peer.
     func openFleet(on eventLoop: any EventLoop) throws -> EventLoopFuture<Void> {
         fleet = try cluster.map { try FleetNode($0, store: store, proxy: configuration.proxy, eventLoop: eventLoop) }
-        return fleet?.loadRevocations() ?? eventLoop.makeSucceededVoidFuture()
+        guard let fleet else { return eventLoop.makeSucceededVoidFuture() }
+        guard let reporter = fleet.reporter else { return fleet.loadRevocations() }
+        let loaded = eventLoop.makePromise(of: Void.self)
+        reporter.loadAgent(Reconciler(router, front: front, sources: parts.webhookSources), side: fleet.side) {
+            loaded.completeWith($0.mapError { $0 })
+        }
+        return fleet.loadRevocations().and(loaded.futureResult).map { _ in }
     }
 
     /// Starts what needs to know the nodes of this cell: the fleet of edges, and the report of the load.
