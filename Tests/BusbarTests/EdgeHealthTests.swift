@@ -3,12 +3,12 @@ import Membership
 import MemoryPorts
 import NodeSettings
 import NodeSupport
-import Rollouts
 import SansIO
 import Testing
 
 @testable import AdminAPI
 @testable import Enrollment
+@testable import Rollouts
 
 @Suite struct EdgeHealthTests {
     private static let now = Timestamp(milliseconds: 1_000 * day)
@@ -50,7 +50,8 @@ import Testing
         survey.clocks[Self.uri("skewed")] = ClockSample(lead: .seconds(-40))
         survey.clocks[Self.uri("healthy")] = ClockSample(lead: .seconds(11), error: .seconds(2))
         survey.contacts[Self.uri("expiring")]?.expires = Self.now.milliseconds + 8 * Self.day
-        survey.lags[Self.uri("behind")] = "it failed: \u{1B}[2J"
+        survey.standings[Self.uri("behind")] = EdgeStanding(template: "shops", state: .failed, error: "\u{1B}[2J")
+        survey.standings[Self.uri("healthy")] = EdgeStanding(template: "shops", state: .current)
 
         for edge in survey.listing.edges {
             #expect(edge.problems?.map(\.kind.rawValue) == kinds.filter { $0 == edge.name }, "\(edge.name)")
@@ -60,7 +61,7 @@ import Testing
         #expect(findings.map(\.check) == ["edge", "intake", "clock", "enrollment", "template"])
         #expect(findings.map(\.severity) == [.warning, .error, .error, .warning, .warning])
         #expect(findings.contains { $0.problem == "its clock is 40 s behind this cell's" })
-        #expect(findings.last?.problem == #"it failed: \u001b[2J"#)
+        #expect(findings.last?.problem == #"it is behind the template shops: \u001b[2J"#)
         #expect(series(survey).suffix(5) == kinds.map { "busbar_edge_problem{edge=\"\($0)\",problem=\"\($0)\"} 1" })
     }
 

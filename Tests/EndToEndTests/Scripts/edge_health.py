@@ -7,12 +7,12 @@ import re
 
 import clock
 import harness
-from edge_enrollment import CERTS, C, Edge, attempt, await_state, busbar, invite, listed, lone_hub
+from edge_enrollment import CERTS, WORK, C, Edge, attempt, await_state, busbar, invite, listed, lone_hub
 from harness import B, check, equal, part, until
 
 # The first comparison of clocks takes half a minute.
 SKEW = 120 if harness.LONG else 0
-SICK = ["full", "skewed"] if SKEW else ["full"]
+SICK = ["full", "skewed", "behind"] if SKEW else ["full", "behind"]
 
 
 def problems(name):
@@ -64,6 +64,13 @@ busbar("doctor", "--edge", "nobody", "--admin", hub.admin_url, refusal="has not 
 busbar("doctor", "--edge", "a b", "--admin", hub.admin_url, refusal="takes the name of an edge")
 equal([line.split()[0] for line in hub.run("edge", "list", "--unhealthy").splitlines()], ["EDGE", "plant"])
 
+part("an edge that fails to apply its template is behind")
+(WORK / "shops.yaml").write_text("name: shops\nrules:\n  - {Name: up, EventBusName: missing, EventPattern: {source: [till]}}\n")
+hub.run("edge", "label", "shop", "kind=shop")
+hub.run("fleet", "apply", str(WORK / "shops.yaml"), "--select", "kind=shop", "--yes", "--no-wait")
+until("the doctor has the edge's error", lambda: "behind the template shops: line 3" in str(doctor()), 60)
+equal(problems("shop"), ["behind"])
+
 part("an edge with a full disk and a wrong clock stays connected, and is named")
 shop.stop()
 reserve(1_048_576)
@@ -73,7 +80,7 @@ own.launch(shop)
 await_problems("shop", *SICK)
 check(re.search(rf"shop +connected .* {','.join(SICK)}\n", hub.run("edge", "list")))
 status, diagnosis = doctor()
-equal((status, [one[1] for one in named(diagnosis) if one[0] == "shop"]), (1, ["clock", "intake"] if SKEW else ["intake"]))
+equal((status, [one[1] for one in named(diagnosis) if one[0] == "shop"]), (1, ["clock"] * bool(SKEW) + ["intake", "template"]))
 status, diagnosis = doctor("--edge", "shop")
 check(status == 1 and ("shop", "disk", "error") in named(diagnosis), diagnosis)
 
@@ -83,13 +90,14 @@ shop.kill()
 hub.stop()
 hub.start()
 await_problems("shop", "absent", *SICK)
-equal(series(), [("plant", "absent"), ("shop", "absent"), *(("shop", kind) for kind in SICK)])
+equal(series(), [("plant", "absent"), ("shop", "absent"), *(("shop", kind) for kind in sorted(SICK))])
 equal(hub.metrics()['busbar_edges_unhealthy{problem="absent"}'], 2)
 
 part("a repaired edge and a revoked one are not named")
 reserve(16)
 shop.start()
 hub.run("edge", "revoke", "plant")
+hub.run("fleet", "remove", "shops", "--yes")
 await_state(hub, "shop", "connected")
 await_problems("shop")
 equal((series(), hub.run("edge", "list", "--unhealthy")), ([], "This cell has no unhealthy edges.\n"))

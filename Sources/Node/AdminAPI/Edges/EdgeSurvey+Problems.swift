@@ -2,6 +2,7 @@ import Enrollment
 import EventModel
 import Membership
 import NodeSettings
+import Rollouts
 import SansIO
 
 /// Which edges need attention. An absent edge keeps the problems of its last contact.
@@ -19,7 +20,7 @@ extension EdgeSurvey {
         case .expiring:
             let notice = records[uri] == nil ? RemoteChecks.certificateNotice : lifetime * 3 / 10
             return expiry(of: uri) ?? .max < (now + notice).milliseconds
-        case .behind: return lags[uri] != nil
+        case .behind: return standings[uri]?.isBehind == true
         }
     }
 
@@ -44,7 +45,7 @@ extension EdgeSurvey {
             detail =
                 "it has not renewed its certificate, which \(end < now.milliseconds ? "expired" : "expires") at \(text(end))"
         case .behind:
-            detail = (lags[uri] ?? "").harmless(bytes: 1_024)
+            detail = standings[uri]?.lag.harmless(bytes: 1_024) ?? ""
         }
         return EdgeProblem(kind: kind, detail: detail)
     }
@@ -120,6 +121,19 @@ extension EdgeProblem.Kind {
             "Bring it online within enrollment.graceDays after the expiry, or revoke it. If it is online, run \(doctor)."
         case .behind: "See `busbar fleet status` (docs/operations/fleet.md)."
         }
+    }
+}
+
+extension EdgeStanding {
+    fileprivate var lag: String {
+        let reason =
+            switch state {
+            case .unmanaged: "it has not opted in with uplink.fleet, or runs an earlier release"
+            case .waiting: "the rollout has not reached it"
+            case .pending: "it has not confirmed the latest revision"
+            case .failed, .current, .ahead: error ?? state.rawValue
+            }
+        return "it is behind the template \(template): \(reason)"
     }
 }
 

@@ -4,6 +4,7 @@ import EventModel
 import Membership
 import NodeCluster
 import NodeSettings
+import Rollouts
 import Router
 import SansIO
 
@@ -23,8 +24,8 @@ struct EdgeSurvey: Sendable {
     var signer: EdgeSigner?
     /// The lifetime of the certificates that this cell issues.
     var lifetime: Duration = .zero
-    /// Why an edge does not have its template.
-    var lags: [String: String] = [:]
+    /// Of the enrolled edges that a template selects.
+    var standings: [String: EdgeStanding] = [:]
 
     var uris: Set<String> { Set(records.keys).union(contacts.keys).union(connected.keys).union(clones.keys) }
 
@@ -102,6 +103,9 @@ extension FleetNode {
         }
         guard let enrollment else { return survey }
         (survey.signer, survey.lifetime) = (try? enrollment.signer.get(), enrollment.settings.lifetime)
+        for (name, record) in enrollment.registry.records {
+            survey.standings[record.uri] = rollouts?.plan?.standing(of: name)
+        }
         return survey
     }
 }
