@@ -60,6 +60,8 @@ final class ReconcilerRun {
     // MARK: Checks before the first change
 
     private func check(_ state: EdgeState, _ secrets: Reconciler.Secrets) throws(Failure) -> [WantedPiece] {
+        // Before the catalog is loaded, everything would seem deleted.
+        guard site.router.isServing else { throw Failure(.passing, "the edge is starting or stopping") }
         let pieces = WantedPiece.all(of: state)
         if !state.link.members.isEmpty { try require(.link, for: "link", line: nil) }
         for wanted in pieces {
