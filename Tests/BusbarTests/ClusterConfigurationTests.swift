@@ -203,6 +203,14 @@ import Transport
         #expect(uplink.isMetered && uplink.bytesPerSecond == 4_000)
         let found = Self.problems(sparing.replacing("Second: 4000", with: "Second: 0"))
         #expect(found.contains { $0.contains("uplink.bytesPerSecond must be a whole number from 100") }, "\(found)")
+        for (fleet, problem) in [
+            ("{manage: [rules]}", "uplink.fleet needs uplink.enrolledBy"),
+            ("{manage: [roles]}", "uplink.fleet.manage takes buses, rules, queues, policies, sources, link, not roles"),
+            ("{secrets: /run}", "uplink.fleet.manage needs at least one of"),
+        ] {
+            let found = Self.problems(text.replacing("queueEvents: 20", with: "fleet: \(fleet)"))
+            #expect(found.contains { $0.contains(problem) }, "\(found)")
+        }
     }
 
     @Test(arguments: [

@@ -21,6 +21,10 @@ private let members = (1...3).map { "west/west-\($0)=111122223333" }
         expectSuccess(try await runWithCluster("edge_health.py", members, within: 280))
     }
 
+    @Test func anEdgeTakesItsTemplateBeforeItsBacklog() async throws {
+        expectSuccess(try await runWithCluster("edge_agent.py", members, within: 400))
+    }
+
     @Test func aMeteredEdgeSendsLittle() async throws {
         expectSuccess(try await runWithCluster("metered_edge.py", members, within: 280))
     }
