@@ -49,6 +49,8 @@ extension FleetPlan {
     private mutating func steer(_ template: String, _ names: [String], _ roster: FleetRoster) -> [String] {
         guard var rollout = rollouts[template], !rollout.isComplete, rollout.error == nil else { return [] }
         defer { rollouts[template] = rollout }
+        // The affected edges may have been revoked or relabelled since.
+        if names.allSatisfy(rollout.unaffected.contains) { rollout.unaffected = [] }
         var (reached, succeeded, awaited, absent) = (0, 0, 0, 0)
         var (suspects, others): ([String], [String]) = ([], [])
         for name in names {
