@@ -25,6 +25,11 @@ private let members = (1...3).map { "west/west-\($0)=111122223333" }
         expectSuccess(try await runWithCluster("edge_agent.py", members, within: 400))
     }
 
+    @Test func aRolloutConvergesThroughAFailover() async throws {
+        let edges = "\(TestScale.count(3, long: 30))"
+        expectSuccess(try await runWithCluster("fleet_rollout.py", members, with: [edges], within: 900))
+    }
+
     @Test func aMeteredEdgeSendsLittle() async throws {
         expectSuccess(try await runWithCluster("metered_edge.py", members, within: 280))
     }

@@ -12,7 +12,7 @@ import session_tools as tools
 import soak_checks as checks
 import soak_faults as faults
 import soak_flows as flows
-from harness import check, equal
+from harness import check, equal, receive
 from root_key_scene import new_key
 from soak_load import FAILURES
 from soak_machines import CERTS, WORK, succeeded, wait
@@ -330,7 +330,7 @@ def replace_edge(operator, _):
     with operator.load.paused(own):
         edge.run("drain", "--wait", "300")
         sqs, names = world.client(account, "sqs"), ["ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible"]
-        for queue in ("inbox", "dead"):
+        for queue in ("inbox", "dead", "fleet"):
             options = {"QueueUrl": f"/{account}/{queue}", "AttributeNames": names}
             wait(f"{queue} is empty", lambda options=options: set(sqs.get_queue_attributes(**options)["Attributes"].values()) == {"0"})
         edge.kill()
@@ -342,6 +342,48 @@ def replace_edge(operator, _):
         for flow in own:
             flow.create()
     operator.certificate_is_revoked(edge.name, former)
+
+
+@action("rollout", "change")
+def roll_out(operator, _):
+    fleet = operator.world.fleet
+    operator.command(operator.at("west"), *fleet.next_revision(), "--no-wait")
+    operator.recover()
+    fleet.await_current()
+
+
+@action("rollout", "offline")
+def roll_out_to_absent_edge(operator, _):
+    fleet = operator.world.fleet
+    operator.disturb()
+    with faults.killed(operator.at("shop")):
+        operator.at("west").run(*fleet.next_revision(), "--no-wait")
+        fleet.await_current("mill")
+    fleet.await_current()
+
+
+@action("rollout", "bad")
+def roll_out_bad_template(operator, _):
+    """It fails only on an edge, and would delete the resources of the flows if it went on."""
+    fleet, west = operator.world.fleet, operator.at("west")
+    operator.disturb()
+    west.run(*fleet.bad_revision(), "--no-wait")
+    wait("the rollout stops", lambda: fleet.status().get("phase") == "stopped")
+    check([edge["state"] for edge in fleet.status()["edges"]].count("failed") == 1, "more than the canary got it:", fleet.status())
+    time.sleep(SECONDS_OF_TRAFFIC)
+    west.run("fleet", "rollback", "edges", "--yes", "--no-wait")
+    fleet.await_current()
+
+
+@action("rollout", "full-queue")
+def roll_out_without_a_full_queue(operator, _):
+    fleet, sqs = operator.world.fleet, operator.world.client(ACCOUNTS["shop"], "sqs")
+    operator.disturb()
+    url = f"/{ACCOUNTS['shop']}/{fleet.spare_queue}"
+    sqs.send_message(QueueUrl=url, MessageBody="keep this")
+    operator.at("west").run(*fleet.next_revision(), "--no-wait")
+    fleet.await_current()
+    equal(receive(sqs, url)["Body"], "keep this")
 
 
 @action("maintain", "hand-over")

@@ -357,11 +357,33 @@ class Log(Flow):
                 self.awaited.remove(second)
 
 
+class FromTemplate(Flow):
+    """The bus and the rule on the edge come from a template, also after the edge is replaced."""
+
+    is_new = True
+
+    def create(self):
+        fleet = self.world.fleet
+        if not fleet.revisions:
+            fleet.begin()
+        fleet.await_current()
+
+    def send(self, text):
+        harness.put(self.client("events"), harness.entry(0, "fleet", "fleet", text=text))
+
+
+class ToTemplate(Flow):
+    """The queue on the edge comes from the template, so its events must wait until a new edge has that."""
+
+    sink, is_new = "fleet", True
+
+
 def all_flows(world):
     """Only `nomad` has keys and partners, for which every release would refuse to move `rover` to a cell with other settings."""
     pairs = ["west rover", "rover east", "east west", "west shop", "shop nomad", "shop mill", "mill west"]
     flows = [Forward(world, *pair.split()) for pair in pairs]
     flows += [Rule(world, "east", "rover"), Put(world, "nomad", "west"), Partner(world, "west", "nomad")]
     flows += [Ordered(world, "mill", "rover", hub="nomad"), Ordered(world, "shop", "nomad")]
+    flows += [FromTemplate(world, "shop", "west"), ToTemplate(world, "east", "shop")]
     flows += [kind(world, "rover") for kind in (Fifo, Function, Mapping, Destination, Source, Session)]
     return flows + [kind(world, "nomad") for kind in (Schedule, Replay, Pipe, Encrypted, Log)]

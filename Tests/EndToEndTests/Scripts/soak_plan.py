@@ -14,13 +14,14 @@ KINDS = {
     "rotate": ("root-key", "gossip-key", "access-key", "webhook-secret", "tenant-key"),
     "revoke": ("iam-key", "tenant", "certificate"),
     "replace": ("member", "member-data", "edge"),
+    "rollout": ("change", "bad", "full-queue", "offline"),
     "maintain": ("hand-over", "restart", "backup"),
     "outage": ("cell", "edge", "quorum", "drain", "tenant-key"),
     "fault": ("kill", "freeze", "partition", "bad-link", "clock", "power"),
     "upgrade": (),
 }
 # These actions stop machines themselves, or expect an exact response. Faults during them hit only the edge `mill`.
-DELICATE = {"restore", "differ", "add-twice", "recreate", "replace", "restart", "certificate", "webhook-secret", "tenant-key"}
+DELICATE = {"restore", "differ", "add-twice", "recreate", "replace", "restart", "certificate", "webhook-secret", "tenant-key", "bad", "full-queue", "offline"}
 VICTIMS = ("leader", "leader", "standby", "east", "door", *EDGES)
 
 

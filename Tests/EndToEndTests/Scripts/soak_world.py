@@ -13,6 +13,7 @@ import cluster
 import defaults
 import harness
 import namespaces
+from soak_fleet import Fleet
 from soak_machines import API, CERTS, ENROLLMENT, Edge, Machine, wait
 from soak_plan import EDGES, MEMBERS
 
@@ -56,7 +57,7 @@ class World:
         self.members = self.site("west")
         self.hosts = {ACCOUNTS[name]: name for name in ("west", "east", "north", *EDGES)}
         self.hosts |= {ACCOUNTS["rover"]: "west", ACCOUNTS["nomad"]: "east"}
-        self.keys = {}
+        self.keys, self.fleet = {}, Fleet(self, ACCOUNTS)
         # Functions that try something revoked, by its description.
         self.revoked = {}
 
