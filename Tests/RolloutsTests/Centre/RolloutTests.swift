@@ -57,6 +57,19 @@ struct RolloutTests {
         #expect(fleet.edges["e1"]?.releases == ["one"] && fleet.rollout?.phase == .complete)
     }
 
+    @Test func edgesThatOneStepCannotServeKeepHoldingTheirBacklog() throws {
+        let fleet = SimulatedFleet(edges: 450) { $0 > 0 }
+        try fleet.apply("one")
+        let accounts = fleet.accounts
+        fleet.accounts = accounts.filter { $0.key == "e0" }
+        fleet.run(10)
+        #expect(fleet.rollout?.phase == .complete && fleet.state("e1") == .waiting)
+        fleet.accounts = accounts
+        for index in 1..<450 { fleet.connect("e\(index)") }
+        fleet.run(15)
+        #expect((1..<450).allSatisfy { fleet.edges["e\($0)"]?.releases == ["one"] })
+    }
+
     @Test func aBadRevisionStopsAtTheCanariesAndIsRolledBack() throws {
         let fleet = SimulatedFleet(edges: 10)
         let first = try #require(try fleet.apply("one").revision)

@@ -26,7 +26,7 @@ package final class RolloutService {
     private var jobs: [() -> Void] = []
     private var isBusy: Bool = false
     /// What waits for the next step; nil unless one is queued.
-    private var waiters: [() -> Void]?
+    private var waiters: [(Bool) -> Void]?
     /// The rows of failed writes, which may have taken effect, and the highest stamp in them.
     private var unsure: (keys: Set<String>, stamp: Int64) = ([], 0)
     private var timer: TimerToken?
@@ -81,9 +81,10 @@ package final class RolloutService {
         guard isNews || state == .waiting else { return completion(true) }
         var finish: ((Bool) -> Void)? = completion
         let limit = clock.schedule(after: Self.longestWait) { finish.take()?(false) }
-        step { [clock] in
+        step { [self] hasMore in
             clock.cancel(limit)
-            finish.take()?(true)
+            // A step that has used up its budget may not have come to this edge.
+            finish.take()?(!hasMore || self.plan?.standing(of: edge)?.state != .waiting)
         }
     }
 
@@ -120,7 +121,7 @@ package final class RolloutService {
                 try plan.make(change, roster)
             } completion: { [self] result in
                 guard case .success = result else { return completion(result) }
-                step { completion(result) }
+                step { _ in completion(result) }
             }
         }
     }
@@ -141,8 +142,8 @@ package final class RolloutService {
     }
 
     /// All who ask for a step before it begins share it.
-    private func step(then waiter: @escaping () -> Void = {}) {
-        guard plan?.revisions.isEmpty == false || !unsure.keys.isEmpty else { return waiter() }
+    private func step(then waiter: @escaping (_ hasMore: Bool) -> Void = { _ in }) {
+        guard plan?.revisions.isEmpty == false || !unsure.keys.isEmpty else { return waiter(false) }
         guard waiters == nil else { return waiters?.append(waiter) ?? () }
         waiters = [waiter]
         enqueue { [self] in
@@ -150,8 +151,9 @@ package final class RolloutService {
             update { plan, roster in
                 plan.advance(roster)
             } completion: { [self] result in
-                if case .success(true) = result { step() }
-                for waiter in served { waiter() }
+                let hasMore = (try? result.get()) == true
+                if hasMore { step() }
+                for waiter in served { waiter(hasMore) }
             }
         }
     }
