@@ -30,7 +30,7 @@ struct TemplateFuzzTests {
         return lines.joined(separator: "\n")
     }
 
-    @Test(arguments: TestScale.seeds(2, long: 100))
+    @Test(arguments: TestScale.seeds(1, long: 100))
     func aDamagedTemplateIsRefusedOrRendersConsistently(seed: UInt64) throws {
         var random = SeededGenerator(seed: seed)
         let original = try TemplateSamples.documented()

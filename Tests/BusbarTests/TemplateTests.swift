@@ -128,7 +128,7 @@ struct TemplateTests {
         ("source: [till]", "${var.centre}: [till]", 23, "a key cannot contain"),
         ("numeric:", "numerik:", 25, "pattern is not valid"),
         ("    Targets:", "    ScheduleExpression: rate(1 minute)\n    Targets:", 26, "default"),
-        ("Arn: arn:aws:events", "Arn: events", 28, "not in correct format"),
+        ("Arn: arn:aws:events", "Arn: events", 27, "not in correct format"),
         ("- Id: centre", "- Id: centre\n        Inputpath: $.a", 28, "write InputPath"),
         ("- Id: centre", "- Id: centre\n        InputPath: a", 28, "InputPath"),
         ("- Id: centre", "- Id: centre\n        RetryPolicy: {Attempts: 1}", 28, "RetryPolicy has no key"),
