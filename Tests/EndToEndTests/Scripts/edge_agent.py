@@ -3,11 +3,12 @@
 import by_hand  # noqa: F401, I001
 
 import json
+import re
 
 import cluster
 import harness
 from botocore.exceptions import ClientError
-from edge_enrollment import HOST, PORTS, WORK, C, Edge, busbar, invite, listed, lone_hub
+from edge_enrollment import HOST, PORTS, WORK, C, Edge, busbar, invite, lone_hub
 from harness import A, B, check, equal, part, until
 
 ORDERS = harness.bus_arn(B, "orders")
@@ -31,12 +32,13 @@ def roll_out(**link):
     hub.run("fleet", "apply", str(file), "--select", "kind=shop", "--yes", "--no-wait")
 
 
-def await_outcome(outcome, after=0):
-    def status():
-        found = listed(hub, "shop").get("fleet") or {}
-        return found if found.get("outcome") == outcome and found["serial"] > after else None
+def await_state(state, error=""):
+    def is_reached():
+        status, text = harness.page("/fleet/templates/shops", hub.admin_url)
+        edges = json.loads(text)["templates"][0]["edges"] if status == 200 else []
+        return any(edge["state"] == state and error in edge.get("error", "") for edge in edges)
 
-    return until(f"the edge reports {outcome}", status, 200)
+    until(f"the edge is {state} {error}", is_reached, 200)
 
 
 def received():
@@ -73,12 +75,11 @@ cluster.route(events, A, "default", "down", ORDERS)
 harness.put(events, harness.entry(1))
 roll_out()
 shop.start()
-failed = await_outcome("failed")
-check("secrets/till" in failed["error"], failed)
+await_state("failed", "secrets/till")
 until("the edge has deferred the event", lambda: shop.metrics().get('busbar_peer_verdicts_given_total{verdict="busPending"}'), 60)
 (shop.file.parent / "secrets").mkdir()
 (shop.file.parent / "secrets" / "till").write_text("a-secret-of-the-till-0123456789\n")
-serial = await_outcome("applied")["serial"]
+await_state("current")
 equal(received(), 1)
 
 part("an edge that was away converges before its backlog arrives")
@@ -89,11 +90,11 @@ MATCH["source"].append("late")
 roll_out()
 shop.start()
 equal(received(), 3)
-serial = await_outcome("applied", serial)["serial"]
+await_state("current")
 
 part("link settings apply after a reconnect, and after a restart")
 roll_out(metered=True, bytesPerSecond=50_000, queueEvents=2)
-serial = await_outcome("applied", serial)["serial"]
+await_state("current")
 harness.put(events, harness.entry(4))
 equal(received(), 4)
 hub.stop()
@@ -107,14 +108,16 @@ hub.start()
 if harness.LONG:
     part("seeds that lead nowhere are taken back")
     roll_out(seeds=[f"{HOST}:{PORTS.pop()}"])
-    serial = await_outcome("reverted", serial)["serial"]
+    await_state("failed", "did not reconnect")
+    roll_out(metered=True)
+    await_state("current")
 
 part("an edge that takes back the link refuses the template, and one without the section is unmanaged")
 shop.stop()
 edit(", link]", "]")
 shop.start()
-check("does not list link" in await_outcome("refused")["error"])
+await_state("failed", "does not list link")
 shop.stop()
-shop.file.write_text("".join(line for line in shop.file.read_text().splitlines(True) if line.split(":")[0].strip() not in ("fleet", "manage", "secrets")))
+shop.file.write_text(re.sub(r"  fleet:.*\n(    .*\n)+", "", shop.file.read_text()))
 shop.start()
-await_outcome("unmanaged", -1)
+await_state("unmanaged")
