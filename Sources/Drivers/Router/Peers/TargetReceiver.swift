@@ -118,8 +118,7 @@ final class TargetReceiver {
             }
         }
         if destination.refusal != nil, let queue = QueueKey(arn), context.unfinished.queues.contains(queue) {
-            let reason = "The receiving edge has not applied its template, which declares this queue."
-            destination.refusal = .throttled(retryAfter: receiver.settings.retryAfterPending, reason: reason)
+            destination.refusal = .busPending(retryAfter: receiver.settings.retryAfterPending)
         }
         return .success(destination)
     }
