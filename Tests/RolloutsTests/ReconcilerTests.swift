@@ -237,7 +237,8 @@ import WebhookSources
         try site.converge(Self.shop)
         site.node.router.note(.purge, of: site.account) { _ in }
         site.shard.run()
-        #expect(try site.apply("").failure?.cause == .passing)
+        #expect(try site.apply(Self.shop).failure?.cause == .passing)
+        #expect(try site.apply("").kept.contains("queue work: its account is moving"))
         #expect(site.notes == Self.inventory.count)
     }
 
@@ -255,21 +256,25 @@ import WebhookSources
         #expect(site.inventory.count == queues.count)
     }
 
-    /// After a crash in any turn, the edge reaches the same state or another one, and has forgotten nothing that it made.
-    @Test(arguments: [("", shop, shop), ("", shop, ""), (shop, "", shop), (shop, "", "")])
-    func aCrashAtAnyStepLeavesNothingBehind(before: String, interrupted: String, after: String) throws {
-        var (turns, isFinished) = (0, false)
-        while !isFinished {
-            turns += 1
-            try #require(turns < 1_000)
-            let site = try SiteScene()
-            try site.converge(before)
-            site.begin(try site.state(interrupted)) { _ in isFinished = true }
-            for _ in 0..<turns where !site.shard.step() { site.shard.advance(by: .milliseconds(100)) }
-            site.crash()
-            try site.converge(after)
-            #expect(site.inventory == (after.isEmpty ? [] : Self.inventory) && site.notes == site.inventory.count)
+    /// After a crash at any write, the edge can finish or undo its state, and has forgotten nothing that it made.
+    @Test(arguments: [("", shop), (shop, "")])
+    func aCrashAtAnyStepLeavesNothingBehind(before: String, interrupted: String) throws {
+        let first = try SiteScene()
+        try first.converge(before)
+        var disks: [MemoryStore.Image] = []
+        first.store.replicate = { disk, done in
+            disks.append(disk)
+            done()
         }
-        #expect(turns > 20)
+        try first.converge(interrupted)
+        #expect(disks.count >= 2 * Self.inventory.count)
+        for disk in disks {
+            for after in [interrupted, before] {
+                let site = try SiteScene(disk)
+                site.shard.advance(by: .seconds(60))
+                try site.converge(after)
+                #expect(site.inventory == (after.isEmpty ? [] : Self.inventory) && site.notes == site.inventory.count)
+            }
+        }
     }
 }

@@ -27,9 +27,9 @@ final class SiteScene: AuditLog {
     static let queueARN = "arn:aws:sqs:us-east-1:111122223333:"
     static let busARN = "arn:aws:events:us-east-1:111122223333:event-bus/"
 
-    init() throws {
+    init(_ disk: MemoryStore.Image? = nil) throws {
         account = try #require(AccountID("111122223333"))
-        store = MemoryStore { [shard] in shard.post($0) }
+        store = MemoryStore(disk) { [shard] in shard.post($0) }
     }
 
     private var parts: (node: AssembledNode, reconciler: Reconciler) {
@@ -49,12 +49,6 @@ final class SiteScene: AuditLog {
     func write(_ line: [UInt8], completion: (() -> Void)?) {
         audit.append((try? JSONValue(parsing: line))?.object ?? [:])
         completion?()
-    }
-
-    func crash() {
-        shard.crash()
-        store.crash()
-        running = nil
     }
 
     /// Renders the sections of a template, given as the members of a JSON object.

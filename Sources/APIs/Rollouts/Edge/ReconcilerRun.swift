@@ -22,6 +22,7 @@ final class ReconcilerRun {
     private var pauses: Int = 10
 
     private static let pause: Duration = .milliseconds(100)
+    private static let moving: String = "its account is moving"
 
     private var clock: any ClockPort { site.router.clock }
 
@@ -49,7 +50,9 @@ final class ReconcilerRun {
                 return finish(.failure(error))
             }
             // The notes of an account that has moved away stay, for its return.
-            let left = Set(owned.keys).subtracting(wanted.map(\.piece)).filter { isHosted($0.account) }
+            var left = Set(owned.keys).subtracting(wanted.map(\.piece))
+            for piece in left where site.catalog.paused.contains(piece.account) { kept[piece] = Self.moving }
+            left = left.filter { isHosted($0.account) && kept[$0] == nil }
             obsolete = Piece.Kind.allCases.reversed().flatMap { kind in
                 left.filter { $0.kind == kind }.sorted { Ownership.key(of: $0) < Ownership.key(of: $1) }
             }
@@ -68,6 +71,9 @@ final class ReconcilerRun {
             let (piece, line) = (wanted.piece, wanted.line)
             try require(piece.kind.row.part, for: piece.title, line: line)
             if wanted.claims.attributes.contains("Policy") { try require(.policies, for: piece.title, line: line) }
+            guard !site.catalog.paused.contains(piece.account) else {
+                throw Failure(.passing, "\(piece.title): \(Self.moving)", line: line)
+            }
             guard isHosted(piece.account) else {
                 throw Failure(.refused, "\(piece.title): this edge does not host account \(piece.account)", line: line)
             }
