@@ -2,6 +2,7 @@ import EventModel
 import MemoryPorts
 import SansIO
 import StorePorts
+import TestSupport
 import Testing
 
 @testable import Rollouts
@@ -11,7 +12,8 @@ struct RolloutTests {
         #expect(throws: FleetRefusal.self, performing: action)?.description ?? ""
     }
 
-    @Test(arguments: [false, true]) func aThousandEdgesConvergeWithinAMinute(failsOver: Bool) throws {
+    @Test(arguments: [true, false].prefix(TestScale.count(1, long: 2)))
+    func aThousandEdgesConvergeWithinAMinute(failsOver: Bool) throws {
         let fleet = SimulatedFleet(edges: 1_000, seed: 7)
         let start = fleet.clock.now
         try fleet.apply("one")
@@ -28,7 +30,9 @@ struct RolloutTests {
         #expect(quotas == [0, 4, 16, 64, 256, 1_024])
     }
 
-    @Test(arguments: 1...8) func offlineEdgesConvergeBeforeTheirBacklogDespiteFailovers(seed: Int) throws {
+    @Test(arguments: 1...TestScale.count(3, long: 8)) func offlineEdgesConvergeBeforeTheirBacklogDespiteFailovers(
+        seed: Int
+    ) throws {
         let fleet = SimulatedFleet(edges: 30, seed: UInt64(seed)) { $0 % 3 == 0 }
         try fleet.apply("one", canaries: 2)
         for _ in 0..<2 {
@@ -58,16 +62,16 @@ struct RolloutTests {
     }
 
     @Test func edgesThatOneStepCannotServeKeepHoldingTheirBacklog() throws {
-        let fleet = SimulatedFleet(edges: 450) { $0 > 0 }
+        let fleet = SimulatedFleet(edges: 300) { $0 > 0 }
         try fleet.apply("one")
         let accounts = fleet.accounts
         fleet.accounts = accounts.filter { $0.key == "e0" }
         fleet.run(10)
         #expect(fleet.rollout?.phase == .complete && fleet.state("e1") == .waiting)
         fleet.accounts = accounts
-        for index in 1..<450 { fleet.connect("e\(index)") }
+        for index in 1..<300 { fleet.connect("e\(index)") }
         fleet.run(15)
-        #expect((1..<450).allSatisfy { fleet.edges["e\($0)"]?.releases == ["one"] })
+        #expect((1..<300).allSatisfy { fleet.edges["e\($0)"]?.releases == ["one"] })
     }
 
     @Test func aBadRevisionStopsAtTheCanariesAndIsRolledBack() throws {

@@ -80,7 +80,7 @@ extension FleetPlan {
             }
             try edit(name, labels: labels, variables: variables)
         }
-        try checkTies()
+        try select()
         var preview = try FleetPreview(from: before, to: self, roster)
         if let started {
             if preview.edges == 0 { try checkWithoutEdge(started) }
@@ -151,16 +151,6 @@ extension FleetPlan {
             // An error that names the edge is about what a real one may have.
             guard !error.message.split(whereSeparator: { " :".contains($0) }).contains("any-edge") else { return }
             throw FleetRefusal("template \(name), \(error)", status: 400)
-        }
-    }
-
-    private func checkTies() throws(FleetRefusal) {
-        for (name, edge) in edges.sorted(by: { $0.key < $1.key }) {
-            let tied = templates(for: edge.labels)
-            guard tied.count > 1 else { continue }
-            throw FleetRefusal(
-                "\(tied[0]) and \(tied[1]) would both select \(name) with the same priority; give one a higher `priority`"
-            )
         }
     }
 

@@ -13,6 +13,7 @@ extension FleetPlan {
                 throw FleetRefusal("the stored entry \(entry.key) is malformed")
             }
         }
+        try select()
     }
 
     /// The keys of the rows that differ from those of another plan.
@@ -22,7 +23,11 @@ extension FleetPlan {
         keys += Set(rollouts.keys).union(old.rollouts.keys).filter { rollouts[$0] != old.rollouts[$0] }.map {
             "template/\($0)"
         }
-        keys += Set(edges.keys).union(old.edges.keys).filter { edges[$0] != old.edges[$0] }.map { "edge/\($0)" }
+        // Dictionaries that share their storage compare at once.
+        if edges != old.edges {
+            for (name, edge) in edges where edge != old.edges[name] { keys.append("edge/\(name)") }
+            for name in old.edges.keys where edges.index(forKey: name) == nil { keys.append("edge/\(name)") }
+        }
         return Set(keys.map { Self.prefix + $0 })
     }
 

@@ -16,17 +16,17 @@ extension FleetPlan {
     mutating func advance(_ roster: FleetRoster) -> Bool {
         var budget = Budget()
         var members: [String: [String]] = [:]
-        for (name, var edge) in edges.sorted(by: { $0.key < $1.key }) {
+        for name in edges.keys.sorted() {
             // No edge is given anything while a failure may be among the reports that are left.
             guard !budget.isSpent else { return true }
-            if roster.accounts[name] != nil, let template = templates(for: edge.labels).first {
-                members[template, default: []].append(name)
-                edge.status = roster.statuses[name] ?? edge.status
-            } else {
-                edge.assignment = nil
+            guard roster.accounts[name] != nil, let template = template(of: name) else {
+                assign(nil, to: name, roster, &budget)
+                continue
             }
-            if edge != edges[name] { budget.rows -= 1 }
-            edges[name] = edge
+            members[template, default: []].append(name)
+            guard let status = roster.statuses[name], status != edges[name]?.status else { continue }
+            edges[name]?.status = status
+            budget.rows -= 1
         }
         for template in rollouts.keys.sorted() {
             let names = members[template] ?? []
@@ -103,6 +103,7 @@ extension FleetPlan {
     }
 
     private mutating func assign(_ number: Int64?, to name: String, _ roster: FleetRoster, _ budget: inout Budget) {
+        guard number != nil || edges[name]?.assignment != nil else { return }
         let facts = facts(of: name, roster)
         guard var edge = edges[name], edge.assignment?.revision != number || edge.assignment?.facts ?? facts != facts
         else { return }

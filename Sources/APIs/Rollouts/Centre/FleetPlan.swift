@@ -70,21 +70,31 @@ package struct FleetPlan: Sendable {
     package internal(set) var edges: [String: Edge] = [:]
     /// The highest number that a revision or a serial has had.
     var stamp: Int64 = 0
+    /// The template of each edge, so that the shard never evaluates selectors.
+    private var selection: [String: String] = [:]
 
     package init() {}
 
-    /// The templates with the highest priority among those that select an edge. A stored plan has at most one.
-    func templates(for labels: [String: String]) -> [String] {
-        var best: (priority: Int, names: [String]) = (.min, [])
-        for (name, rollout) in rollouts {
-            guard let revision = revisions[rollout.revision], revision.selects(labels) else { continue }
-            if revision.template.priority > best.priority { best = (revision.template.priority, []) }
-            if revision.template.priority == best.priority { best.names.append(name) }
-        }
-        return best.names.sorted()
-    }
+    func template(of edge: String) -> String? { selection[edge] }
 
-    func template(of edge: String) -> String? { edges[edge].flatMap { templates(for: $0.labels).first } }
+    /// Gives each edge the template with the highest priority among those that select it. Throws at a tie.
+    mutating func select() throws(FleetRefusal) {
+        let ranked = rollouts.values.compactMap { revisions[$0.revision] }.sorted {
+            ($1.template.priority, $0.template.name) < ($0.template.priority, $1.template.name)
+        }
+        selection = [:]
+        for name in edges.keys.sorted() {
+            let labels = edges[name]?.labels ?? [:]
+            let found = ranked.filter { $0.selects(labels) }.prefix(2).map(\.template)
+            if found.count == 2, found[0].priority == found[1].priority {
+                throw FleetRefusal(
+                    "\(found[0].name) and \(found[1].name) would both select \(name) with the same priority; "
+                        + "give one a higher `priority`"
+                )
+            }
+            selection[name] = found.first?.name
+        }
+    }
 
     func facts(of name: String, _ roster: FleetRoster) -> EdgeFacts {
         let (edge, accounts) = (edges[name] ?? Edge(), roster.accounts[name] ?? [])
