@@ -74,6 +74,11 @@ struct TemplateTests {
         #expect(rule.fields["EventPattern"]?.string == expected)
     }
 
+    @Test func aJSONFileMayEscapeAnEmoji() throws {
+        let text = #"{"name": "t", "buses": [{"Name": "a", "Description": "\ud83d\ude00 \\ud83d\u0041"}]}"#
+        #expect(try TemplateSamples.state(text).resources[0].fields["Description"] == "\u{1F600} \\ud83dA")
+    }
+
     @Test func linkSettingsCanDifferBetweenEdges() throws {
         let link = #"link: {metered: "${var.m}", bytesPerSecond: "${var.b}", seeds: ["[::1]:7", "${var.s}:7443"]}"#
         let state = try state(link, variables: ["m": "false", "b": "100", "s": "north.example.com"])

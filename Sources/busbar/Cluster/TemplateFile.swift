@@ -19,7 +19,7 @@ struct TemplateFile {
             throw TemplateError(line: nil, "the file has more than \(FleetTemplate.maximumBytes) bytes")
         }
         let root: Node?
-        do { root = try YAMLText.compose(text) } catch {
+        do { root = try YAMLText.compose(withoutSurrogates(text)) } catch {
             let problems = error.problems.joined(separator: "; ")
             let isBare = problems.contains("has no end") && text.contains("${")
             let advice = isBare ? ". Within [ ] and { }, a value with a placeholder needs quotes" : ""
@@ -28,6 +28,18 @@ struct TemplateFile {
         guard let root else { throw TemplateError(line: nil, "the file is empty") }
         var reader = TemplateFile()
         return try FleetTemplate(try reader.value(of: root, line: root.mark?.line ?? 1, depth: 1))
+    }
+
+    /// JSON may escape an emoji as two surrogates, which the YAML parser refuses.
+    private static func withoutSurrogates(_ text: String) -> String {
+        guard text.contains("\\u"), (try? JSONValue(parsing: text, maximumDepth: FleetTemplate.maximumDepth)) != nil
+        else { return text }
+        return text.replacing(/\\\\|\\u[dD][89abAB]..\\u..../) { match in
+            guard match.output.count > 2, let decoded = try? JSONValue(parsing: "\"\(match.output)\"").string else {
+                return String(match.output)
+            }
+            return decoded
+        }
     }
 
     private mutating func value(of node: Node, line: Int, depth: Int) throws(TemplateError) -> TemplateNode {
