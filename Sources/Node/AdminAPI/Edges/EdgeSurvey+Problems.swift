@@ -114,7 +114,7 @@ extension EdgeProblem.Kind {
         return switch self {
         case .absent:
             "Check its power and its network, and run `busbar doctor` there. Revoke it if it is gone for good."
-        case .full: "Make room on the edge; \(doctor) has the details."
+        case .full: "Free disk space on the edge, or repair the targets that its backlog waits for."
         case .skewed: "Set its clock, for example with NTP."
         case .expiring where edge == nil: "Renew it (docs/operations/certificates.md)."
         case .expiring:
