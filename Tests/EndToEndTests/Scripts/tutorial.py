@@ -24,7 +24,7 @@ programs = WORK / "bin"
 programs.mkdir()
 (programs / "busbar").symlink_to(os.environ["BUSBAR_BINARY"])
 (programs / "aws").write_text(f"""#!/bin/sh
-case "$1 $2" in "--endpoint-url http://127.0.0.1:"*) exec {shlex.quote(aws)} "$@" ;; esac
+case "$1 $2" in "--endpoint-url http://127.0.0.1:"* | "--endpoint-url https://127.0.0.1:"*) exec {shlex.quote(aws)} "$@" ;; esac
 echo "This command does not name the node, and could call AWS: aws $*" >&2
 exit 1
 """)
