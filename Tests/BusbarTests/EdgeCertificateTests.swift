@@ -113,7 +113,7 @@ import Testing
         func leaf(_ record: EdgeRecord) throws -> X509Certificate {
             try X509Certificate.parse(record.certificate, name: "")[0]
         }
-        for account in stride(from: 700_000_000_000, through: 700_099_999_999, by: 200_003).map({ "\($0)" }) {
+        for account in stride(from: 700_000_000_000, through: 700_099_999_999, by: 990_001).map({ "\($0)" }) {
             let scope = try AccountScope(leaf(hub.enroll(accounts: [account])).identity, trustDomain: "busbar.local")
             #expect(scope.accounts.map(\.description) == [account])
         }

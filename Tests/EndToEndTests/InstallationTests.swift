@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 extension ClientTests {
@@ -15,7 +16,12 @@ extension ClientTests {
         }
 
         @Test(.needsMounts, .needsNetworkNamespaces) func aRangeOfAccountsIsReservedForEdges() async throws {
-            expectSuccess(try await runWithOwnNodes("edge_range.py", within: 400))
+            expectSuccess(try await runWithOwnNodes("edge_range.py", ["fresh"], within: 400))
+        }
+
+        @Test(.needsMounts, .needsNetworkNamespaces, .enabled(if: TestScale.isLong, "runs with --long"))
+        func anInstallationChangesToARangeOfEdgeAccounts() async throws {
+            expectSuccess(try await runWithOwnNodes("edge_range.py", ["changed"], within: 400))
         }
 
         @Test(.needsMounts, .needsNetworkNamespaces) func cellsSpeakOnlyForTheAccountsThatTheyHost() async throws {

@@ -1,10 +1,12 @@
-"""An edge CA for a range of accounts, from `init` and from the kit, as docs/operations/edge-enrollment.md describes."""
+"""An edge CA for a range of accounts, from `init` and from the kit, as docs/operations/edge-enrollment.md describes. The argument selects the scenario."""
 
 import base64
 import json
 import re
 import shutil
 import subprocess
+import sys
+import textwrap
 
 import installed_hosts
 import namespaces
@@ -12,7 +14,7 @@ import pages
 from harness import A, check, equal, part, until
 from installed_hosts import ROOT, Host
 
-EARLY, CORE = "700000000001", "700000000002"
+EARLY, SECOND, CORE = "700000000001", "700000000009", "700000000002"
 
 
 def refused(host, command, reason):
@@ -21,10 +23,10 @@ def refused(host, command, reason):
 
 
 def invite(hub, name):
-    """The token, and the account that the cell has chosen."""
+    """The token, and the accounts that the cell has chosen."""
     token = hub.run(f"busbar edge invite --name {name}").strip()
-    (account,) = json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "=="))["edge"]["accounts"]
-    return token, account
+    accounts = json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "=="))["edge"]["accounts"]
+    return token, " ".join(accounts)
 
 
 def names(edge):
@@ -43,49 +45,68 @@ def restart(hub):
     until("the edges are loaded", lambda: hub.attempt("busbar edge list")[0] == 0, 60)
 
 
+def is_connected(hub):
+    return re.search(rf"^shop +connected .*{EARLY}", hub.run("busbar edge list"), re.MULTILINE)
+
+
+def fresh():
+    hub = Host(namespaces.Place(1))
+    part("each name gets an account of its own, also across a restart, until the range is full")
+    for value in ("7000", "o-a1b2c3"):
+        refused(hub, f"init --address {hub.place.host} --edge-accounts {value}", "7000xxxxxxxx")
+    hub.run(f"busbar init --address {hub.place.host} --edge-accounts 70000000000x --start")
+    refused(hub, f"edge invite --account {A}", "do not permit")
+    refused(hub, "edge invite --name hub", "a cell named hub exists")
+    refused(hub, f"tenant add {CORE} --force", "reserved for edges")
+    accounts = [invite(hub, f"shop-{number}")[1] for number in range(6)]
+    restart(hub)
+    accounts += [invite(hub, f"shop-{number}")[1] for number in range(6, 10)]
+    equal(sorted(accounts), [f"70000000000{digit}" for digit in range(10)])
+    refused(hub, "edge invite --name more", "no account is free in 70000000000x")
+    equal(invite(hub, "shop-3")[1], accounts[3])
+
+
+def changed():
+    hub, east, shop = (Host(namespaces.Place(number)) for number in (1, 2, 3))
+    part("an edge cannot have the name of a cell")
+    hub.run(f"busbar init --address {hub.place.host} --start")
+    east.run(f"busbar join {hub.run('busbar cell invite --new-cell east').strip()} --start")
+    east.run(f"busbar tenant add {CORE}")
+    until("the hub knows the other cell", lambda: "east-1" in hub.run("busbar cluster members"), 60)
+    refused(hub, f"edge invite --name east --account {EARLY}", "a cell named east exists")
+    refused(hub, "edge invite --name shop", "has no range")
+
+    part("an installation changes to a range, and its edge follows")
+    shop.run(f"busbar join {hub.run(f'busbar edge invite --name shop --account {EARLY} --account {SECOND}').strip()} --start")
+    check(f"DNS:{EARLY}.account." in names(shop))
+    commands = re.search(r"```sh\n( *busbar kit show .*?)```", pages.read("docs/operations/edge-enrollment.md"), re.DOTALL)[1]
+    shutil.copytree(ROOT / "certs", hub.home / "certs")
+    hub.run(pages.replace(commands, "/usr/share/busbar/certs", "certs"))
+    until("the doctor names the account of the core cell", lambda: problems(hub) == [CORE], 60)
+    until("the edge has renewed", lambda: f"DNS:{EARLY}.7000.account." in names(shop), 90)
+
+    part("no core cell gets an account of the range")
+    refused(east, "tenant add 700000000003", "reserved for edges")
+    refused(hub, f"tenant grant {EARLY} --to east --force", "reserved for edges")
+    refused(shop, f"account move {EARLY} --to hub --config /etc/busbar/shop.yaml", "cell hub does not cover")
+
+    part("the root revokes the former CA")
+    manual = re.findall(r"```\n(.*?)```", pages.read("docs/operations/certificates.md").split("## Revoke a certificate")[1], re.DOTALL)
+    revocation = textwrap.dedent(manual[0] + manual[1]).replace("node.pem", "former-edge-ca.pem")
+    hub.run(re.sub(r" ca\.(pem|key)", " root.pem", revocation) + "install -m 644 crl.pem /etc/busbar/root.crl")
+    file = hub.etc / "busbar/hub.yaml"
+    file.write_text(pages.replace(file.read_text(), 'revocations.pem"]', 'revocations.pem", /etc/busbar/root.crl]'))
+    restart(hub)
+    until("the edge is connected", lambda: is_connected(hub), 90)
+
+    part("an edge that enrolls again keeps its accounts")
+    refused(hub, "edge revoke shop", "a valid certificate of an earlier edge CA")
+    token, accounts = invite(hub, "shop")
+    equal(accounts, f"{EARLY} {SECOND}")
+    shop.kill()
+    shop.run(f"busbar join {token} && systemctl start busbar@shop")
+    until("it is connected", lambda: is_connected(hub), 90)
+
+
 installed_hosts.prepare("")
-small, hub, east, shop = (Host(namespaces.Place(number)) for number in range(1, 5))
-
-part("each name gets an account of its own, also across a restart, until the range is full")
-for value in ("7000", "o-a1b2c3"):
-    refused(small, f"init --address {small.place.host} --edge-accounts {value}", "7000xxxxxxxx")
-small.run(f"busbar init --address {small.place.host} --edge-accounts 70000000000x --start")
-refused(small, f"edge invite --account {A}", "do not permit")
-refused(small, f"tenant add {CORE} --force", "reserved for edges")
-accounts = [invite(small, f"shop-{number}")[1] for number in range(6)]
-restart(small)
-accounts += [invite(small, f"shop-{number}")[1] for number in range(6, 10)]
-equal(sorted(accounts), [f"70000000000{digit}" for digit in range(10)])
-refused(small, "edge invite --name more", "no account is free in 70000000000x")
-equal(invite(small, "shop-3")[1], accounts[3])
-small.kill()
-
-part("an edge cannot have the name of a cell")
-hub.run(f"busbar init --address {hub.place.host} --start")
-east.run(f"busbar join {hub.run('busbar cell invite --new-cell east').strip()} --start")
-east.run(f"busbar tenant add {CORE}")
-until("the hub knows the other cell", lambda: "east-1" in hub.run("busbar cluster members"), 60)
-for name in ("hub", "east"):
-    refused(hub, f"edge invite --name {name} --account {EARLY}", f"a cell named {name} exists")
-refused(hub, "edge invite --name shop", "has no range")
-
-part("an installation changes to a range, and its edge follows")
-shop.run(f"busbar join {hub.run(f'busbar edge invite --name shop --account {EARLY}').strip()} --start")
-check(f"DNS:{EARLY}.account." in names(shop))
-commands = re.search(r"```sh\n( *busbar kit show .*?)```", pages.read("docs/operations/edge-enrollment.md"), re.DOTALL)[1]
-shutil.copytree(ROOT / "certs", hub.home / "certs")
-hub.run(pages.replace(commands, "/usr/share/busbar/certs", "certs"))
-until("the doctor names the account of the core cell", lambda: problems(hub) == [CORE], 60)
-until("the edge has renewed", lambda: f"DNS:{EARLY}.7000.account." in names(shop), 90)
-
-part("no core cell gets an account of the range")
-refused(east, "tenant add 700000000003", "reserved for edges")
-refused(hub, f"tenant grant {EARLY} --to east --force", "reserved for edges")
-
-part("an edge that enrolls again keeps its account")
-hub.run("busbar edge revoke shop")
-token, account = invite(hub, "shop")
-equal(account, EARLY)
-shop.kill()
-shop.run(f"busbar join {token} && systemctl start busbar@shop")
-until("it is connected", lambda: re.search(rf"^shop +connected .*{EARLY}", hub.run("busbar edge list"), re.MULTILINE), 90)
+{"fresh": fresh, "changed": changed}[sys.argv[1]]()
