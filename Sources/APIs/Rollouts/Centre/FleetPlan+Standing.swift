@@ -22,7 +22,8 @@ package struct EdgeStanding: Equatable, Sendable {
     /// The resources that left the template but were not deleted.
     package var kept: [String] = []
 
-    package var isBehind: Bool { state != .current && state != .ahead }
+    /// An edge that is ahead counts too, because it no longer follows its template.
+    package var isBehind: Bool { state != .current }
 }
 
 extension FleetPlan {

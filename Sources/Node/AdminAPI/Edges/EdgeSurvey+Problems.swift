@@ -131,7 +131,9 @@ extension EdgeStanding {
             case .unmanaged: "it has not opted in with uplink.fleet, or runs an earlier release"
             case .waiting: "the rollout has not reached it"
             case .pending: "it has not confirmed the latest revision"
-            case .failed, .current, .ahead: error ?? state.rawValue
+            case .ahead:
+                "it has a state that this cell has lost in a restore, and ignores the template until the next apply"
+            case .failed, .current: error ?? state.rawValue
             }
         return "it is behind the template \(template): \(reason)"
     }
