@@ -25,6 +25,7 @@ class Fleet:
                 edge.start()
             west.run("edge", "label", edge.name, "kind=edge")
         west.run(*self.next_revision(), "--no-wait")
+        self.await_current()
 
     def next_revision(self):
         """Returns the arguments of the command."""

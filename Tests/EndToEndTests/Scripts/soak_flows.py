@@ -366,7 +366,7 @@ class FromTemplate(Flow):
         fleet = self.world.fleet
         if not fleet.revisions:
             fleet.begin()
-        fleet.await_current()
+        fleet.await_current("shop")
 
     def send(self, text):
         harness.put(self.client("events"), harness.entry(0, "fleet", "fleet", text=text))
