@@ -6,6 +6,7 @@ import by_hand  # noqa: F401
 import atexit
 import json
 import os
+import pathlib
 import re
 import shlex
 import subprocess
@@ -314,7 +315,7 @@ tour("")
 browser.see("forward")
 tour(f"events/{event}")
 browser.see("rule distant: matched")
-browser.sign_in(standby.admin_url)
+browser.sign_in(standby.admin_url, token=pathlib.Path(os.environ["BUSBAR_ADMIN_TOKEN_FILE"]).read_text())
 texts = tour("", "edges", "tenants", "certificates", "doctor")
 check("Standby" in texts[0] and "Unknown" not in texts[0] and "east-1" in texts[0] and "shop-1" in texts[1], texts)
 harness.until("the edge has reported", lambda: leader.get("/edges")["edges"][0].get("version"), 60)
