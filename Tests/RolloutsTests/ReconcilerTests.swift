@@ -154,7 +154,7 @@ import WebhookSources
         let secrets = site.secrets
         site.secrets = [:]
         #expect(try site.apply(Self.shop).failure?.message == "source till: the secret till: No such file")
-        #expect(site.inventory == [])
+        #expect(site.inventory == Self.inventory.filter { $0 != "source till" })
         site.secrets = secrets
         try site.converge(Self.shop)
         site.secrets["till"] = "the-second-secret-of-the-till"
@@ -196,6 +196,58 @@ import WebhookSources
         #expect(site.audit.last?["errorCode"] != nil)
     }
 
+    @Test(arguments: [true, false]) func aDenyThatTheSiteAddsToAPolicyIsNeverRemoved(isOfBus: Bool) throws {
+        let (action, resource) =
+            isOfBus ? ("events:PutEvents", SiteScene.busARN + "b") : ("sqs:SendMessage", SiteScene.queueARN + "q")
+        func policy(denying accounts: String...) -> String {
+            let statements = accounts.map {
+                #"{"Sid": "s\#($0)", "Effect": "Deny", "Principal": {"AWS": "arn:aws:iam::44445555666\#($0):root"}, "#
+                    + #""Action": "\#(action)", "Resource": "\#(resource)"}"#
+            }
+            return #"{"Version": "2012-10-17", "Statement": [\#(statements.joined(separator: ","))]}"#
+        }
+        func state(_ policy: String) -> String {
+            isOfBus
+                ? #""buses": [{"Name": "b", "Policy": \#(policy)}]"#
+                : #""queues": [{"QueueName": "q", "Attributes": {"Policy": \#(policy)}}]"#
+        }
+        let site = try SiteScene()
+        try site.converge(state(policy(denying: "0")))
+        try site.converge(state(policy(denying: "1")))
+        let changed = #""Policy": \#(JSONValue.string(policy(denying: "1", "2")).text)"#
+        if isOfBus {
+            try site.call("events:PutPermission", #"{"EventBusName": "b", \#(changed)}"#)
+            #expect(try site.apply("").kept.contains("policy of bus b: its policy has a Deny that was added on site"))
+        } else {
+            try site.call("SetQueueAttributes", queue: "q", #""Attributes": {\#(changed)}"#)
+            #expect(try site.apply(#""queues": [{"QueueName": "q"}]"#).failure != nil)
+        }
+        #expect(try site.apply(state(policy(denying: "1"))).failure?.message.contains("added on site") == true)
+        try site.converge(state(policy(denying: "1", "2")))
+        try site.converge(state(policy(denying: "1")))
+    }
+
+    @Test func aTargetThatWouldLoseItsEventsFails() throws {
+        let site = try SiteScene()
+        let missing = try site.apply(Self.rule(targets: ["q"])).failure
+        #expect(
+            missing?.message.hasSuffix(":q is neither in the template nor on the edge") == true && site.inventory == []
+        )
+        let policy = Self.policy.replacing("events:PutEvents", with: "sqs:SendMessage")
+        let queue = #", "queues": [{"QueueName": "q", "Attributes": {"Policy": \#(policy)}}]"#
+        let refused = try site.apply(Self.rule(targets: ["q"]) + queue).failure
+        #expect(refused?.cause == .lasting && refused?.message.hasPrefix("target default/up/q: ") == true)
+        try site.converge(Self.rule(targets: ["q"]) + #", "queues": [{"QueueName": "q"}]"#)
+    }
+
+    /// Events of other cells wait while the bus has no policy.
+    @Test func aBusGetsItsFirstPolicyOnlyWithAllItsRules() throws {
+        let site = try SiteScene()
+        let failing = Self.shop.replacing(#""Id": "w","#, with: #""Id": "w", "InputPath": "none","#)
+        #expect(try site.apply(failing).failure?.message.hasPrefix("target sales/up/w: ") == true)
+        #expect(site.inventory.contains("rule up") && !site.inventory.contains("policy sales"))
+    }
+
     @Test func aQuotaApplies() throws {
         let site = try SiteScene()
         site.settings.router.quotas.queuesPerAccount = 1
@@ -206,9 +258,10 @@ import WebhookSources
 
     @Test func aFullRuleExchangesItsTargets() throws {
         let site = try SiteScene()
+        for name in "abcdexy" { try site.call("sqs:CreateQueue", #"{"QueueName": "\#(name)"}"#) }
         try site.converge(Self.rule(targets: ["a", "b", "c", "d", "e"]))
         try site.converge(Self.rule(targets: ["a", "b", "c", "x", "y"]))
-        #expect(site.inventory == ["rule up"] + ["a", "b", "c", "x", "y"].map { "target \($0)" })
+        #expect(site.inventory.dropFirst(7) == ["rule up"] + ["a", "b", "c", "x", "y"].map { "target \($0)" })
     }
 
     @Test func aFullDiskFailsForNow() throws {

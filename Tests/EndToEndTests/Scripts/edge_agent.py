@@ -21,6 +21,7 @@ TEMPLATE = {
     "rules": [
         {"Name": "in", "EventBusName": "orders", "EventPattern": MATCH, "Targets": [{"Id": "t", "Arn": harness.queue_arn(B, "inbox")}]},
         {"Name": "out", "EventPattern": MATCH, "Targets": [{"Id": "t", "Arn": harness.bus_arn(A, "default")}]},
+        {"Name": "audit", "EventPattern": {"source": ["audit"]}, "Targets": [{"Id": "t", "Arn": harness.queue_arn(B, "on-site")}]},
     ],
     "sources": [{"Name": "till", "Kind": "bearer", "Secret": "${secret.till}"}],
 }
@@ -70,17 +71,19 @@ shop = Edge("shop").join(invite(hub, "shop", B, "--label", "kind=shop"))
 # A new account would let the backlog wait by itself.
 edit("  roots:", "  newAccountMinutes: 0\n  roots:")
 
-part("the backlog outlasts a failed template, which succeeds once its secret exists")
+part("the backlog outlasts a failed template, and does not wait for a missing secret")
 cluster.route(events, A, "default", "down", ORDERS)
 harness.put(events, harness.entry(1))
 roll_out()
 shop.start()
-await_state("failed", "secrets/till")
+await_state("failed", "neither in the template")
 until("the edge has deferred the event", lambda: shop.metrics().get('busbar_peer_verdicts_given_total{verdict="busPending"}'), 60)
+shop.service("sqs").create_queue(QueueName="on-site")
+await_state("failed", "secrets/till")
+equal(received(), 1)
 (shop.file.parent / "secrets").mkdir()
 (shop.file.parent / "secrets" / "till").write_text("a-secret-of-the-till-0123456789\n")
 await_state("current")
-equal(received(), 1)
 
 part("an edge that was away converges before its backlog arrives")
 shop.kill()

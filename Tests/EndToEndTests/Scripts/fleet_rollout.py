@@ -112,6 +112,9 @@ def main():
 
     part("a bad template is refused with its line, or stops at the canary")
     apply(standby, template(2, pattern="{prefix: 1}"), refusal="line 8")
+    typo = template(2)
+    typo.write_text(typo.read_text().replace("/default", "/defualt"))
+    apply(standby, typo, refusal="event-bus/defualt does not exist in this cell")
     for edge in offline:
         edge.kill()
     until("the centre misses them", lambda: sum(edge["isConnected"] for edge in rollout(standby)["edges"]) == len(online), 60)

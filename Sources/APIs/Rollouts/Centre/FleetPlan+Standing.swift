@@ -41,6 +41,7 @@ extension FleetPlan {
         } else if let assignment = edge.assignment {
             let status = edge.status.flatMap { $0.serial == assignment.serial ? $0 : nil }
             standing.error = assignment.problem ?? status?.failure
+            if edge.isAhead(of: assignment.revision, edge.status) { standing.revision = nil }
             if assignment.revision == latest {
                 standing.state = standing.error != nil ? .failed : status == nil ? .pending : .current
             }

@@ -20,9 +20,12 @@ package struct FleetPreview: Sendable {
     package var ahead: [String] = []
     /// How many edges were neither checked nor compared, so that the response comes in time.
     package var unchecked: Int = 0
+    /// The ARNs of some targets, with the lines of their rules.
+    var destinations: [String: Int?] = [:]
 
     /// The bytes of templates that one preview renders.
     private static let budget: Int = 8 << 20
+    private static let maximumDestinations: Int = 2_000
     private static let maximumGroups: Int = 20
     private static let maximumLines: Int = 5_000
 
@@ -43,7 +46,9 @@ package struct FleetPreview: Sendable {
             guard number != was || facts != old.facts(of: name, roster) else { continue }
             let status = roster.statuses[name] ?? edge.status
             edges += 1
-            if edge.isAhead(of: was ?? 0, status), !edge.isAhead(of: number, status) { ahead.append(name) }
+            if edge.isAhead(of: edge.assignment?.revision ?? was ?? 0, status), !edge.isAhead(of: number, status) {
+                ahead.append(name)
+            }
             guard budget > 0 else {
                 unchecked += 1
                 continue
@@ -52,6 +57,11 @@ package struct FleetPreview: Sendable {
             let state: EdgeState
             do { state = try revision.template.check(for: facts) } catch {
                 throw FleetRefusal("template \(revision.template.name), \(error) (for the edge \(name))", status: 400)
+            }
+            for rule in state.resources where destinations.count < Self.maximumDestinations {
+                for arn in (rule.fields["Targets"]?.array ?? []).compactMap({ $0.object?["Arn"]?.string }) {
+                    destinations[arn] = rule.line
+                }
             }
             if status?.outcome == .unmanaged || status?.outcome == .applied && status?.digest == state.digest {
                 unaffected.insert(name)

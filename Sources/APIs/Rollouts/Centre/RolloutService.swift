@@ -16,6 +16,8 @@ package final class RolloutService {
     package var onOffers: ([String]) -> Void = { _ in }
     /// Called with a template whose rollout has stopped or completed.
     package var onEnd: (String, FleetPlan.Rollout) -> Void = { _, _ in }
+    /// Whether an ARN names a bus or a queue that an account of this cell lacks.
+    package var lacksDestination: (String) -> Bool = { _ in false }
 
     private let store: any StorePort
     private let side: any SidePort
@@ -105,13 +107,17 @@ package final class RolloutService {
     package func preview(_ change: FleetChange, completion: @escaping (Result<FleetPreview, any Error>) -> Void) {
         guard let plan else { return completion(.failure(unloaded)) }
         let roster = snapshot()
-        side.run(
-            {
-                var plan = plan
-                return Result { try plan.make(change, roster()) }
-            },
-            then: completion
-        )
+        side.run {
+            var plan = plan
+            return Result { try plan.make(change, roster()) }
+        } then: { [self] result in
+            // No canary would notice that its events are lost here.
+            guard case .apply = change, let destinations = try? result.get().destinations,
+                let arn = destinations.keys.filter(lacksDestination).min()
+            else { return completion(result) }
+            let error = TemplateError(line: destinations[arn] ?? nil, "the target \(arn) does not exist in this cell")
+            completion(.failure(FleetRefusal("\(error)", status: 400)))
+        }
     }
 
     /// Completes when the change is durable, and a step has followed it.

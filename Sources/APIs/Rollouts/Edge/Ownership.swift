@@ -24,6 +24,7 @@ struct Ownership: Equatable {
         var row: JSONObject = [
             "attributes": .array(note.claims.attributes.sorted().map(JSONValue.string)),
             "tags": .array(note.claims.tags.sorted().map(JSONValue.string)),
+            "denies": .array(note.claims.denies.sorted().map(JSONValue.string)),
         ]
         row["created"] = note.created.map { .integer($0.milliseconds) }
         return ConfigurationChange(key: key, value: JSONValue.object(row).bytes)
@@ -39,7 +40,7 @@ struct Ownership: Equatable {
         let names = { (field: String) in Set(row[field]?.array?.compactMap(\.string) ?? []) }
         let note = Ownership(
             created: row["created"]?.integer.map { Timestamp(milliseconds: Int64($0)) },
-            claims: Claims(attributes: names("attributes"), tags: names("tags"))
+            claims: Claims(attributes: names("attributes"), tags: names("tags"), denies: names("denies"))
         )
         return (Piece(kind: kind, account: account, region: key[1], path: path), note)
     }

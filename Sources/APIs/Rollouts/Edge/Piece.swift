@@ -39,6 +39,8 @@ struct WantedPiece {
     let piece: Piece
     var fields: JSONObject
     var line: Int?
+    /// Why it cannot be made. That stops the state only at this piece.
+    var obstacle: Reconciliation.Failure?
 
     /// The pieces of a state, each after those that it needs.
     static func all(of state: EdgeState) -> [WantedPiece] {
@@ -84,7 +86,9 @@ struct WantedPiece {
     var claims: Claims {
         let attributes = fields["Attributes"]?.object?.members.map(\.key) ?? []
         let description = piece.kind == .bus && fields["Description"] != nil ? ["Description"] : []
-        return Claims(attributes: Set(attributes + description), tags: Set(tags.map(\.key)))
+        let policy = fields["Policy"] ?? fields["Attributes"]?.object?["Policy"]
+        let denies = Claims.denies(in: policy?.string)
+        return Claims(attributes: Set(attributes + description), tags: Set(tags.map(\.key)), denies: denies)
     }
 
     /// The tags to set and the keys to remove.
@@ -98,9 +102,22 @@ struct WantedPiece {
 struct Claims: Equatable {
     var attributes: Set<String> = []
     var tags: Set<String> = []
+    /// The Deny statements of its policy, as JSON with sorted keys.
+    var denies: Set<String> = []
 
     func union(_ other: Claims) -> Claims {
-        Claims(attributes: attributes.union(other.attributes), tags: tags.union(other.tags))
+        Claims(
+            attributes: attributes.union(other.attributes),
+            tags: tags.union(other.tags),
+            denies: denies.union(other.denies)
+        )
+    }
+
+    static func denies(in policy: String?) -> Set<String> {
+        guard let listed = policy.flatMap({ try? JSONValue(parsing: $0) })?.object?["Statement"] else { return [] }
+        return Set(
+            (listed.array ?? [listed]).filter { $0.object?["Effect"]?.string != "Allow" }.map(\.withSortedKeys.text)
+        )
     }
 }
 

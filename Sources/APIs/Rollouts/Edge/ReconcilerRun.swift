@@ -56,11 +56,16 @@ final class ReconcilerRun {
             obsolete = Piece.Kind.allCases.reversed().flatMap { kind in
                 left.filter { $0.kind == kind }.sorted { Ownership.key(of: $0) < Ownership.key(of: $1) }
             }
-            each(wanted, converge, then: unlessFailed(finish) { [self] in prune(finish) })
+            let verify = unlessFailed(finish) { [self] in
+                each(
+                    wanted.filter { $0.piece.kind == .target },
+                    checkPermission,
+                    then: unlessFailed(finish) { [self] in prune(finish) }
+                )
+            }
+            each(wanted, converge, then: verify)
         }
     }
-
-    // MARK: Checks before the first change
 
     private func check(_ state: EdgeState, _ secrets: Reconciler.Secrets) throws(Failure) -> [WantedPiece] {
         // Before the catalog is loaded, everything would seem deleted.
@@ -85,11 +90,51 @@ final class ReconcilerRun {
                 throw Failure(.refused, "\(piece.title): this edge does not serve region \(piece.region)", line: line)
             }
         }
-        return try pieces.map { wanted throws(Failure) in
+        try checkDestinations(of: pieces)
+        let checked = try pieces.map { wanted throws(Failure) in
             let wanted = try withSecret(wanted, secrets)
-            _ = try isOfSite(wanted)
+            if wanted.obstacle == nil { _ = try isOfSite(wanted) }
+            try checkDenies(wanted)
             return wanted
         }
+        // Events of other cells wait for a bus without a policy, so it gets its first one when it has all its rules.
+        let isLate = { [site] (piece: Piece) in
+            piece.kind == .source || piece.kind == .policy && piece.kind.row.creation(of: piece, at: site) == nil
+        }
+        return checked.filter { !isLate($0.piece) } + checked.filter { isLate($0.piece) }
+    }
+
+    /// PutTargets accepts a bus or a queue that does not exist, and the events would be lost.
+    private func checkDestinations(of pieces: [WantedPiece]) throws(Failure) {
+        let declared = Set(
+            pieces.map(\.piece).compactMap {
+                $0.kind == .bus ? $0.busAddress.arn : $0.kind == .queue ? $0.queueKey.description : nil
+            }
+        )
+        for wanted in pieces where wanted.piece.kind == .target {
+            guard let arn = wanted.fields["Arn"]?.string, !declared.contains(arn), site.router.lacks(destination: arn)
+            else { continue }
+            throw Failure(
+                .lasting,
+                "\(wanted.piece.title): \(arn) is neither in the template nor on the edge",
+                line: wanted.line
+            )
+        }
+    }
+
+    private func checkDenies(_ wanted: WantedPiece) throws(Failure) {
+        guard let claims = owned[wanted.piece]?.claims.union(wanted.claims),
+            wanted.piece.kind == .policy || claims.attributes.contains("Policy"),
+            site.hasDeny(on: wanted.piece, beyond: claims)
+        else { return }
+        let advice = "add the statement to the template, or remove it on site"
+        throw Failure(.lasting, "\(wanted.piece.title): \(EdgeSite.foreignDeny); \(advice)", line: wanted.line)
+    }
+
+    /// Keeps the rollout from going on with a target whose queue refuses its events.
+    private func checkPermission(_ wanted: WantedPiece, _ done: @escaping Done) {
+        guard let refusal = site.refusal(byQueueOf: wanted.piece) else { return done(.success(())) }
+        done(.failure(Failure(.lasting, "\(wanted.piece.title): \(refusal)", line: wanted.line)))
     }
 
     private func require(_ part: ManagedPart, for subject: String, line: Int?) throws(Failure) {
@@ -107,11 +152,16 @@ final class ReconcilerRun {
         guard let name = wanted.fields["Secret"]?.string.flatMap(Placeholders.secretName) else {
             throw Failure(.refused, "\(wanted.piece.title): Secret must be ${secret.NAME}", line: wanted.line)
         }
-        let secret = secrets(name).mapError {
-            Failure(.lasting, "\(wanted.piece.title): the secret \(name): \($0.message)", line: wanted.line)
-        }
         var wanted = wanted
-        wanted.fields["Secret"] = .string(try secret.get())
+        switch secrets(name) {
+        case .success(let secret): wanted.fields["Secret"] = .string(secret)
+        case .failure(let error):
+            wanted.obstacle = Failure(
+                .lasting,
+                "\(wanted.piece.title): the secret \(name): \(error.message)",
+                line: wanted.line
+            )
+        }
         return wanted
     }
 
@@ -127,11 +177,10 @@ final class ReconcilerRun {
         return true
     }
 
-    // MARK: Creating and changing
-
     private func converge(_ wanted: WantedPiece, _ done: @escaping Done) {
         let (piece, row) = (wanted.piece, wanted.piece.kind.row)
         do throws(Failure) {
+            if let obstacle = wanted.obstacle { throw obstacle }
             if try isOfSite(wanted) { return note(nil, of: piece, done) }
         } catch {
             return done(.failure(error))
@@ -188,8 +237,6 @@ final class ReconcilerRun {
         }.map { obsolete.remove(at: $0) }
     }
 
-    // MARK: Deleting
-
     /// Repeats while a deletion may have freed something that was kept.
     private func prune(_ done: @escaping Done) {
         let count = obsolete.count
@@ -210,6 +257,7 @@ final class ReconcilerRun {
             return note(nil, of: piece, done)
         }
         kept[piece] = manage.contains(row.part) ? nil : Self.lack(of: row.part)
+        if piece.kind == .policy, site.hasDeny(on: piece, beyond: made.claims) { kept[piece] = EdgeSite.foreignDeny }
         if kept[piece] == nil, !piece.isDefaultBus { kept[piece] = row.obstacle(toDeleting: piece, at: site) }
         guard kept[piece] == nil else { return done(.success(())) }
         let forget = unlessFailed(done) { [self] in kept[piece] == nil ? note(nil, of: piece, done) : done(.success(()))
@@ -226,8 +274,6 @@ final class ReconcilerRun {
         let steps = row.steps(to: WantedPiece(piece: piece, fields: [:]), from: made.claims, at: site)
         each(steps, { self.run($0, piece, nil, $1) }, then: forget)
     }
-
-    // MARK: Steps
 
     /// Runs a step, or notes why its piece is kept. `obstacle` is asked once the queue of such a step is held empty.
     private func run(

@@ -46,8 +46,11 @@ extension FleetNode {
             }
             switch change {
             case .failure(let error): finish(.failure(error))
-            case .success(let change) where isPreview: service.preview(change, completion: finish)
-            case .success(let change): service.make(change, completion: finish)
+            case .success(let change):
+                service.preview(change) {
+                    guard !isPreview, case .success = $0 else { return finish($0) }
+                    service.make(change, completion: finish)
+                }
             }
         }
     }

@@ -30,6 +30,7 @@ extension FleetNode {
             }
         }
         service.onEnd = { enrollment.record($1, of: $0) }
+        service.lacksDestination = cluster.router.lacks
         rollouts = service
         service.start { [log = cluster.log] in
             if let problem = service.problem {
