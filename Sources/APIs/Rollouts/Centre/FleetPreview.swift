@@ -1,3 +1,5 @@
+import EventModel
+
 /// What a change of the plan means for the enrolled edges.
 package struct FleetPreview: Sendable {
     /// Edges that change in the same way.
