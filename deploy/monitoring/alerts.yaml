@@ -418,3 +418,35 @@ groups:
           summary: 'A node has a different gossip key ring.'
           description: '`busbar cluster members` names it. Install the shared key ring there.'
           page: docs/operations/gossip.md#the-key-ring
+      - alert: BusbarSuperseded
+        expr: 'busbar_superseded == 1'
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: 'A promoted copy has replaced this cell, which refuses all clients.'
+          description: 'Send its clients to the promoted cell, and save its unsent events with `busbar export`.'
+          page: docs/operations/promotion.md
+      - alert: BusbarOffsiteBehind
+        expr: 'busbar_offsite_lag_seconds > 300'
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The loss of the site would cost more than five minutes of events.'
+          description: '`busbar backup --status` has the reason.'
+          page: docs/operations/offsite.md#outages-and-gaps
+      - alert: BusbarOffsiteFailing
+        expr: 'busbar_offsite_failing == 1'
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The offsite backup cannot upload or prune.'
+          description: '`busbar backup --status` has the reason.'
+          page: docs/operations/offsite.md#outages-and-gaps
+      - alert: BusbarOffsiteGap
+        expr: 'increase(busbar_offsite_gaps_total[1h]) > 0 or (busbar_offsite_gaps_total > 0 unless busbar_offsite_gaps_total == last_over_time(busbar_offsite_gaps_total[1h] offset 1h))'
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The offsite backup has a gap, whose times cannot be restored.'
+          description: 'If this repeats, the bucket or the link is too slow for the load.'
+          page: docs/operations/offsite.md#outages-and-gaps
