@@ -13,4 +13,10 @@ package struct OfflineReader {
     package func open(_ value: [UInt8], at location: ValueLocation) -> [UInt8]? {
         value.withUnsafeBytes(StoredPayload.isEncrypted) ? try? values.decrypt(value, at: location).bytes : value
     }
+
+    /// Encrypts a new value under the key of the stored one that it replaces. Nil if that one cannot be opened.
+    package func seal(_ value: [UInt8], replacing stored: [UInt8], at location: ValueLocation) -> [UInt8]? {
+        guard stored.withUnsafeBytes(StoredPayload.isEncrypted) else { return value }
+        return try? values.encrypt(value, at: location, under: values.decrypt(stored, at: location).key)
+    }
 }
