@@ -6,7 +6,7 @@ package enum PlaintextRows {
     private static let prefixes: [String] = [
         "cell-state/", "drain/", "edge-crl/", "edge-invitation/", "edge/", "encryption/root", "identity/",
         "enrolled-node/", "grant/", "invitation/", "leader/", "node-invitation/",
-        PurgeRequest.key,
+        "promoted/", PurgeRequest.key,
     ]
 
     package static func contains(_ key: String) -> Bool { prefixes.contains { key.utf8.starts(with: $0.utf8) } }

@@ -19,6 +19,23 @@ extension EventRouter {
 
     /// Recovers the intake, loads the services, and resumes deliveries.
     public func start(completion: @escaping (Result<StartReport, StoreError>) -> Void) {
+        open { [self] result in
+            guard case .success((let recovered, var report)) = result else { return completion(result.map(\.report)) }
+            // A FIFO queue would otherwise drop a new message as a repeat of one from before the downtime.
+            if context.queues.hasFIFOQueue { context.marks.countDowntime(upTo: Deduplication.period) }
+            startSchedules(recovered) { [self] result in
+                guard case .success(let unreadable) = result else { return completion(result.map { _ in report }) }
+                report.unreadableEntries += unreadable
+                resume(recovered, report, completion: completion)
+            }
+        }
+    }
+
+    /// The unresolved intake records, decrypted.
+    package typealias Opened = (recovered: [RecoveredRecord], report: StartReport)
+
+    /// The first half of the start, after which the store can be read. It delivers nothing.
+    package func open(completion: @escaping StoreCompletion<Opened>) {
         var report = StartReport()
         var recovered: [RecoveredRecord] = []
         context.store.recover { records in
@@ -53,21 +70,17 @@ extension EventRouter {
     private func load(
         _ recovered: [RecoveredRecord],
         _ report: StartReport,
-        completion: @escaping (Result<StartReport, StoreError>) -> Void
+        completion: @escaping StoreCompletion<Opened>
     ) {
-        var report = report
         durableServices.load { [self] result in
-            guard case .success(let unreadable) = result else { return completion(result.map { _ in report }) }
-            report.unreadableEntries = unreadable
-            // A FIFO queue would otherwise drop a new message as a repeat of one from before the downtime.
-            if context.queues.hasFIFOQueue { context.marks.countDowntime(upTo: Deduplication.period) }
-            var recovered = recovered
-            report.damage += encryption.decrypt(recovered: &recovered)
-            startSchedules(recovered) { [self] result in
-                guard case .success(let unreadable) = result else { return completion(result.map { _ in report }) }
-                report.unreadableEntries += unreadable
-                resume(recovered, report, completion: completion)
-            }
+            completion(
+                result.map { unreadable in
+                    var (recovered, report) = (recovered, report)
+                    report.unreadableEntries = unreadable
+                    report.damage += encryption.decrypt(recovered: &recovered)
+                    return (recovered, report)
+                }
+            )
         }
     }
 

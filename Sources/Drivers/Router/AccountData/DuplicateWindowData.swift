@@ -27,18 +27,19 @@ final class DuplicateWindowData: DurableService {
         context.duplicates.load(isNeeded: context.settings.peers != nil) { [self] result in
             guard case .success = result, context.settings.peers != nil else { return completion(result) }
             let key = "meta/origin"
-            context.store.configuration(prefix: key) { [self] result in
+            context.store.configuration(keys: [key, StoreOrigins.key]) { [self] result in
                 switch result {
                 case .failure(let error): completion(.failure(error))
                 case .success(let entries):
-                    if let entry = entries.first, let number = UInt64(String(decoding: entry.value, as: UTF8.self)) {
-                        context.origin = number
+                    context.origins = StoreOrigins(entries[1]?.value)
+                    if let entry = entries[0], let number = UInt64(String(decoding: entry.value, as: UTF8.self)) {
+                        context.origins.initial = number
                         return completion(.success(()))
                     }
                     let number = context.generator.next() | 1
                     let change = ConfigurationChange(key: key, value: Array(String(number).utf8))
                     context.store.configure([change]) { [self] result in
-                        if case .success = result { context.origin = number }
+                        if case .success = result { context.origins.initial = number }
                         completion(result)
                     }
                 }

@@ -77,7 +77,7 @@ final class RemoteBusTarget: TargetKind {
                 if places == nil { places = Array(0..<index) }
             case .success(var entry):
                 (entry.epoch, entry.predecessor) = (epoch, attempt.predecessor)
-                if attempt.mayRepeat { entry.formerIDs = Array(attempt.formerIDs) }
+                if attempt.mayRepeat { entry.formerIDs = context.formerIDs(of: entry.id, moved: attempt.formerIDs) }
                 // One entry stands for all that have the same hops, so that it is not copied for each.
                 if previous?.hasSameClaims(as: entry) != true { previous = entry }
                 entries.append(entry)

@@ -26,7 +26,16 @@ extension RouterContext {
     package func hasTaken(_ attempt: DeliveryAttempt, of account: AccountID, on arn: String) -> Bool {
         guard attempt.mayRepeat, forwarder != nil else { return false }
         let own = FormerDelivery(sender: sender, id: DeliveryID(event: attempt.ref.event, target: attempt.ref.target))
-        return hasTaken([own] + FormerDelivery.list(attempt.formerIDs), of: account, on: arn)
+        let former = FormerDelivery.list(formerIDs(of: own.id, moved: attempt.formerIDs))
+        return hasTaken([own] + former, of: account, on: arn)
+    }
+
+    /// The identities that a delivery had before a promotion of this cell, or a move of its account.
+    func formerIDs(of id: DeliveryID, moved: ArraySlice<UInt8>) -> [UInt8] {
+        let earlier = origins.former(of: id.event)
+        guard !earlier.isEmpty else { return Array(moved) }
+        let own = earlier.map { FormerDelivery(sender: DuplicateWindow.Sender(cell: cell, origin: $0), id: id) }
+        return FormerDelivery.text(own + FormerDelivery.list(moved))
     }
 
     /// The ``ForwardEntry/epoch`` of a target's entries. A sequence that could be given out again after a crash is not used.

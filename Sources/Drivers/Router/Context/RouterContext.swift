@@ -49,7 +49,8 @@ package final class RouterContext {
     /// Sends events to remote cells; nil when this cell is alone.
     package let forwarder: PeerForwarder?
     /// The number of this store, for the receivers of its events (``ForwardFrame/origin``); 0 before the start.
-    package var origin: UInt64 = 0 {
+    package var origin: UInt64 { origins.current }
+    var origins: StoreOrigins = StoreOrigins() {
         didSet { forwarder?.origin = origin }
     }
     /// The name of this cell for the receivers of its events; empty for a cell that is alone.

@@ -166,7 +166,8 @@ package final class TargetSender {
         let isOrdered = target.order != nil && !isDeadLetter
         let entries = zip(items, messages).map { item, message in
             var entry = ForwardEntry(id: item.id, like: template, traceHeader: item.traceHeader, message: message)
-            (entry.epoch, entry.formerIDs) = (isOrdered ? context.epoch(of: target) : 0, item.formerIDs)
+            entry.epoch = isOrdered ? context.epoch(of: target) : 0
+            entry.formerIDs = context.formerIDs(of: item.id, moved: item.formerIDs[...])
             return entry
         }
         var open = [(item: Item, isRunning: Bool)?](repeating: nil, count: items.count)
