@@ -199,7 +199,7 @@ let modules: [Target] = [
     library(.simulator, "MemoryNode", ["Assembly", "MemoryPorts"]),
     library(.simulator, "MemoryPorts", ["StorePorts", collections("HeapModule")]),
     library(.simulator, "Simulation", ["Gateway", "MemoryNode", "Replication"]),
-    library(.node, "AdminAPI", ["Enrollment", "Monitoring", "WebConsole"]),
+    library(.node, "AdminAPI", ["Enrollment", "Monitoring", "Offsite", "WebConsole"]),
     library(.node, "CellMember", ["NodeRuntime"]),
     library(.node, "ClientCredentials", ["NodeSettings"]),
     library(.node, "Enrollment", ["NodeCluster", "Rollouts"]),
@@ -219,6 +219,7 @@ let modules: [Target] = [
         ]
     ),
     library(.node, "NodeSupport", ["AWSWire", "RootKeys"]),
+    library(.node, "Offsite", ["NodeCluster"]),
     library(.node, "RootKeys", ["ClientCredentials"]),
     program(["CAllocator", "CellMember", "FunctionHost", "Simulation", argumentParser]),
 ]
@@ -249,6 +250,7 @@ let testTargets: [Target] = [
     tests("MembershipTests", ["Membership", "TestSupport"]),
     tests("MemoryPortsTests", ["MemoryPorts"]),
     tests("MetricsTests", ["Metrics"]),
+    tests("OffsiteTests", ["MemoryNode", "Offsite", "TestSupport"]),
     tests("PeerProtocolTests", ["Compression", "PeerProtocol"]),
     tests(
         "PeerTests",

@@ -60,6 +60,7 @@ enum ModuleTable {
         "FunctionHost": process.union(["CProcess"]),
         "NodeSupport": process,
         "NodeCluster": process,
+        "Offsite": process,
         "Enrollment": process,
         "AdminAPI": process.union(["WebConsole"]),
         "NodeRuntime": process.union(["ServiceLifecycle", "UnixSignals"]),

@@ -96,6 +96,8 @@ package enum ConfigurationFile {
         if let store = reader.nested("store") { read(store, into: &configuration.store) }
         let data = reader.valueIfAny("data")?.string.flatMap { $0.isEmpty ? nil : problems.folder.path($0) }
         configuration.encryption = EncryptionReader(data: data, environment: environment).read(reader)
+        configuration.offsite = OffsiteReader(data: data, environment: environment, proxy: configuration.proxy)
+            .read(reader)
         readLogs(reader, into: &configuration)
         if let seconds = reader.integer("stopTimeoutSeconds", in: 0...3_600) {
             configuration.stopTimeout = .seconds(seconds)

@@ -127,6 +127,8 @@ package struct NodeConfiguration: Sendable {
     package var identities: Identities?
     /// Where the root key is; nil if there is none.
     package var encryption: EncryptionSettings?
+    /// Nil without continuous backup.
+    package var offsite: OffsiteSettings?
     /// How to call HTTP endpoints that accounts choose.
     package var endpoints = Endpoints()
     /// The services of AWS that are elsewhere.

@@ -1,0 +1,46 @@
+import Foundation
+
+/// The section `offsite`: continuous backup to a bucket (docs/operations/offsite.md).
+package struct OffsiteSettings: Equatable, Sendable {
+    package var bucket: BucketSettings
+    /// How far back a restore can go.
+    package var retention: Duration = .seconds(7 * 86_400)
+    /// How often changes are uploaded.
+    package var interval: Duration = .seconds(2)
+    /// The host names or IP addresses at which a promoted cell will be.
+    package var standby: [String] = []
+
+    package init(bucket: BucketSettings) { self.bucket = bucket }
+
+    /// Reads this section and `proxy` alone, so that errors in others do not matter. Nil if the file does not have it.
+    ///
+    /// - Throws: ``ConfigurationFile/Invalid``.
+    package static func load(from file: String) throws -> OffsiteSettings? {
+        guard let node = try? YAMLText.compose(ConfigurationFile.text(file)) else {
+            throw ConfigurationFile.Invalid(file: file, problems: ["it cannot be read as YAML"])
+        }
+        let problems = ConfigurationReader.Problems(folder: FileFolder(of: file))
+        let root = ConfigurationReader(node, path: "", problems: problems)
+        let environment = TenantFiles.environment(ProcessInfo.processInfo.environment, beside: file)
+        let proxy = ProxyReader.read(root.nested("proxy"), environment)
+        let settings = OffsiteReader(data: root.path("data"), environment: environment, proxy: proxy).read(root)
+        guard problems.remarks.isEmpty else {
+            throw ConfigurationFile.Invalid(file: file, problems: problems.remarks.map(\.description))
+        }
+        return settings
+    }
+}
+
+/// Where a bucket is, and how to reach it. A directory needs only the URL.
+package struct BucketSettings: Equatable, Sendable {
+    package var url: BucketURL
+    /// `https://HOST[:PORT]` of an S3-compatible store; nil for Amazon S3.
+    package var endpoint: String?
+    package var region: String = "us-east-1"
+    package var credentials: NodeConfiguration.Service.Credentials?
+    /// A PEM file of the CAs to trust; nil for the system's.
+    package var roots: String?
+    package var proxy: ProxySettings = ProxySettings()
+
+    package init(url: BucketURL) { self.url = url }
+}

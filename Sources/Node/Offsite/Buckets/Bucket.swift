@@ -1,0 +1,66 @@
+/// A place for named, immutable objects. Its methods block, so they must not be called on an event loop. Any thread may call them.
+///
+/// Nothing depends on conditional writes, which many stores ignore: writers must not use one name for different content. A call that
+/// throws may still have had its effect, and every call can be repeated.
+package protocol Bucket: Sendable {
+    /// Stores an object durably. Readers see all of it or nothing.
+    func put(_ name: String, _ content: [UInt8]) throws(BucketFailure)
+    /// Nil if the bucket is there and the object is not.
+    func get(_ name: String) throws(BucketFailure) -> [UInt8]?
+    /// One page of ``list(prefix:after:)``. `continuation` is that of the previous page.
+    func page(prefix: String, after: String?, continuation: String?) throws(BucketFailure) -> BucketPage
+    /// Succeeds also if the object is missing.
+    func delete(_ name: String) throws(BucketFailure)
+    /// Ends waits for the network and for retries, now and later, so that the threads that use the bucket can stop.
+    func close()
+}
+
+extension Bucket {
+    /// The objects whose names begin with `prefix` and are greater than `after`, sorted by name.
+    package func list(prefix: String, after: String? = nil) throws(BucketFailure) -> [BucketEntry] {
+        var (sizes, seen): ([String: Int], Set<String>) = ([:], [])
+        var continuation: String?
+        repeat {
+            let page = try page(prefix: prefix, after: after, continuation: continuation)
+            for entry in page.entries where entry.name.hasPrefix(prefix) && entry.name > after ?? "" {
+                sizes[entry.name] = entry.size
+            }
+            continuation = page.continuation
+            if let continuation, !seen.insert(continuation).inserted {
+                throw BucketFailure("the listing of '\(prefix)' repeats a page")
+            }
+        } while continuation != nil
+        // Stores that keep objects in directories do not always list them in order.
+        return sizes.sorted { $0.key < $1.key }.map { BucketEntry(name: $0.key, size: $0.value) }
+    }
+
+    package func close() {}
+}
+
+package struct BucketEntry: Equatable, Sendable {
+    package var name: String
+    package var size: Int
+
+    package init(name: String, size: Int) { (self.name, self.size) = (name, size) }
+}
+
+package struct BucketPage: Equatable, Sendable {
+    package var entries: [BucketEntry]
+    /// Nil on the last page. Others may be empty.
+    package var continuation: String?
+
+    package init(entries: [BucketEntry], continuation: String? = nil) {
+        (self.entries, self.continuation) = (entries, continuation)
+    }
+}
+
+/// Why a call has failed. The message never contains a secret.
+package struct BucketFailure: Error, Equatable, CustomStringConvertible {
+    package let description: String
+    /// Whether the bucket is unreachable or overloaded. Otherwise an operator has to act.
+    package let isTemporary: Bool
+
+    package init(_ description: String, isTemporary: Bool = false) {
+        (self.description, self.isTemporary) = (description, isTemporary)
+    }
+}
