@@ -23,6 +23,7 @@ public final class CertificateStore: Sendable {
     public let policy: CertificatePolicy
     private let clock: @Sendable () -> Timestamp
     private let state: Mutex<State>
+    private let shared: SharedIncarnations = SharedIncarnations()
 
     private struct State {
         /// The files to use. Those in use are the ones of `material`.
@@ -75,13 +76,15 @@ public final class CertificateStore: Sendable {
     ///   - verification: whether the other side's certificate is asked for; needs authorities.
     ///   - minimumVersion: the oldest protocol version.
     ///   - applicationProtocols: the protocols for ALPN.
+    ///   - isForInquiries: makes a client that reaches every incarnation of a cell, and that servers take for anonymous.
     /// - Returns: the context; the store keeps it as long as itself.
     /// - Throws: ``TLSError`` when that does not fit the files.
     public func makeContext(
         role: TLSContext.Role,
         verification: Verification,
         minimumVersion: TLSConfiguration.MinimumVersion = .tls12,
-        applicationProtocols: TLSConfiguration.ApplicationProtocols = .http2AndHTTP1
+        applicationProtocols: TLSConfiguration.ApplicationProtocols = .http2AndHTTP1,
+        isForInquiries: Bool = false
     ) throws(TLSError) -> TLSContext {
         let files = self.files
         if verification != .none, files.authorityFiles.isEmpty {
@@ -104,7 +107,14 @@ public final class CertificateStore: Sendable {
         configuration.policy = policy
         let made = state.withLock { state -> Result<TLSContext, TLSError> in
             Result { () throws(TLSError) in
-                try TLSContext(role: role, configuration: configuration, material: state.material, clock: clock)
+                try TLSContext(
+                    role: role,
+                    configuration: configuration,
+                    material: state.material,
+                    clock: clock,
+                    incarnations: shared,
+                    isForInquiries: isForInquiries
+                )
             }.map { context in
                 state.contexts.append(context)
                 return context
@@ -187,6 +197,18 @@ public final class CertificateStore: Sendable {
         } catch {
             state.withLock { $0.relayedLists = former }
             throw error
+        }
+    }
+
+    /// What the store's contexts state and refuse.
+    package var incarnations: IncarnationTable { shared.table.withLock { $0 } }
+
+    /// Replaces ``incarnations``. Open connections are verified again, as after a new revocation list.
+    package func use(_ table: IncarnationTable) throws(TLSError) {
+        let now = clock()
+        try state.withLock { state throws(TLSError) in
+            let former = shared.table.withLock { exchange(&$0, with: table) }
+            if former.others != table.others { try apply(state.material.files, state.contents, now: now, &state) }
         }
     }
 

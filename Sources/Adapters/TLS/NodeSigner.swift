@@ -16,11 +16,16 @@ public final class NodeSigner: @unchecked Sendable {
         try self.init(store.material)
     }
 
-    init(_ material: TLSMaterial) throws(TLSError) {
+    /// The same for a key of any type, whose signatures may be longer.
+    package convenience init(anyKeyOf store: CertificateStore) throws(TLSError) {
+        try self.init(store.material, takesAnyKey: true)
+    }
+
+    init(_ material: TLSMaterial, takesAnyKey: Bool = false) throws(TLSError) {
         guard let key = material.privateKey else {
             throw TLSError(operation: "signing key", reason: "no certificate of its own")
         }
-        guard SignatureKey.isUsable(key) else {
+        guard takesAnyKey || SignatureKey.isUsable(key) else {
             throw TLSError(operation: "signing key", reason: "neither P-256 nor Ed25519")
         }
         self.material = material
@@ -53,9 +58,14 @@ extension X509Certificate {
     /// Whether ``NodeSigner/sign(_:)`` made `signature` with this certificate's key. Does not verify the certificate.
     public func verifies(_ signature: some Sequence<UInt8>, of message: some Sequence<UInt8>) -> Bool {
         defer { ERR_clear_error() }
-        guard let key = X509_get0_pubkey(pointer), SignatureKey.isUsable(key), let context = EVP_MD_CTX_new() else {
-            return false
-        }
+        return X509_get0_pubkey(pointer).map(SignatureKey.isUsable) == true
+            && verifies(signature, withAnyKeyOf: message)
+    }
+
+    /// The same for a key of any type.
+    package func verifies(_ signature: some Sequence<UInt8>, withAnyKeyOf message: some Sequence<UInt8>) -> Bool {
+        defer { ERR_clear_error() }
+        guard let key = X509_get0_pubkey(pointer), let context = EVP_MD_CTX_new() else { return false }
         defer { EVP_MD_CTX_free(context) }
         guard EVP_DigestVerifyInit(context, nil, SignatureKey.digest(for: key), nil, key) == 1 else { return false }
         let signature = Array(signature)

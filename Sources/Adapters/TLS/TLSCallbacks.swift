@@ -48,7 +48,7 @@ enum TLSCallbacks {
             session.noteMessage()
         }
 
-    private static func session(of ssl: OpaquePointer) -> TLSSession? {
+    static func session(of ssl: OpaquePointer) -> TLSSession? {
         guard let data = SSL_get_ex_data(ssl, 0) else { return nil }
         return Unmanaged<TLSSession>.fromOpaque(data).takeUnretainedValue()
     }

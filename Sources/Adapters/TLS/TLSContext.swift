@@ -21,6 +21,10 @@ public final class TLSContext: Sendable {
     let clock: @Sendable () -> Timestamp
     /// Counts handshakes and failures.
     let counting = TLSCounting()
+    /// Nil unless a ``CertificateStore`` has made the context.
+    let incarnations: SharedIncarnations?
+    /// See ``IncarnationStatement/isInquiry``.
+    let isForInquiries: Bool
     private let state: Mutex<State>
 
     private struct State {
@@ -47,9 +51,12 @@ public final class TLSContext: Sendable {
         role: Role,
         configuration: TLSConfiguration,
         material: TLSMaterial,
-        clock: (@Sendable () -> Timestamp)?
+        clock: (@Sendable () -> Timestamp)?,
+        incarnations: SharedIncarnations? = nil,
+        isForInquiries: Bool = false
     ) throws(TLSError) {
         self.role = role
+        (self.incarnations, self.isForInquiries) = (incarnations, isForInquiries)
         self.clock = clock ?? { .system() }
         let snapshot = try TLSSnapshot(role: role, configuration: configuration, material: material)
         state = Mutex(State(snapshot: snapshot, configuration: configuration))

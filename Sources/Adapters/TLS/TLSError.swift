@@ -26,6 +26,8 @@ public struct TLSError: Error, Hashable, CustomStringConvertible {
         case wrongName = "wrong_name"
         /// The certificate's names contain forbidden bytes, or it does not have exactly one URI although the policy requires it.
         case malformedNames = "malformed_names"
+        /// The other side is a node of a cell that a promotion has superseded.
+        case superseded
         /// The other side has sent no certificate.
         case certificateMissing = "certificate_missing"
         /// The other side refused the connection; the reason contains its alert.

@@ -78,7 +78,7 @@ extension TLSSession {
         let verdict = withExtendedLifetime(parsed) {
             trust.verify(leaf: leaf, intermediates: intermediates, usage: usage, now: now)
         }
-        switch verdict {
+        switch supersession.map(TrustStore.Verdict.refused) ?? verdict {
         case .valid(let until):
             verifiedGeneration = current.generation
             validUntil = until

@@ -43,6 +43,8 @@ public final class TLSSession {
     var verificationError: TLSError?
     /// The data of the server's last ticket.
     var resumption: TLSResumption?
+    /// What the other side has stated in the handshake.
+    var peerStatement: IncarnationStatement = IncarnationStatement()
     /// True once the handshake is done.
     public private(set) var isEstablished = false
     private var isBroken = false
@@ -171,6 +173,12 @@ public final class TLSSession {
         let result = SSL_do_handshake(ssl)
         if result == 1 {
             isEstablished = true
+            // Not with the certificate, which a resumed session does not verify again.
+            if let error = supersession {
+                (isEstablished, isBroken) = (false, true)
+                context.counting.failed(error)
+                return .failed(error)
+            }
             context.counting.handshakeCompleted(resumed: isResumed)
             return .complete
         }
@@ -281,6 +289,6 @@ public final class TLSSession {
     /// True when the handshake resumed an earlier session.
     public var isResumed: Bool { SSL_session_reused(ssl) == 1 }
 
-    /// The names in the other side's certificate; nil when it has sent none, or when it was not verified.
-    public var peerIdentity: CertificateIdentity? { peerCertificate?.identity }
+    /// The names in the other side's certificate; nil when it has sent none, when it was not verified, or for an inquiry.
+    public var peerIdentity: CertificateIdentity? { peerStatement.isInquiry ? nil : peerCertificate?.identity }
 }

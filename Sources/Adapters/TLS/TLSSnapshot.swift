@@ -29,6 +29,9 @@ final class TLSSnapshot: @unchecked Sendable {
             trust = try Self.setVerification(context, role, configuration, material)
             try Self.setApplicationProtocols(context, role, configuration.applicationProtocols)
             try Self.setResumption(context, role)
+            if configuration.minimumVersion == .tls13 {
+                try Self.check(IncarnationStatement.register(in: context), "extensions")
+            }
         } catch {
             SSL_CTX_free(context)
             throw error
