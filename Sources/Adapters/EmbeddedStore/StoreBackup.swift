@@ -14,7 +14,7 @@ import StorePorts
 /// Notes that were not written yet only repeat deliveries, as after a crash.
 ///
 /// Everything else is copied later, because it does not change any more: RocksDB never changes a table, hard links keep removed
-/// ones, and the journal does not use copied segments again (``Journal/beginCopy()``).
+/// ones, and the journal does not use copied segments again (``Journal/beginCopy(isLinked:)``).
 final class StoreBackup: Sendable {
     /// What to copy, and where to.
     struct Request {

@@ -45,6 +45,21 @@ extension CellDriver {
         }
     }
 
+    /// Committed entries of the log, and the last one that there is.
+    package struct Committed: Sendable {
+        package var entries: [LogEntry]
+        package var commitIndex: UInt64
+    }
+
+    /// Reads the committed entries after one; nil if the log does not have the next one any more, or ends before `index`.
+    package func committed(after index: UInt64, bytes: Int) throws(LogError) -> Committed? {
+        guard let replica, let cellLog, index <= cellLog.lastIndex, index + 1 >= cellLog.firstIndex else { return nil }
+        let last = replica.commitIndex
+        guard index < last else { return Committed(entries: [], commitIndex: last) }
+        let entries = try cellLog.entries(from: index + 1, bytes: bytes).prefix(Int(clamping: last - index))
+        return entries.isEmpty ? nil : Committed(entries: Array(entries), commitIndex: last)
+    }
+
     /// The response to a request for ``CellCheckpointEnd/path``; nil if the log does not have the entry.
     package func checkpointEnd(for body: [UInt8]) -> [UInt8]? {
         let index = UInt64(String(decoding: body, as: UTF8.self)) ?? 0

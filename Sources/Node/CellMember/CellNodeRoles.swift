@@ -10,6 +10,7 @@ import NodeSettings
 import NodeSupport
 import Replication
 import ServiceLifecycle
+import StorePorts
 import TLS
 import Transport
 
@@ -160,7 +161,10 @@ final class CellNode: Sendable {
             "opening the store as the leader",
             metadata: ["term": "\(term)", "applied": "\(applied)"]
         )
-        let changes = CommitQueue(appliedIndex: applied) { changes, number in
+        let log = CommittedLog(driver: driver, setup: setup)
+        let read: CommitQueue.Reader = { index, bytes throws(StoreError) in try log.changes(after: index, bytes: bytes)
+        }
+        let changes = CommitQueue(appliedIndex: applied, read: read) { changes, number in
             setup.cellLoop.execute { driver.value.submit(changes, number) }
         }
         do {

@@ -44,7 +44,7 @@ public struct BackupManifest: Sendable, Equatable {
     public var origin: Origin
     /// When the copied state was current, as `YYYY-MM-DDTHH:MM:SSZ`.
     public var time: String
-    /// The place in the log of the cell; nil for the backup of a lone node.
+    /// The place in the log of the cell, or in a ``StoreFeed``; nil for the backup of a lone node.
     public internal(set) var log: LogPlace?
     /// Everything but the manifest itself.
     public internal(set) var files: [File]

@@ -13,8 +13,9 @@ struct StoreMoment: Sendable {
     var log: BackupManifest.LogPlace?
 
     /// Determines it on the RocksDB thread, and creates a directory with hard links to RocksDB's files. The journal's segments can be
-    /// read until ``Journal/endCopy()``.
-    init(_ engine: RocksEngine, _ journal: Journal, checkpoint path: String) throws(StoreError) {
+    /// read until ``Journal/endCopy()``, or, with `isLinked`, until ``CheckpointLinks/release()``.
+    init(_ engine: RocksEngine, _ journal: Journal, checkpoint path: String, isLinked: Bool = false) throws(StoreError)
+    {
         // Read first, because more is written meanwhile.
         let mark = engine.changes?.latestMark
         try engine.flush()
@@ -22,7 +23,7 @@ struct StoreMoment: Sendable {
         try database.checkpoint(to: path)
         time = Timestamp(milliseconds: wallClockMilliseconds())
         changes = database.latestSequence
-        self.journal = journal.beginCopy()
+        self.journal = journal.beginCopy(isLinked: isLinked)
         if let mark, let end = engine.changes?.latestIndex { log = BackupManifest.LogPlace(mark: mark, end: end) }
     }
 
@@ -101,10 +102,10 @@ struct JournalCopy: Sendable {
 extension Journal {
     /// Determines what the journal consists of. Its segments can be read until ``endCopy()``. Called on the RocksDB thread, which
     /// also releases segments.
-    func beginCopy() -> JournalCopy {
+    func beginCopy(isLinked: Bool) -> JournalCopy {
         let firstIntact = watermark.extent.firstSegment
         return shared.withLock { state in
-            state.isCopied = true
+            if isLinked { state.linked.append(state.live.last?.number ?? 0) } else { state.isCopied = true }
             var segments = state.live.map {
                 JournalCopy.Segment(file: $0.file, end: $0.file.byteCount, size: $0.file.byteCount)
             }

@@ -31,16 +31,26 @@ public final class CommitQueue: ChangeLog {
         var appliedIndex: UInt64 { underWay.lazy.map(\.before).min() ?? latest }
     }
 
+    /// See ``ChangeLog/committed(after:bytes:)``.
+    public typealias Reader = @Sendable (_ index: UInt64, _ bytes: Int) throws(StoreError) -> ChangeRun?
+
     private let shared: Monitor<Shared>
+    private let read: Reader?
     private let submit: @Sendable (_ changes: [[UInt8]], _ number: UInt64) -> Void
 
     /// Creates a queue.
     ///
     /// - Parameters:
     ///   - appliedIndex: the last entry that the store's files contain already.
+    ///   - read: reads the log, on the thread that asks for it.
     ///   - submit: passes changes to the event loop of the cell, which calls ``accepted(_:index:)`` or ``refused(_:_:)`` with the same
     ///     number. It is called on the store's threads.
-    public init(appliedIndex: UInt64, submit: @escaping @Sendable (_ changes: [[UInt8]], _ number: UInt64) -> Void) {
+    public init(
+        appliedIndex: UInt64,
+        read: Reader? = nil,
+        submit: @escaping @Sendable (_ changes: [[UInt8]], _ number: UInt64) -> Void
+    ) {
+        self.read = read
         shared = Monitor(Shared(latest: appliedIndex))
         self.submit = submit
     }
@@ -73,6 +83,9 @@ public final class CommitQueue: ChangeLog {
             shared.wait(until: nil)
         }
     }
+
+    /// Reads the committed entries after one.
+    public func committed(after index: UInt64, bytes: Int) throws(StoreError) -> ChangeRun? { try read?(index, bytes) }
 
     /// Notes that the store's files contain the changes of a submission, given its index.
     public func wrote(upTo index: UInt64) {

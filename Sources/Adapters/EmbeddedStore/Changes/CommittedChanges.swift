@@ -5,7 +5,7 @@ import StorePorts
 /// The first failure that is not a full disk ends the store: nothing is committed or written after it, because this node's files
 /// may miss what the other members have.
 final class CommittedChanges: Sendable {
-    private let log: any ChangeLog
+    let log: any ChangeLog
     private let gate: ShardGate
     private let ending = Monitor<StoreError?>(nil)
     private let packer = ChangePacker()

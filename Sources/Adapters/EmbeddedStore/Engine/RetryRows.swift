@@ -169,7 +169,9 @@ extension RocksEngine {
     }
 
     func nextDue(target: UInt64) throws(StoreError) -> Timestamp? {
-        if batch.changes?.contains(.target(target)) == true { return try nextUnwrittenDue(target: target) }
+        if changes != nil, batch.changes?.contains(.target(target)) == true {
+            return try nextUnwrittenDue(target: target)
+        }
         try flush(before: .target(target))
         guard backlogs[target].count > 0 else { return nil }
         let first = backlogs[target].firstDue

@@ -268,7 +268,7 @@ final class RocksEngine {
     ///
     /// A cell needs some time for each batch. So its store writes only one that contains such rows.
     func flush(before place: StorePlace) throws(StoreError) {
-        if let changes = batch.changes, !changes.contains(place) { return }
+        if changes != nil, batch.changes?.contains(place) == false { return }
         try flush()
     }
 
@@ -290,6 +290,8 @@ final class RocksEngine {
                     try changes.commit(rows) { () throws(StoreError) in try writeBatch() }
                 } else {
                     try writeBatch()
+                    if let rows = batch.changes { journal.tap.add([rows.bytes]) }
+                    if batch.changes != nil, !journal.tap.isRecording { batch.changes = nil }
                 }
                 flushes += 1
                 reopenDelay = Self.reopenDelays.lowerBound
@@ -309,6 +311,14 @@ final class RocksEngine {
         settledInBatch.removeAll(keepingCapacity: true)
         for operation in uncommitted { finish(operation) }
         uncommitted.removeAll(keepingCapacity: true)
+    }
+
+    /// Writes the batch, and has the tap of a lone node record from a new mark on.
+    func markTap(_ settings: ChangeTap.Settings) throws(StoreError) -> PlacedMark {
+        try flush()
+        written = try database.latestSequence
+        batch.changes = RowChanges()
+        return journal.tap.mark(settings)
     }
 
     private func writeBatch() throws(StoreError) {
@@ -492,7 +502,9 @@ final class RocksEngine {
             nextReopen = .max
             throw loss
         }
-        batch = database.makeBatch(isRecorded: changes != nil)
+        // A write that has failed has taken effect, and the tap lacks it.
+        if found > written { journal.tap.interrupt() }
+        batch = database.makeBatch(isRecorded: changes != nil || journal.tap.isRecording)
         try loadState(from: database)
         opened = database
         janitor.attach(database.space)

@@ -37,9 +37,18 @@ public protocol ChangeLog: AnyObject, Sendable {
 
     /// The bytes that the disks of most members still take.
     var roomBytes: UInt64 { get }
+
+    /// Blocks while it reads the committed entries after one: at least one if there is any, and no more than `bytes` otherwise.
+    ///
+    /// - Returns: nil if the log does not have the next entry any more, or ends before `index`.
+    /// - Throws: `failed` when the log cannot be read.
+    func committed(after index: UInt64, bytes: Int) throws(StoreError) -> ChangeRun?
 }
 
 extension ChangeLog {
+    /// A log that keeps no entries has none to read.
+    public func committed(after index: UInt64, bytes: Int) throws(StoreError) -> ChangeRun? { nil }
+
     /// Commits changes that refer to no earlier ones.
     public func commit(_ changes: [[UInt8]]) throws(StoreError) -> UInt64 { try commit(changes, referringTo: nil) }
 }

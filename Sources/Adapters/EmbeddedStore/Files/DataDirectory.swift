@@ -34,6 +34,7 @@ final class DataDirectory {
             }
         }
         lock = try DirectoryLock(path)
+        DirectoryEntry.removeTree(CheckpointLinks.parent(in: path))
         try CheckpointInstallation(of: path, files: files).finish()
         if checksFormat { try Self.checkFormat(path, files) }
     }

@@ -4,7 +4,7 @@ import StorePorts
 ///
 /// Sendable: everything that changes is in ``shared``, guarded by its monitor, which is never held during a disk operation.
 /// The shard encodes appends into the pending buffer, and the journal's thread takes the whole buffer, so Busbar copies
-/// each event only once. Locks are not nested.
+/// each event only once. Only the lock of ``tap`` is taken inside the monitor.
 final class Journal: Sendable {
     /// A segment that recovery still needs.
     struct Live {
@@ -49,6 +49,8 @@ final class Journal: Sendable {
         /// True while a backup reads the live segments. Released files are then removed, because a file that is used again
         /// would change under the backup.
         var isCopied = false
+        /// The same for the segments up to each of these, to which a checkpoint has hard links.
+        var linked: [UInt64] = []
         /// While it is set, released files are removed too.
         var retirement: Retirement?
         /// Whether the thread must begin a new segment.
@@ -90,6 +92,8 @@ final class Journal: Sendable {
     let watermark: JournalWatermark
     /// The way into the log of a cell; nil for a lone node.
     let changes: CommittedChanges?
+    /// Records the changes of a lone node, if somebody reads them.
+    let tap: ChangeTap = ChangeTap()
 
     /// How many sequences one reservation covers. At a million a second, half of them last eight seconds.
     static let sequenceBlock: UInt64 = 1 << 24
@@ -256,7 +260,8 @@ final class Journal: Sendable {
             while state.live.count > 1, let first = state.live.first, first.number < oldest {
                 state.live.removeFirst()
                 state.free.append(first.file)
-                let isUseful = first.file.byteCount == segmentBytes && !state.isCopied && state.retirement == nil
+                let isRead = state.isCopied || state.linked.contains { first.number <= $0 }
+                let isUseful = first.file.byteCount == segmentBytes && !isRead && state.retirement == nil
                 let kept = isUseful ? max(2, fileLimit / 4) : 0
                 let excess = max(0, state.free.count - kept)
                 surplus += state.free.prefix(excess)

@@ -59,7 +59,11 @@ final class JournalWriter {
     private func reserve(below limit: UInt64) {
         do throws(StoreError) {
             try journal.sequences.reserve(below: limit, turn: reservations, through: journal.changes) {
-                journal.shared.withLock { $0.sequenceLimit = limit }
+                // In one step: the tap must have the limit before it is used, and a checkpoint must have what the tap has.
+                journal.shared.withLock { state in
+                    state.sequenceLimit = limit
+                    journal.tap.add([StoreChange.encode(sequencesBelow: limit)])
+                }
             }
         } catch {
             let retry = monotonicNanoseconds() + Journal.retryNanoseconds
@@ -160,8 +164,8 @@ final class JournalWriter {
             length += padding
         }
         let bytes = UnsafeRawBufferPointer(start: buffer.base + position, count: length)
+        let frames = UnsafeRawBufferPointer(rebasing: bytes[..<byteCount])
         if let changes = journal.changes {
-            let frames = UnsafeRawBufferPointer(rebasing: bytes[..<byteCount])
             try changes.commit(StoreChange.encode(frames: frames, segment: current.number, offset: offset)) {
                 () throws(StoreError) in
                 let code = journal.files.write(current.file.descriptor, bytes, offset)
@@ -176,11 +180,12 @@ final class JournalWriter {
                 throw fileError(code, "cannot write \(current.file.path)")
             }
             noteWritten(length, end: offset + byteCount)
+            journal.tap.add(StoreChange.encode(frames: frames, segment: current.number, offset: offset))
         }
     }
 
-    /// Tells where the frames end now. In a cell, this comes before the changes count as written, because a checkpoint must contain
-    /// what does.
+    /// Tells where the frames end now. This comes before the changes count as written in a cell, or reach the tap, because a
+    /// checkpoint must contain what does.
     private func noteWritten(_ byteCount: Int, end: Int) {
         journal.shared.withLock { state in
             state.synchronisations += 1
@@ -244,6 +249,7 @@ final class JournalWriter {
         let code = journal.files.synchronise(file.descriptor)
         guard code == 0 else { throw fileError(code, "cannot begin \(file.path)") }
         noteBegun(live)
+        journal.tap.add([StoreChange.encode(header)])
     }
 
     private func noteBegun(_ live: Journal.Live) {

@@ -7,8 +7,8 @@ final class RocksBatch {
     private(set) var byteCount = 0
     /// What the batch removes.
     private(set) var removed = RemovedRows()
-    /// The changes for the log of a cell; nil if the store has none.
-    private(set) var changes: RowChanges?
+    /// The changes for the log of a cell or for the ``ChangeTap``; nil if nobody needs them. Set only while the batch is empty.
+    var changes: RowChanges?
 
     init(handles: [OpaquePointer], changes: RowChanges?) {
         self.handles = handles
